@@ -26,13 +26,17 @@ type SetAlarm = (name: string, facts?: Facts<'adapter-disconnected'>) => void;
 
 type Problem = Omit<Facts<'adapter-disconnected'>, 'component'>;
 
+type Programs = Readonly<Record<ProgramKind, { readonly name: string; readonly choosesWorker: boolean }>>;
+
 export class AdapterList {
 	readonly #clock: Clock;
+	readonly #programs: Programs;
 	readonly #setAlarm: SetAlarm;
 	readonly #adapters = new Map<string, Adapter>();
 	#daemonFaults: ReadonlyMap<ActorId | undefined, Problem> = new Map();
 
-	constructor(clock: Clock, setAlarm: SetAlarm) {
+	constructor(clock: Clock, setAlarm: SetAlarm, programs: Programs) {
+		this.#programs = programs;
 		this.#clock = clock;
 		this.#setAlarm = setAlarm;
 	}
@@ -65,13 +69,17 @@ export class AdapterList {
 	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
 	 */
 	report({ caller, name, miners, window }: Adapter, found?: Problem): void {
-		const daemonFault = caller === 'lotus' ? this.#daemonFaults.get(miners?.[0]) : undefined;
+		const daemonFault = this.#daemonFaults.get(miners?.[0]);
 		const problem = found?.graceEpochs ? found : (daemonFault ?? found);
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
 		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
 		const component = problem?.code === 'request-no-prover' ? provers : own;
-		const severity = caller === 'lotus' ? 'warning' : 'critical';
+		const severity = this.#programs[caller].choosesWorker ? 'warning' : 'critical';
 		this.#setAlarm(name, problem && { ...problem, ...miner, component, severity });
+	}
+
+	programName({ caller }: Adapter): string {
+		return this.#programs[caller].name;
 	}
 
 	list(): Adapter[] {

@@ -23,8 +23,6 @@ export interface CompatPorts {
 	readonly whyNoFallback?: (miner: ActorId, kind: 'window' | 'winning') => string | undefined;
 }
 
-const PROGRAMS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'damocles-manager' } as const;
-
 /** One line for the other system's log. */
 export function errorText(error: unknown): string {
 	if (!isPosterError(error)) return safeText(error instanceof Error ? error.message : String(error));
@@ -53,7 +51,7 @@ export function poll(
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
 		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
-		const what = isSilent ? `${PROGRAMS[adapter.caller]} does not answer` : 'The adapter takes no requests';
+		const what = isSilent ? `${adapters.programName(adapter)} does not answer` : 'The adapter takes no requests';
 		// A first proof takes minutes, and the caller proves by itself meanwhile.
 		const isUntested = lacksProver && error.meta['isUntested'] === true;
 		if (isUntested) adapters.report(adapter);

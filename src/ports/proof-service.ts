@@ -4,7 +4,7 @@ import type { ActorId, Hex32, SectorNumber } from '../domain/ids.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 
 export type ProofRequest = {
-	/** The adapter: `lotus`, `curio`, `damocles` or `control`. It selects the caller's times (`callerTimes`). */
+	/** The adapter: `lotus`, `curio`, `damocles` or `control`. It selects the `CallerTimes`. */
 	readonly source: string;
 	readonly proofType: PoStProofType;
 	readonly miner: ActorId;

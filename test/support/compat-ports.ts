@@ -3,6 +3,7 @@
 import { raceSignal } from 'race-signal';
 import { AdapterList } from '../../src/compat/adapter-list.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { PROGRAMS } from '../../src/node/programs/index.ts';
 import { MINER } from './lotus-recordings.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryLog } from './memory-log.ts';
@@ -35,7 +36,11 @@ export function compatPorts() {
 		clock,
 		tasks: strictTasks(clock),
 		log: memoryLog(),
-		adapters: new AdapterList(clock, (name, facts) => (facts ? alarms.set(name, facts) : alarms.delete(name))),
+		adapters: new AdapterList(
+			clock,
+			(name, facts) => (facts ? alarms.set(name, facts) : alarms.delete(name)),
+			PROGRAMS,
+		),
 		calls,
 		slots,
 		alarms,

@@ -1,4 +1,4 @@
-/** Starts the adapters for lotus-miner, Curio and Damocles that the config enables. */
+/** Starts the adapters that the config enables, and the route at which miner software reads this node's sectors. */
 
 import { join } from 'node:path';
 import type { AdapterList } from '../../compat/adapter-list.ts';
@@ -7,14 +7,13 @@ import { serveHttp } from '../../compat/http.ts';
 import type { CompatPorts } from '../../compat/ports.ts';
 import { RpcClient } from '../../compat/rpc-client.ts';
 import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
+import type { CheckVanilla } from '../../compat/storage/remote-reader.ts';
 import { vanillaRoute } from '../../compat/storage/vanilla-route.ts';
 import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
-import { minerTargets, rpcTargets } from '../base/config/compat-targets.ts';
-import { followCurioSecret, liveTargets, lotusWorkerMiners } from '../base/config/live-targets.ts';
-import { setupsIn, whyNoFallback } from '../programs/common/setup.ts';
-import { DamoclesWorker } from '../programs/damocles/adapter/worker.ts';
-import { startLotusWorker } from '../programs/lotus-miner/adapter/worker.ts';
+import { minerTargets } from '../base/config/compat-targets.ts';
+import { followCurioSecret, liveTargets } from '../base/config/live-targets.ts';
+import { PROGRAMS } from '../programs/index.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
 import { followProxy } from './open-proxy.ts';
@@ -26,7 +25,7 @@ export async function openAdapters(
 	local: Storage | undefined,
 ): Promise<void> {
 	const { home, clock, log, http, core, tasks, stack, workers, settings } = node;
-	const { lotusWorker, remoteVanilla, curio, winning } = node.config;
+	const { remoteVanilla } = node.config;
 	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
 	const ports: CompatPorts = {
 		service,
@@ -35,39 +34,14 @@ export async function openAdapters(
 		http,
 		tasks,
 		adapters,
-		whyNoFallback: (miner, kind) => {
-			// The setup comes from monitoring, whose errors must not fail a request. After an error it counts as unknown.
-			let reason: string | undefined;
-			const lookUp = tasks.guard('adapters/fallback', () => {
-				reason = whyNoFallback(setupsIn(node.values)('lotus', miner), kind);
-			});
-			lookUp();
-			return reason;
-		},
 	};
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);
-	if (lotusWorker !== undefined) {
-		assert(workers.checker !== undefined, 'a Lotus worker has a check worker');
-		const offers = { window: lotusWorker.window, winning: lotusWorker.winning ?? winning !== undefined };
-		const listener = await startLotusWorker(ports, {
-			...lotusWorker,
-			miners: lotusWorkerMiners(settings),
-			kinds: (['window', 'winning'] as const).filter((kind) => offers[kind]),
-			name,
-			check: await vanillaCheck(workers.checker, join(home.paths.root, 'workers', 'lotus')),
-		});
-		stack.defer(() => listener.close());
-		log.info({ host: listener.host, port: listener.port }, 'the Lotus worker is listening');
-	}
-	const managers = liveTargets(settings, 'damocles_worker.managers', ({ damoclesWorker }) =>
-		rpcTargets('damocles_worker.managers', damoclesWorker?.managers ?? []),
-	);
-	for (const manager of managers) {
-		const worker = new DamoclesWorker(ports, manager, name);
-		stack.defer(() => worker.close());
-		log.info({ manager: manager.label }, 'polling a Damocles manager for jobs');
-	}
+	const openCheck = (folder: string): Promise<CheckVanilla> => {
+		assert(workers.checker !== undefined, 'an adapter that fetches vanilla proofs has a check worker');
+		return vanillaCheck(workers.checker, join(home.paths.root, 'workers', folder));
+	};
+	for (const { adapter } of Object.values(PROGRAMS)) await adapter.open({ ...node, name, openCheck }, ports);
 	if (remoteVanilla !== undefined && local !== undefined) {
 		const miners = liveTargets(settings, 'remote_vanilla.api_info', (config) =>
 			minerTargets(
@@ -87,9 +61,5 @@ export async function openAdapters(
 		const listener = await serveHttp(http, 'remote_vanilla.listen', remoteVanilla.listen, route);
 		stack.defer(() => listener.close());
 		log.info({ host: listener.host, port: listener.port }, 'this node serves vanilla proofs at /remote/vanilla/single');
-	}
-	if (curio !== undefined) {
-		const adapter = adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);
-		stack.use(await node.serveCurio({ ...ports, onRequest: () => adapters.requested(adapter) }, curio));
 	}
 }

@@ -25,7 +25,7 @@ import { lockHome } from '../base/home/lock.ts';
 import { openNodeStore } from '../base/home/store.ts';
 import { loadRoster } from '../base/membership/roster-file.ts';
 import { Quarantine } from '../base/runtime/quarantine.ts';
-import type { startCurioServer } from '../programs/curio/adapter/server.ts';
+import type { ServeGrpc } from '../programs/common/adapter.ts';
 import { ManifestStore } from '../proving/chain/manifest-store.ts';
 import { type OpenedFullNode, openFullNode } from '../proving/chain/open-full-node.ts';
 import { ProofTimes } from '../proving/prover/proof-times.ts';
@@ -50,7 +50,7 @@ interface Host {
 	readonly random: Random;
 	readonly http: Http;
 	readonly machine: Machine;
-	readonly serveCurio: typeof startCurioServer;
+	readonly serveGrpc?: ServeGrpc;
 	readonly monitorLoop: typeof monitorLoop;
 }
 
@@ -58,8 +58,6 @@ const HOST: Host = {
 	random: systemRandom,
 	machine: systemMachine,
 	http: { ...SOCKETS, fetch: fetchReceiver, listen },
-	// Other nodes do not load the gRPC library.
-	serveCurio: async (...args) => (await import('../programs/curio/adapter/server.ts')).startCurioServer(...args),
 	monitorLoop,
 };
 

@@ -21,7 +21,7 @@ import type { recoveryRoutes } from '../operations/recovery/start.ts';
 import type { reloadRoutes } from '../operations/reload/start.ts';
 import type { repairRoutes } from '../operations/repair/start.ts';
 import type { serveMinerRoles } from '../operations/roles/miner-roles.ts';
-import type { extProverRoutes } from '../proving/requests/adapters.ts';
+import type { extProverRoutes } from '../programs/damocles/adapter/routes.ts';
 import type { requestRoutes } from '../proving/requests/routes.ts';
 import type { startBorrow } from '../setup/borrow/start.ts';
 import type { startRotation } from '../setup/rotation/start.ts';

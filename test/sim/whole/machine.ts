@@ -300,7 +300,7 @@ export class Machine {
 			quarantine: await Quarantine.load(join(home.paths.root, 'quarantine.json')),
 			proofTimes: await ProofTimes.load(store, log),
 			monitorLoop: () => ({ current: () => NO_DELAY, stop: () => undefined }),
-			serveCurio: async (curio, { listen }) => {
+			serveGrpc: async (curio, { listen }) => {
 				const prove = curioProver(curio);
 				const answer = async ({ body }, signal) => ({
 					status: 200,

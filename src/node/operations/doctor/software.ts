@@ -1,32 +1,22 @@
 /** Checks that the config names the program that proves each miner, and probes it once. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
 import type { Http } from '../../../ports/http.ts';
 import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
 import { programIn } from '../../base/config/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
-import { PROGRAMS } from '../../monitoring/observations/miner-software/find-software.ts';
 import { probeProgram } from '../../monitoring/observations/miner-software/probe.ts';
 import {
 	fullNodeState,
 	type PartState,
 	processState,
 } from '../../monitoring/observations/miner-software/software-faults.ts';
+import { PROGRAMS } from '../../programs/index.ts';
 import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';
-
-/** Each program's own lines in an example entry. */
-const EXAMPLE_LINES = {
-	lotus: ['api = ["http://HOST:2345"]  # Write one entry for each lotus-miner.'],
-	curio: ['api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt'],
-	damocles: ['api = ["http://HOST:1789"]'],
-	unknown: [
-		'api = ["http://HOST:2345"]  # Curio: port 12300 of each machine. Damocles: port 1789.',
-		'# Write one entry for each lotus-miner. For Curio or Damocles, list all its miners in one entry.',
-	],
-};
 
 type Entry = NonNullable<Config['minerSoftware']>[number];
 
@@ -41,7 +31,7 @@ export async function* checkSoftware({ home, config, roster }: ExaminedNode, htt
 	if (first === undefined) return;
 	const finding = gap(
 		`this node has no [[miner_software]] entry for ${namesOf(unnamed)}`,
-		'The entry lets the mesh report a dead lotus-miner, Curio or Damocles within minutes. Unless another node has it, add one like this to config.toml',
+		'The entry lets the mesh report dead miner software within minutes. Unless another node has it, add one like this to config.toml',
 	);
 	yield { ...finding, fix: `${finding.fix}\n${example(config, first, unnamed)}` };
 }
@@ -87,13 +77,16 @@ function gap(message: string, edit: string): Finding {
 
 /** An entry overrides the program that an adapter implies, so the example must not name another one. */
 function example(config: Config, first: ActorId, unnamed: readonly ActorId[]): string {
-	const program = programIn(config, first);
-	const miners = program !== undefined && PROGRAMS[program].servesMany ? unnamed : [first];
+	const known = programIn(config, first);
+	const program = known ?? PROGRAM_KINDS[0];
+	const others = known === undefined ? PROGRAM_KINDS.slice(1) : [];
+	const miners = PROGRAMS[program].servesMany ? unnamed : [first];
 	return [
 		'[[miner_software]]',
-		program === undefined ? 'program = "lotus"  # or "curio" or "damocles"' : `program = "${program}"`,
+		`program = "${program}"`,
 		`miners = [${miners.map((miner) => `"${minerAddress(miner)}"`).join(', ')}]`,
-		...EXAMPLE_LINES[program ?? 'unknown'],
+		PROGRAMS[program].exampleApi,
+		...others.map((other) => `# With program = "${other}": ${PROGRAMS[other].exampleApi}`),
 		'full_nodes = ["http://HOST:1234"]  # those that the program itself uses',
 	].join('\n');
 }

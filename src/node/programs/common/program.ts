@@ -1,14 +1,16 @@
 /**
- * The interface behind which lotus.ts, curio.ts and damocles.ts describe their program, so that the rest of
- * monitoring need not know which one it watches. In the comments below, "it" is that program.
+ * The interface behind which each folder of src/node/programs describes its program, so that shared code need not
+ * know which one it meets. In the comments below, "it" is that program.
  */
 
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { PathList } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Http } from '../../../ports/http.ts';
+import type { ProgramAdapter } from './adapter.ts';
 import type { ProbeApi, Problem } from './probe-api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
@@ -85,7 +87,12 @@ export interface Recovery {
 
 /** A program that a record can name. */
 export interface KnownProgram extends Program {
+	readonly adapter: ProgramAdapter;
 	readonly probe: ProbeApi;
+	/** The `api` line of an example for [[miner_software]]. */
+	readonly exampleApi: string;
+	/** The option of [storage] whose use shows that this program proves the node's miners. */
+	readonly ownPathList?: PathList;
 	/** It uses the first of its full nodes that answers, even if that one has stalled. */
 	readonly usesFirstFullNode?: boolean;
 	/** Starts to publish its `ProgramSetup` for each miner of this node's records. */

@@ -180,10 +180,3 @@ export function reportConfigError({ log, core }: SetupPorts, file: string, error
 export function lacksFallback(setup: ProgramSetup, kind: 'window' | 'winning'): boolean {
 	return setup[kind].hasBuiltin === false && setup[kind].otherWorkers <= 0;
 }
-
-export function whyNoFallback(setup: ProgramSetup, kind: 'window' | 'winning'): string | undefined {
-	if (!lacksFallback(setup, kind)) return undefined;
-	return setup.hasRemoteSectors
-		? 'lotus-miner cannot prove the sectors on its storage workers without the mesh, because its own prover reads only local paths.'
-		: `DisableBuiltin${kind === 'window' ? 'Window' : 'Winning'}PoSt is set, so lotus-miner cannot prove without the mesh.`;
-}

@@ -19,6 +19,7 @@ import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-add
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.ts';
 import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
+import { adapter } from './adapter/open.ts';
 import { probeCurio } from './probe.ts';
 import { readStores } from './stores.ts';
 
@@ -27,6 +28,8 @@ const DEFAULT_MAX_FEE = parseFil('5');
 
 export const curio: KnownProgram = {
 	name: 'Curio',
+	adapter,
+	exampleApi: 'api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt, or stores sectors',
 	probe: probeCurio,
 	readStores,
 	shareSetups,

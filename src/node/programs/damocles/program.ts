@@ -23,6 +23,7 @@ import {
 } from '../common/payment.ts';
 import type { Account, KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { hasConfig } from '../common/setup.ts';
+import { adapter } from './adapter/open.ts';
 import { probeDamocles } from './probe.ts';
 import { DEFAULT_FEE_CAP, DEFAULT_START_EPOCHS, shareDamoclesSetups } from './setup.ts';
 
@@ -32,6 +33,9 @@ const RESTART = 'If it has given up, a restart of damocles-manager makes it star
 
 export const damocles: KnownProgram = {
 	name: 'Damocles',
+	adapter,
+	exampleApi: 'api = ["http://HOST:1789"]',
+	ownPathList: 'damocles_config',
 	probe: probeDamocles,
 	shareSetups: shareDamoclesSetups,
 	servesMany: true,

@@ -12,6 +12,7 @@ import { parseFil } from '../../../input/values.ts';
 import { funding, lowBalance, lowLimit, proofCost, warnIfSettingsUnknown } from '../common/payment.ts';
 import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-address.ts';
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
+import { adapter } from './adapter/open.ts';
 import { probeLotus } from './probe.ts';
 import { shareLotusSetups } from './setup.ts';
 import { missingWorker, unwatchedWorkers } from './workers.ts';
@@ -21,6 +22,8 @@ const DEFAULT_MAX_FEE = parseFil('5');
 
 export const lotus: KnownProgram = {
 	name: 'lotus-miner',
+	adapter,
+	exampleApi: 'api = ["http://HOST:2345"]  # Write one entry for each lotus-miner.',
 	probe: probeLotus,
 	// It tries its next full node only if the connection fails (`makeNodeProxy` in cli/util/api.go).
 	usesFirstFullNode: true,

@@ -9,6 +9,7 @@ import type { RpcClient } from '../../../compat/rpc-client.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Problem } from '../common/probe-api.ts';
 import type { ProgramSetup } from '../common/setup.ts';
+import { lacksFallback } from '../common/setup.ts';
 import { TASK_TYPES, WORKER_PREFIX } from './adapter/worker-info.ts';
 
 const PROOF_NAMES = { window: 'WindowPoSt', winning: 'WinningPoSt' };
@@ -58,4 +59,11 @@ export function unwatchedWorkers({ window, winning, hasRemoteSectors }: ProgramS
 	if (needsWorker && window.otherWorkers < 0) sentences.push(UNWATCHED_POST_WORKERS);
 	if (hasRemoteSectors) sentences.push('The storage workers of lotus-miner are not watched.');
 	return sentences;
+}
+
+export function whyNoFallback(setup: ProgramSetup, kind: Kind): string | undefined {
+	if (!lacksFallback(setup, kind)) return undefined;
+	return setup.hasRemoteSectors
+		? 'lotus-miner cannot prove the sectors on its storage workers without the mesh, because its own prover reads only local paths.'
+		: `DisableBuiltin${PROOF_NAMES[kind]} is set, so lotus-miner cannot prove without the mesh.`;
 }

@@ -3,12 +3,13 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber, WorkId } from '../../../domain/ids.ts';
-import { callerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Offer, ProofRequest, ProofService, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { KnownProgram } from '../../programs/common/program.ts';
+import { PROGRAMS } from '../../programs/index.ts';
 import { WinningLog } from '../winning/request-log.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
 import { type ParsedRequest, parseRequest } from './parse-request.ts';
@@ -48,7 +49,8 @@ export class RequestService implements ProofService {
 		signal: AbortSignal,
 		onProgress?: (progress: WindowProgress) => void,
 	): Promise<WindowProof> {
-		const caller = { ...callerTimes(request.source), signal, onProgress, hasFallback: request.hasFallback };
+		const times = programOf(request)?.adapter.times ?? { budgetMs: limits.requestMs, holdMs: limits.requestNoProverMs };
+		const caller = { ...times, signal, onProgress, hasFallback: request.hasFallback };
 		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, caller));
 	}
 
@@ -152,7 +154,8 @@ export class RequestService implements ProofService {
 
 	#admit(kind: Kind, request: ProofRequest, softwareReads: boolean): ParsedRequest {
 		const { winning, verifiable, hasStorage } = this.#parts;
-		if (this.#isDraining && kind === 'window' && request.source !== 'curio') throw nodeStopped();
+		const wouldGiveUp = programOf(request)?.givesUpOn.includes('call');
+		if (this.#isDraining && kind === 'window' && !wouldGiveUp) throw nodeStopped();
 		if (this.#callers[kind] > limits.requestCallers) throw tooMany(limits.requestCallers);
 		const parsed = parseRequest(kind, request, this.miners());
 		const { proofType, miner, vanilla } = parsed;
@@ -179,4 +182,8 @@ export class RequestService implements ProofService {
 
 function unsupported(message: string, advice: string): PosterError {
 	return new PosterError('request-unsupported', message, { advice });
+}
+
+function programOf({ source }: ProofRequest): KnownProgram | undefined {
+	return Object.entries(PROGRAMS).find(([kind]) => kind === source)?.[1];
 }

@@ -5,6 +5,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { attachedPrograms } from '../../programs/index.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { Winning } from '../winning/start.ts';
@@ -83,7 +84,7 @@ export async function openRequests(
 			holds: (miner, sectors) => unlisted(miner, Bitfield.of(sectors)).size === 0,
 		});
 		tasks.onChange('request-slots', limits.requestCheckMs, () => slots.advertise(winning?.slot()));
-		if (config.lotusWorker !== undefined) slots.wantOffers();
+		if (attachedPrograms(config).some(({ choosesWorker }) => choosesWorker)) slots.wantOffers();
 		const check = tasks.guard('requests', () => window.check());
 		tasks.onChange('requests/timer', limits.requestCheckMs, check, () => window.hasOpen());
 		stack.defer(() => window.close());

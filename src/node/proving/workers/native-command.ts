@@ -6,17 +6,14 @@ import { type Config, configuredRoles } from '../../base/config/config.ts';
 import { fromEnv } from '../../base/config/environment.ts';
 import { parsePath } from '../../base/config/paths.ts';
 import { makeFolder } from '../../base/home/files.ts';
+import { attachedPrograms } from '../../programs/index.ts';
 
 export const BUILD_MESSAGE = 'building the native worker';
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../../native');
 
 /** A relay-only node needs no worker and no keys. */
 export function verifies(config: Config): boolean {
-	return (
-		configuredRoles(config).length > 0 ||
-		config.curio !== undefined ||
-		[config.winning, config.lotusWorker, config.damoclesWorker].some(Boolean)
-	);
+	return configuredRoles(config).length > 0 || config.winning !== undefined || attachedPrograms(config).length > 0;
 }
 
 /** Rejects like `ensureNative`. */

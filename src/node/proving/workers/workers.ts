@@ -12,6 +12,7 @@ import type { BuiltInWorker, GpuNeed, MemoryMode, ProofJob, ProverSlot } from '.
 import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { ExternalProverConfig } from '../../base/config/config.ts';
+import { attachedPrograms } from '../../programs/index.ts';
 import type { LocalSource } from '../storage/local-source.ts';
 import { openSource } from '../storage/open-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
@@ -75,7 +76,8 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		entries,
 	);
 	const winningSlot = prover && winning && openWinning(options, winning.worker, open, clock);
-	const takesSectors = [prover, chain, winning, config.lotusWorker, storage?.proxy].some(Boolean);
+	const isSupplied = attachedPrograms(config).some(({ suppliesVanilla }) => suppliesVanilla === 'on-demand');
+	const takesSectors = [prover, chain, winning, isSupplied, storage?.proxy].some(Boolean);
 	const checker = takesSectors
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;

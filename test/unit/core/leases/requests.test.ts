@@ -18,6 +18,7 @@ import { GATHER_RETRY_MS } from '../../../../src/core/sectors/attempts.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../src/domain/roster.ts';
+import { PROGRAMS } from '../../../../src/node/programs/index.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER, published } from '../../../support/core.ts';
 import { of } from '../../../support/submit-bench.ts';
@@ -287,7 +288,7 @@ test('requests are proven in the order of the time that their callers have left'
 	const requests = [REQUEST, { ...REQUEST, sectorRoot: '55'.repeat(32) }];
 	for (const { id } of requests.map((request) => requestItem('corenet', request))) {
 		const bench = chainless();
-		timeLeft(bench, limits.requestCurioMs, id);
+		timeLeft(bench, PROGRAMS.curio.adapter.times.budgetMs, id);
 		assert.equal(decided(list(bench, 'a', requests), 'claim')[0].work, id);
 	}
 });

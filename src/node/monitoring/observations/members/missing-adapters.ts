@@ -14,8 +14,8 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
 import { LAST_RESORT } from '../../../../text/fix.ts';
 import { notGranted } from '../../../base/config/roles.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
-import { PROGRAMS } from '../miner-software/find-software.ts';
 import type { Member } from './members.ts';
 
 /** A miner without a sender has no adapter for this long before that raises an alarm. */

@@ -13,18 +13,15 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
+import { PROGRAM_KINDS } from '../../../../domain/program-kinds.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import { UNKNOWN_SOFTWARE } from '../../../../domain/setup.ts';
 import { anyPayer, lowBalance } from '../../../programs/common/payment.ts';
-import type { KnownProgram, Program } from '../../../programs/common/program.ts';
+import type { Program } from '../../../programs/common/program.ts';
 import { type ProgramSetup, type Setups, UNKNOWN_SETUP } from '../../../programs/common/setup.ts';
-import { curio } from '../../../programs/curio/program.ts';
-import { damocles } from '../../../programs/damocles/program.ts';
-import { lotus } from '../../../programs/lotus-miner/program.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { Member } from '../members/members.ts';
 import type { Profile } from '../members/profile.ts';
-
-export const PROGRAMS: Readonly<Record<ProgramKind, KnownProgram>> = { lotus, curio, damocles };
 
 /** An adapter, and the member that runs it. */
 export type Offer = NonNullable<Profile['adapters']>[number] & { readonly member: Member };
@@ -84,8 +81,11 @@ export function offersFor(members: readonly Member[], setups: Setups, miner: Act
 export function impliedClaims(profiles: readonly Profile[]): Claim[] {
 	const adapters = profiles.flatMap((profile) => profile.adapters ?? []).filter(({ window }) => window);
 	const claims = adapters.map(({ caller, miners }): Claim => ({ program: caller, miners }));
-	if (profiles.some(({ pathLists }) => pathLists?.includes('damocles_config')))
-		claims.push({ program: 'damocles', miners: null });
+	const pathLists = new Set(profiles.flatMap((profile) => profile.pathLists ?? []));
+	for (const program of PROGRAM_KINDS) {
+		const { ownPathList } = PROGRAMS[program];
+		if (ownPathList !== undefined && pathLists.has(ownPathList)) claims.push({ program, miners: null });
+	}
 	return claims;
 }
 

@@ -10,7 +10,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
 import { fitStatement } from '../../../base/messaging/bounds.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { PROGRAMS } from './find-software.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import { type Cluster, MACHINES, type SharedMachine, storeKey } from './machines.ts';
 import { type Server, targetsOf } from './probe.ts';
 

@@ -18,7 +18,7 @@ import type { Http } from '../../../../ports/http.ts';
 import { rpcTargets } from '../../../base/config/compat-targets.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
 import type { ApiAnswer, Problem } from '../../../programs/common/probe-api.ts';
-import { PROGRAMS } from './find-software.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 
 export interface Server extends ApiAnswer {
 	/** With its port. */

@@ -14,7 +14,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { countOf } from '../../../../text/format.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
-import { PROGRAMS } from './find-software.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { Fault, Part, PartState } from './software-faults.ts';
 
 /** One alarm describes at most this many servers. */

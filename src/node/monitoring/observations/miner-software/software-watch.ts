@@ -20,9 +20,10 @@ import { type MinerSoftware, minerSoftwareOf } from '../../../base/config/miner-
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../members/members.ts';
-import { findSoftware, offersFor, PROGRAMS } from './find-software.ts';
+import { findSoftware, offersFor } from './find-software.ts';
 import { MachineWatch } from './machine-watch.ts';
 import { probedMachines, type SharedMachine, storeKey } from './machines.ts';
 import { publishOutages } from './outages.ts';

@@ -11,9 +11,9 @@ import type { Chain } from '../../../../ports/chain.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { SetupPorts } from '../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DeadlineWatch, type SoftwareSources } from './deadline-watch.ts';
-import { PROGRAMS } from './find-software.ts';
 import { RecoveryWatch } from './recovery-watch.ts';
 import { SoftwareFunds } from './software-funds.ts';
 

@@ -21,6 +21,7 @@ import { mounts } from '../../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
+import { attachedPrograms } from '../../../programs/index.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
 import { type LocalParts, minersOfSize, ownProblem } from './parts.ts';
@@ -49,7 +50,7 @@ export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of
 /** The circuits whose proofs must pass this node's verifier. Storage and chain nodes can do without it. */
 function verifiedTypes(parts: LocalParts): ReadonlySet<PoStProofType> {
 	const { config, core, health, keys, proofTypes, winningTypes } = parts;
-	const takesRequests = [config.lotusWorker, config.damoclesWorker, config.curio].some(Boolean);
+	const takesRequests = attachedPrograms(config).length > 0;
 	const submitted = health.summaries().filter(({ minerId }) => core.hasRole('submitter', actorId(minerId)));
 	return new Set([
 		...proofTypes,

@@ -14,9 +14,10 @@ import type { Component } from '../../../../domain/path.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { lacksFallback, type ProgramSetup } from '../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
-import { type Offer, offersFor, PROGRAMS } from '../../observations/miner-software/find-software.ts';
+import { type Offer, offersFor } from '../../observations/miner-software/find-software.ts';
 import { allOf, type Check, failedBy } from './checks.ts';
 import { isSubmitting, type Situation } from './situation.ts';
 

@@ -19,3 +19,6 @@ export const windowType = z
 export const winningType = z
 	.enum(WINNING_NAMES, 'expected a WinningPoSt proof type')
 	.transform((name) => WINNING_NAMES.indexOf(name));
+
+/** Damocles starts 10 epochs after the challenge, which leaves 70. */
+export const BUDGET_MS = 2_100_000;

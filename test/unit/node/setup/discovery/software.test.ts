@@ -334,7 +334,7 @@ test('doctor gives a home without an entry one to paste, and then probes what it
 		.replace('lotus', 'curio')
 		.replace('http://HOST:2345', curio.url)
 		.replace('http://HOST:1234', fullNode);
-	assert.doesNotMatch(entry, /HOST/);
+	assert.doesNotMatch(entry, /^[^#\n]*HOST/m);
 	await appendFile(home.paths.config, entry);
 	assert.equal((await onlyFinding()).status, 'ok');
 	await curio.kill();

@@ -1,0 +1,33 @@
+/** How a node runs the adapter through which a program requests its proofs. */
+import type { AdapterList } from '../../../compat/adapter-list.ts';
+import type { CompatPorts } from '../../../compat/ports.ts';
+import type { CheckVanilla } from '../../../compat/storage/remote-reader.ts';
+import type { CallerTimes } from '../../../domain/limits/requests.ts';
+import type { Config } from '../../base/config/config.ts';
+import type { Needs } from '../../base/node-base.ts';
+
+export interface ProgramAdapter {
+	isEnabled(config: Config): boolean;
+	/** Starts what the config enables. `node.stack` stops it. */
+	open(node: AdapterNode, ports: CompatPorts): Promise<void> | void;
+	/** Adds the control routes of an adapter that runs as a child process of the program. */
+	addRoutes?(node: Needs<'clock' | 'tasks' | 'control'>, adapters: AdapterList): void;
+	readonly times: CallerTimes;
+}
+
+/** The `http` port cannot provide a gRPC server. */
+export type ServeGrpc = (
+	ports: CompatPorts & { readonly onRequest: () => void },
+	options: { readonly listen: string },
+) => Promise<AsyncDisposable>;
+
+export interface AdapterNode extends Needs<'settings' | 'tasks' | 'values'> {
+	readonly config: Config;
+	/** This member's name, under which the program lists it. */
+	readonly name: string;
+	readonly stack: AsyncDisposableStack;
+	/** Replaces the real gRPC server, for a node without sockets. */
+	readonly serveGrpc?: ServeGrpc | undefined;
+	/** Opens a check of the vanilla proofs that the program supplies. `folder` names its place in the home. */
+	openCheck(folder: string): Promise<CheckVanilla>;
+}

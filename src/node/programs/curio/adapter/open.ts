@@ -1,0 +1,22 @@
+/** Starts the server that [curio] configures. */
+import type { CompatPorts } from '../../../../compat/ports.ts';
+import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
+
+/** Curio starts when the deadline opens, which leaves 60 epochs. */
+const BUDGET_MS = 1_800_000;
+
+export const adapter: ProgramAdapter = {
+	isEnabled: ({ curio }) => curio !== undefined,
+	open,
+	// It gives up after a few errors, so a call waits for a prover as long as that can help.
+	times: { budgetMs: BUDGET_MS, holdMs: BUDGET_MS },
+};
+
+async function open({ config, stack, serveGrpc }: AdapterNode, ports: CompatPorts): Promise<void> {
+	const { curio, winning } = config;
+	if (curio === undefined) return;
+	const listed = ports.adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);
+	// gRPC is slow to load, and most nodes do not need it.
+	const serve = serveGrpc ?? (await import('./server.ts')).startCurioServer;
+	stack.use(await serve({ ...ports, onRequest: () => ports.adapters.requested(listed) }, curio));
+}
