@@ -224,8 +224,7 @@ async function addStorageNode({ bench, curio, first, second }: Site): Promise<vo
 /** The last step of the guide's section on adding machines. */
 async function removeProxy({ first }: Site): Promise<void> {
 	const file = join(first.home, 'config.toml');
-	const tables = (await readFile(file, 'utf8')).split(/^(?=\[)/m);
-	await writeFile(file, tables.filter((table) => !table.startsWith('[[storage.proxy]]')).join(''));
+	await writeFile(file, (await readFile(file, 'utf8')).replace(/^proxy = .*/m, ''));
 	await rm(join(first.home, 'miner-token'));
 	await first.restartService();
 }

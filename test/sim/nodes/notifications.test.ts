@@ -102,7 +102,6 @@ for (const isRunning of [true, false]) {
 		await world.editRoster((roster) => withoutPeer(roster, sender.name));
 		await world.epochs(12);
 		await repair();
-		// A removed node that runs also reports that it has lost the others.
 		const sent = () =>
 			world.notifications.flatMap(({ code, status }) => (code === 'storage-unavailable' ? status : []));
 		await world.until('the disk is resolved', () => sent().includes('resolved'), NOTICE_EPOCHS);
