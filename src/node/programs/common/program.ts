@@ -48,7 +48,9 @@ export interface Program {
 	/** When it gives the mesh the vanilla proofs that it reads from its own disks. */
 	readonly suppliesVanilla: 'always' | 'on-demand' | 'never';
 
-	// How it pays.
+	// How it sends and pays.
+	/** By default it sends up to this many consecutive partitions in one message. */
+	readonly partitionsPerMessage: number;
 	/** Why its next proof would not land if it were sent now, or null if it would. */
 	paymentFault(payment: Payment): PaymentFault | null;
 	/** The setting that limits the fee of a proof. */

@@ -42,6 +42,7 @@ export const curio: KnownProgram = {
 	callsOneAddress: true,
 	choosesWorker: false,
 	suppliesVanilla: 'always',
+	partitionsPerMessage: 1,
 	paymentFault,
 	feeSetting: 'Fees.MaxWindowPoStGasFee (and its copy, max_fee_fil in [[miner_software]] or [curio])',
 	settingsAdvice: 'Copy its settings into max_fee_fil, maximize_fee_cap and addresses',

@@ -47,6 +47,7 @@ export const damocles: KnownProgram = {
 	choosesWorker: false,
 	// It still skips the sectors that its own machine cannot see (poster/runner.go:295,824).
 	suppliesVanilla: 'never',
+	partitionsPerMessage: 3,
 	paymentFault,
 	feeSetting: 'GasFeeCap under [Miners.PoSt]',
 	// poster/poster.go:216

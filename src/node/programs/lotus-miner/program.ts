@@ -40,6 +40,7 @@ export const lotus: KnownProgram = {
 	// storage/sealer/manager_post.go:82
 	choosesWorker: true,
 	suppliesVanilla: 'on-demand',
+	partitionsPerMessage: 3,
 	paymentFault,
 	feeSetting: 'Fees.MaxWindowPoStGasFee',
 	// node/builder_miner.go:99

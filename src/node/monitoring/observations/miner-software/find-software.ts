@@ -120,6 +120,7 @@ function unknownProgram(miner: ActorId): Program {
 		callsOneAddress: false,
 		choosesWorker: true,
 		suppliesVanilla: 'never',
+		partitionsPerMessage: 3,
 		paymentFault: (payment) => lowBalance(name, payment, anyPayer(payment)),
 		feeSetting: 'its fee limit',
 		noRequestAdvice: () => advice,
