@@ -1,4 +1,5 @@
 /** The check of every roster edit: what the mesh has before it and would lack after it. */
+import { isDeepStrictEqual } from 'node:util';
 import { minerAddress } from '../codec/chain/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
@@ -19,6 +20,7 @@ import type { NodeRow, NodesReport } from '../node/entry/reports.ts';
 import { countOf } from '../text/format.ts';
 import { minersText } from '../text/lists.ts';
 import { type ControlClient, unlessOlder } from './control-client.ts';
+import { forecastWarnings } from './forecast-warnings.ts';
 
 interface Change {
 	readonly home: Home;
@@ -30,11 +32,13 @@ interface Change {
 /** Returns the warnings. Rejects `chain-network` or `config-test-parameters` for a network that this machine contradicts. */
 export async function checkEdit(change: Change): Promise<readonly string[]> {
 	const removed = minerIds(change.before).filter((miner) => !minerIds(change.after).includes(miner));
+	const network = await networkWarnings(change);
+	const lacks = [...(await roleWarnings(change)), ...(await sectorWarnings(change))];
 	return [
-		...(await networkWarnings(change)),
+		...network,
 		...(removed.length > 0 ? [`the mesh no longer proves or watches ${named(removed)}.`] : []),
-		...(await roleWarnings(change)),
-		...(await sectorWarnings(change)),
+		// The forecast would only repeat a missing role or copy.
+		...(lacks.length > 0 ? lacks : await deadlineWarnings(change)),
 		...(await receiverWarnings(change)),
 	];
 }
@@ -146,6 +150,20 @@ async function sectorWarnings({ node, before, after }: Change): Promise<readonly
 		}
 	}
 	return warnings;
+}
+
+async function deadlineWarnings({ node, before, after }: Change): Promise<readonly string[]> {
+	const grantsOf = ({ peers }: Roster) => peers.map(({ id, roles, slots, miners }) => ({ id, roles, slots, miners }));
+	const old = new Map(grantsOf(before).map((grant) => [grant.id, grant]));
+	const changed = grantsOf(after).filter((grant) => old.has(grant.id) && !isDeepStrictEqual(grant, old.get(grant.id)));
+	const removed = [...old.keys()].filter((id) => !after.peers.some((peer) => peer.id === id));
+	// The mesh sends nothing for a miner without a sender.
+	const senderless = after.miners.filter(
+		(entry) => !hasSender(entry) && before.miners.some((one) => one.miner === entry.miner && hasSender(one)),
+	);
+	if (node === undefined || changed.length + removed.length + senderless.length === 0) return [];
+	const modes = Object.fromEntries(senderless.map(({ miner }) => [minerAddress(miner), 'shadow' as const]));
+	return forecastWarnings(node, { changed, removed, modes });
 }
 
 async function receiverWarnings({ node, before, after }: Change): Promise<readonly string[]> {

@@ -1,6 +1,7 @@
 /** `nodes`, `history`, `blocks`, `plan` and `maintenance`. */
 
 import { minerAddress } from '../../codec/chain/address.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { connectControl, type Gets } from '../control-client.ts';
@@ -53,8 +54,29 @@ export async function plan(options: PlanOptions): Promise<void> {
 	});
 }
 
-export async function maintenance(options: CommonOptions & { readonly minutes: number }, node: string): Promise<void> {
-	await show(options, '/maintenance', { node, minutes: options.minutes }, renderMaintenance);
+interface MaintenanceOptions extends CommonOptions {
+	readonly minutes: number;
+	/** True if the option has no address. */
+	readonly software?: string | true;
+	readonly fullNode?: string | true;
+	readonly miner?: ActorId;
+}
+
+export async function maintenance(options: MaintenanceOptions, node: string | undefined): Promise<void> {
+	const { minutes, miner } = options;
+	const [software, fullNode] = [options.software, options.fullNode].map((host) => (host === true ? 'all' : host));
+	const advice = 'For example: `poster-node maintenance --software --miner f01000 --minutes 5`.';
+	if ([node, software, fullNode].filter((one) => one !== undefined).length !== 1)
+		throw new PosterError('usage', 'give exactly one of: a member, --software and --full-node', { advice });
+	if (miner !== undefined && node !== undefined)
+		throw new PosterError('usage', '--miner applies only to --software and --full-node', { advice });
+	const query = { node, software, fullNode, miner: addressOf(miner), minutes };
+	await show(options, '/maintenance', query, renderMaintenance).catch((error: unknown) => {
+		if (node !== undefined || !isPosterError(error, 'control-request')) throw error;
+		throw new PosterError('control-not-found', 'the running node answers only for members', {
+			advice: 'It runs a release before 0.11. Restart it with this release, or ask an upgraded member.',
+		});
+	});
 }
 
 function addressOf(miner: ActorId | undefined): string | undefined {

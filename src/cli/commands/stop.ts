@@ -90,7 +90,13 @@ async function watchFailures(events: AsyncIterable<ControlEvent>): Promise<numbe
 
 async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {
 	try {
-		const warning = stopWarning(await node.get('/maintenance', { node: id, minutes: 1 }));
+		const query = { node: id, minutes: 1 };
+		const report = await node.get('/maintenance', { ...query, onlyNode: true }).catch((error: unknown) => {
+			// A node before release 0.11 refuses that parameter, but never counts the programs on its machine.
+			if (!isPosterError(error, 'control-request')) throw error;
+			return node.get('/maintenance', query);
+		});
+		const warning = stopWarning(report);
 		if (warning !== null) printRemark(warning);
 	} catch (error) {
 		if (!isPosterError(error, 'plan-no-deadlines', 'member-unknown', 'control-not-found')) throw error;

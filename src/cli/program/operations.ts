@@ -36,9 +36,14 @@ export function addMaintenanceCommands(root: Command): void {
 		.option('--lose <node>', 'plan without this member, or without one of its slots, such as gpu-1/gpu-0', onlyOnce)
 		.option('--add <size>', 'plan with this much more raw storage', addedBytes)
 		.action(async (options) => (await import('../commands/reports.ts')).plan(options));
-	command(root, 'maintenance <node>', 'find the next interval in which no deadline needs a member', [
+	command(root, 'maintenance [node]', "find when a member's machine, the miner software or a full node can be down", [
 		'maintenance storage-1 --minutes 40',
+		'maintenance --software --minutes 5',
+		'maintenance --full-node 10.0.0.5 --minutes 10',
 	])
+		.option('--software [host]', 'ask about the miner software, or about its machine at this HOST or HOST:PORT')
+		.option('--full-node [host]', 'ask about all full nodes at once, or about the one at this HOST or HOST:PORT')
+		.option('--miner <address>', "without a host, ask only about this miner's software or full nodes", minerId)
 		.requiredOption('--minutes <count>', 'the downtime, including the restart', count(1, YEAR_MINUTES))
 		.action(async (node, options) => (await import('../commands/reports.ts')).maintenance(options, node));
 	command(root, 'reload', 'apply the edited config to the running node, as SIGHUP does', ['reload']).action(

@@ -66,7 +66,7 @@ export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	const independent = inScope(verdicts ?? [], scope).filter((verdict) => verdict.independent);
 	if (independent.length > 0)
 		parts.push(`The power of ${namesOf(independent)} does not depend on the provers of the mesh.`);
-	const text = [...parts, ...verdictLines(verdicts, scope)];
+	const text = [...parts, ...(report.notes ?? []).map(safeText), ...verdictLines(verdicts, scope)];
 	if (brief) return [...text, '', ...firstRows('Tightest deadlines', columns, byMargin), DETAIL_HINT].join('\n');
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
 	return [...(tightest === undefined ? [] : [renderTable(columns, due), '']), ...text].join('\n');
@@ -78,7 +78,7 @@ function verdictLines(verdicts: readonly Verdict[] | undefined, scope: Scope = {
 }
 
 function summaryLines(
-	{ lose, add, down, alarms, deadlines }: Omit<PlanReport, 'attached'>,
+	{ lose, add, down, alarms, deadlines }: PlanAnswer,
 	tightest: PlannedDeadline,
 ): readonly string[] {
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
@@ -116,16 +116,18 @@ function alarmLines(alarms: readonly string[]): readonly string[] {
 
 export function renderMaintenance(report: MaintenanceAnswer): string {
 	const { node, minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
+	const subject = subjectText(report);
+	const isMember = report.part !== 'software' && report.part !== 'full-node';
 	const lines: string[] = [];
 	if (interval === null) {
-		lines.push(`${node} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
+		lines.push(`${subject} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
 		if (longest !== null) lines.push(`The longest safe interval is ${intervalText(longest)}.`);
 	} else {
-		lines.push(`${node} can be down ${intervalText(interval)}.`);
+		lines.push(`${subject} can be down ${intervalText(interval)}.`);
 		const { endedBy } = interval;
 		lines.push(
 			endedBy === null
-				? 'No deadline needs it, as long as the other members stay up.'
+				? 'No deadline needs it, as long as everything else stays up.'
 				: `Then deadline ${endedBy.deadline} of ${endedBy.miner} needs it.`,
 		);
 	}
@@ -137,12 +139,17 @@ export function renderMaintenance(report: MaintenanceAnswer): string {
 		lines.push(`This allows for the recovery of ${countOf(awaitingRecovery, 'faulty sector')}.`);
 	if (soleSectors > 0)
 		lines.push(`Only it serves ${countOf(soleSectors, 'sector')}, so a block won during the downtime may be lost.`);
-	lines.push(...alarmLines(report.alarms));
+	lines.push(...(report.notes ?? []), ...alarmLines(report.alarms));
 	if (interval === null) lines.push(...fixesOf([report]));
-	else if (interval.startInMs > 0)
-		lines.push('The start is an estimate. Run this command again before you stop the node.');
-	else lines.push(`To stop it, run \`poster-node stop --drain\` on ${node}.`);
+	else if (interval.startInMs > 0) lines.push('The start is an estimate. Run this command again before you stop it.');
+	else if (isMember) lines.push(`To stop it, run \`poster-node stop --drain\` on ${node}.`);
 	return [...lines.map(safeText), ...verdictLines(report.verdicts)].join('\n');
+}
+
+function subjectText({ part, node }: MaintenanceAnswer): string {
+	const where = node === 'all' ? '' : ` at ${node}`;
+	if (part === 'software') return `The miner software${where}`;
+	return part === 'full-node' ? `The full node${where}` : node;
 }
 
 /** Null if the mesh does not need the node. */

@@ -1,5 +1,10 @@
-/** The cost of watching 1.3 million sectors, scattered over 48 deadlines and 20 storage nodes with 10 paths each. */
+/**
+ * The cost of watching 1.3 million sectors, scattered over 48 deadlines and 20 storage nodes with 10 paths each. It then
+ * times the verdicts and forecasts of a fleet.
+ */
+
 import { holder, localMiners, partition } from '../../support/local-miners.ts';
+import { FLEET_TASKS } from './judged-fleet.ts';
 
 const SECTORS = 1_300_000;
 const every = (step: number, first: number) =>
@@ -32,7 +37,7 @@ function cpuMs() {
 	return (user + system) / 1000;
 }
 
-async function measure(what: string, epochs: number) {
+async function timeTurns(task: () => unknown) {
 	const before = cpuMs();
 	let last = before;
 	let longest = 0;
@@ -42,13 +47,18 @@ async function measure(what: string, epochs: number) {
 		sampler = setImmediate(sample);
 	};
 	let sampler = setImmediate(sample);
-	miners.inputs.partitionCalls = 0;
-	await miners.pass(epochs);
+	await task();
 	await new Promise(setImmediate);
 	clearImmediate(sampler);
+	return { total: last - before, longest };
+}
+
+async function measure(what: string, epochs: number) {
+	miners.inputs.partitionCalls = 0;
+	const { total, longest } = await timeTurns(() => miners.pass(epochs));
 	const row = {
 		what,
-		cpuMsPerEpoch: Math.round((last - before) / epochs),
+		cpuMsPerEpoch: Math.round(total / epochs),
 		longestTurnCpuMs: Math.round(longest),
 		partitionCallsPerEpoch: miners.inputs.partitionCalls / epochs,
 		atRisk: miners.report().summary.atRisk,
@@ -60,3 +70,13 @@ await measure('start', 1);
 await measure('no change', 20);
 holders[0].reachable = false;
 await measure('a storage node goes down', 1);
+
+const RUNS = 7;
+for (const [what, task] of Object.entries(FLEET_TASKS)) {
+	const runs = [];
+	for (let run = 0; run < RUNS; run++) runs.push(await timeTurns(task));
+	const { total, longest } = runs.sort((a, b) => a.longest - b.longest)[RUNS >> 1];
+	process.stdout.write(
+		`${JSON.stringify({ what, cpuMs: Math.round(total), longestTurnCpuMs: Math.round(longest) })}\n`,
+	);
+}

@@ -27,7 +27,7 @@ test("a member's name cannot control the terminal or start a line", async () => 
 		renderHistory(history),
 		historyCsv(history),
 		renderPlan(plan(situation, { lose: name })),
-		renderMaintenance(await maintenance(systemClock, situation, name, 5)),
+		renderMaintenance(await maintenance(systemClock, situation, { node: name, minutes: 5 })),
 	]) {
 		assert.match(text, / forged/);
 		for (const raw of ['\u001b[2J', '\u009b', '\u202e', '\r', '\nforged']) assert.ok(!text.includes(raw), text);

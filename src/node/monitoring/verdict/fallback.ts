@@ -27,14 +27,3 @@ export function handBackDoubt(path: MinerPath): Unknown | undefined {
 	if (alarm === undefined || fallbackOf(path, []) !== 'in-use') return undefined;
 	return unknown('no-adapter', alarm.detail, alarm.fix);
 }
-
-/**
- * True if the adapters have disconnected, and lotus-miner is known to have another prover. The time left then does
- * not depend on the mesh's proof times.
- */
-export function usesKnownFallback(path: MinerPath): boolean {
-	return path.attached().some(({ needsWindow, provesItself, hasLeft, setup: { window } }) => {
-		const isKnown = window.hasBuiltin === true || window.otherWorkers > 0;
-		return needsWindow && provesItself && hasLeft && isKnown;
-	});
-}

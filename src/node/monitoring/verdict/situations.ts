@@ -17,6 +17,7 @@ import type { MemberDirectory } from '../observations/members/members.ts';
 import { probedMachines } from '../observations/miner-software/machines.ts';
 import { skippedSectorsIn } from '../observations/miner-software/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probe-results.ts';
+import { usualMargin } from '../observations/miner-software/usual-time.ts';
 import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import type { Situation } from './path/situation.ts';
@@ -56,6 +57,7 @@ export function situations(
 				new Map(evidenceByAddress.get(minerAddress(miner))?.map(({ author, value }) => [author, value])),
 			]),
 		);
+		const summaries = health.summaries();
 		const listed = members.list();
 		return {
 			epoch: core.epoch(),
@@ -70,13 +72,17 @@ export function situations(
 			hasPassedProbe: passedProbesIn(values),
 			probedMachines: (miner) => probedMachines(values, listed, miner),
 			skippedSectors: skippedSectorsIn(values),
-			summaries: health.summaries(),
+			summaries,
 			gatherMs: gather.ms,
 			proofsMade: (miner, close, filter) => {
 				storedProofs ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
 				const all = storedProofs.get(`post/${miner}/${close}`) ?? [];
 				const counted = filter?.withoutSkips ? all.filter(({ result }) => result.skipped.size === 0) : all;
 				return new Set(counted.map(({ item }) => item.partition)).size;
+			},
+			usualMargin: (miner, deadline) => {
+				const summary = summaries.find(({ minerId }) => minerId === miner);
+				return summary && usualMargin(history, summary, deadline);
 			},
 			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};

@@ -12,10 +12,8 @@ import type { Incident } from '../alarms/incident.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { Verdict } from './api.ts';
 import type { MinerPath } from './path/miner-path.ts';
-import { dueSectors, hidesSectors, holdersHitBy, TimeLeft } from './time-left.ts';
-
-/** A judgment asks for the time left of each incident of a miner. They share one `TimeLeft`, to save work. */
-const TIME_LEFT_CACHE = new WeakMap<MinerPath, TimeLeft>();
+import { dueSectors } from './planning/windows.ts';
+import { epochsLeftFor, hidesSectors, holdersHitBy } from './time-left.ts';
 
 /** The most power and the least time of any cause. `lostSectors` is Infinity if the causes stop all proofs. */
 export function stakesOf(
@@ -23,12 +21,12 @@ export function stakesOf(
 	epoch: number,
 	causes: readonly Incident[],
 	lostSectors: number,
+	hasRescue = false,
 ): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
 	const { summary, situation } = path;
 	const knowsDeadlines = summary !== undefined && epoch >= 0;
-	if (knowsDeadlines && TIME_LEFT_CACHE.get(path)?.epoch !== epoch)
-		TIME_LEFT_CACHE.set(path, new TimeLeft(path, summary, epoch));
-	const epochsLeft = TIME_LEFT_CACHE.get(path)?.epochsFor(causes, lostSectors === Infinity) ?? null;
+	const stopsAll = lostSectors === Infinity;
+	const epochsLeft = knowsDeadlines ? epochsLeftFor(path, epoch, { causes, stopsAll, hasRescue }) : null;
 	return {
 		powerBytes: powerOf(path, causes, lostSectors) || null,
 		epochsLeft,

@@ -8,7 +8,7 @@ import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import type { CheckedSector, CheckProgress } from '../../monitoring/observations/sectors/reports.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
-import type { NextDeadline } from '../../monitoring/verdict/planning/forecast.ts';
+import type { NextDeadline } from '../../monitoring/verdict/planning/windows.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { SlotTimes } from '../../proving/prover/proof-times.ts';
 import type { ClaimDetail } from '../claims/attempts.ts';

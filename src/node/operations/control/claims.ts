@@ -10,7 +10,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { rowKey } from '../../monitoring/observations/history/row.ts';
 import type { Monitors } from '../../monitoring/start.ts';
-import { nextDeadline } from '../../monitoring/verdict/planning/forecast.ts';
+import { nextDeadline } from '../../monitoring/verdict/planning/windows.ts';
 import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
 import type { ClaimRow, ClaimsReport } from './api.ts';

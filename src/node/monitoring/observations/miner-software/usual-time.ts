@@ -13,7 +13,7 @@ import type { ChallengeView } from '../../../../core/api.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { History } from '../history/history.ts';
 import { rowKey } from '../history/row.ts';
-import type { MinerState } from '../sectors/api.ts';
+import type { DeadlineSummary, MinerState, MinerSummary } from '../sectors/api.ts';
 
 /** The comparison uses at most this many deadlines, from at most this many proving periods. */
 const RECENT_DEADLINES = 48;
@@ -36,24 +36,69 @@ export interface Landing {
 	readonly marginEpochs: number;
 }
 
+/** The deadline for which comparable ones are wanted. */
+interface Search {
+	readonly miner: string;
+	readonly partitions: number;
+	readonly dueSectors: number;
+	/** The search begins before this deadline. */
+	readonly before: { readonly deadline: number; readonly close: number };
+	readonly windowEpochs: number;
+	/** The number of partitions in each of the miner's deadlines. */
+	readonly sizes: readonly number[];
+}
+
 /** The recent deadlines that were about as large as the open one, or larger. The newest comes first. */
 export function recentLandings(
 	history: Pick<History, 'get'>,
 	{ current, deadlines }: MinerState,
 	{ challenge, due }: ChallengeView,
 ): readonly Landing[] {
-	const miner = minerAddress(challenge.miner);
-	const dueSectors = due.reduce((sum, { sectorCount }) => sum + sectorCount, 0);
-	const searched = RECENT_PERIODS * deadlines.length;
+	return findLandings(history, {
+		miner: minerAddress(challenge.miner),
+		partitions: due.length,
+		dueSectors: due.reduce((sum, { sectorCount }) => sum + sectorCount, 0),
+		before: challenge,
+		windowEpochs: current.challengeWindow,
+		sizes: deadlines.map(({ partitions }) => partitions.length),
+	});
+}
+
+/** The epochs that the miner software usually leaves of a deadline like this one. Undefined if it has proven none. */
+export function usualMargin(
+	history: Pick<History, 'get'>,
+	{ miner, deadlines, currentDeadline }: MinerSummary,
+	{ index, open, close, duePartitions, live, faulty, recovering }: DeadlineSummary,
+): number | undefined {
+	const current = deadlines[currentDeadline];
+	if (current === undefined) return undefined;
+	// The open deadline counts once all its proofs have landed.
+	const ahead = Number(current.provenPartitions >= current.duePartitions);
+	const landings = findLandings(history, {
+		miner,
+		partitions: duePartitions,
+		dueSectors: live - faulty + recovering,
+		before: { deadline: currentDeadline + ahead, close: current.close + ahead * (close - open) },
+		windowEpochs: close - open,
+		sizes: deadlines.map(({ partitions }) => partitions),
+	});
+	return landings.length === 0 ? undefined : usualOf(landings, index);
+}
+
+function findLandings(history: Pick<History, 'get'>, search: Search): readonly Landing[] {
+	const { miner, partitions, dueSectors, before, windowEpochs, sizes } = search;
+	const searched = RECENT_PERIODS * sizes.length;
 	const landings: Landing[] = [];
 	for (let back = 1; back <= searched && landings.length < RECENT_DEADLINES; back++) {
-		const deadline = (challenge.deadline + searched - back) % deadlines.length;
-		const close = challenge.close - back * current.challengeWindow;
-		const rows = (deadlines[deadline]?.partitions ?? [])
+		const deadline = (before.deadline + searched - back) % sizes.length;
+		const close = before.close - back * windowEpochs;
+		const size = sizes[deadline] ?? 0;
+		if (size === 0 || size < partitions) continue;
+		const rows = Array.from({ length: size })
 			.flatMap((_, partition) => history.get(rowKey({ work: '', kind: 'post', miner, close, partition })) ?? [])
 			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);
-		const isSmaller = rows.length < due.length || sectors < SIMILAR_SHARE * dueSectors;
+		const isSmaller = rows.length < Math.max(1, partitions) || sectors < SIMILAR_SHARE * dueSectors;
 		if (isSmaller) continue;
 		landings.push({ deadline, marginEpochs: Math.min(...rows.flatMap((row) => row.marginEpochs ?? [])) });
 	}
@@ -63,14 +108,21 @@ export function recentLandings(
 /** The number of epochs before the close from which a missing proof of `deadline` is late. */
 export function lateEpochsLeft(landings: readonly Landing[], deadline: number): number {
 	if (landings.length < MIN_DEADLINES) return limits.atRiskEpochs;
-	const slowestFirst = landings.map(({ marginEpochs }) => marginEpochs).sort((a, b) => a - b);
-	const slowest = slowestFirst[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
-	// One deadline can be slow every day, for example because its sectors are on a slow disk.
-	const lastTime = landings.find((landing) => landing.deadline === deadline)?.marginEpochs ?? slowest;
-	const usual = Math.min(slowest, lastTime);
+	const usual = usualOf(landings, deadline);
 	// A later page leaves less time for a rescue. So most deadlines must have been slow, and not only a few.
-	const median = slowestFirst[Math.floor(landings.length / 2)] as number;
+	const median = slowestFirst(landings)[Math.floor(landings.length / 2)] as number;
 	const isAlwaysSlow = median - SLOW_MINER_LATE_EPOCHS < limits.atRiskEpochs;
 	if (isAlwaysSlow) return Math.max(usual - SLOW_MINER_LATE_EPOCHS, limits.marginEpochs);
 	return Math.max(usual - LATE_EPOCHS, limits.atRiskEpochs);
+}
+
+function usualOf(landings: readonly Landing[], deadline: number): number {
+	const slowest = slowestFirst(landings)[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
+	// One deadline can be slow every day, for example because its sectors are on a slow disk.
+	const lastTime = landings.find((landing) => landing.deadline === deadline)?.marginEpochs ?? slowest;
+	return Math.min(slowest, lastTime);
+}
+
+function slowestFirst(landings: readonly Landing[]): readonly number[] {
+	return landings.map(({ marginEpochs }) => marginEpochs).sort((a, b) => a - b);
 }

@@ -12,7 +12,7 @@ import type { Member } from '../../observations/members/members.ts';
 import type { SoftwareMachine } from '../../observations/miner-software/machines.ts';
 import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
-import type { MinerSummary } from '../../observations/sectors/api.ts';
+import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 
 /** A snapshot of the running mesh. */
 export interface Situation {
@@ -37,6 +37,8 @@ export interface Situation {
 	skippedSectors(miner: ActorId): Bitfield;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
+	/** The epochs that the miner software usually leaves of such a deadline. Undefined until it has proven one. */
+	usualMargin(miner: ActorId, deadline: DeadlineSummary): number | undefined;
 	/** What the member has rehearsed for the miner. */
 	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
 }

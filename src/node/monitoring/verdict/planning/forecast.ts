@@ -1,211 +1,113 @@
 /**
- * Lays out the coming deadlines of all miners, and finds what would go wrong in each with a given set of members. It
- * combines the times for proving (schedule.ts) and for reading (reading.ts).
+ * The one forecast: without some parts, what is the last epoch at which each deadline can still be saved?
+ * docs/development/forecast.md has the rules and worked examples.
  *
- * Invariant: all miners are forecast together, because they compete for the same slots and disks.
+ * A missing part holds up one step of a deadline, and this file times the steps. outlook.ts finds what a deadline lacks.
+ * needs.ts finds the steps that an absent part holds up, and ../time-left.ts those that a fault does.
  *
- * Example: a deadline has 36 minutes from its challenge to the safety margin. Its one proof takes 5 minutes. If its
- * sectors are read after 20 minutes, 11 are to spare. If reading takes 33, it has the problem `slow-storage`.
+ * Invariant: a part that works again by its last epoch leaves the whole safety margin for the message.
+ *
+ * Example: a deadline closes at 1060, and its proofs take 15 epochs. The margin is 8, and a part needs 2 to resume. The
+ * last epoch is 1035 for `proving`, and 1050 for `sending`.
  */
-import { minerAddress } from '../../../../codec/chain/address.ts';
-import { PosterError } from '../../../../domain/errors.ts';
-import { type ActorId, actorId } from '../../../../domain/ids.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { minersText } from '../../../../text/lists.ts';
-import type { Member } from '../../observations/members/members.ts';
-import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { holdersOf, sectorsLostWith, sharedSectors } from '../../observations/sectors/holders.ts';
-import { isSubmitting, type Situation } from '../path/situation.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+import type { Situation } from '../path/situation.ts';
+import { type Absence, NOTHING } from './absence.ts';
+import { memoize } from './memoize.ts';
+import { MeshTime } from './mesh-time.ts';
 import { PlannedPath } from './planned-path.ts';
-import type { Misfit, Problem } from './problems.ts';
-import { type Reading, ReadSchedule } from './reading.ts';
-import { type Demand, type Finish, schedule, slotsOf } from './schedule.ts';
+import { ReadSchedule } from './reading.ts';
+import { SoftwareTime } from './software-time.ts';
+import { type Window, windowsOf } from './windows.ts';
 
-/** One occurrence of a deadline. */
-export interface Window extends Demand {
-	readonly summary: DeadlineSummary;
-	readonly challenge: number;
-	readonly open: number;
-	readonly close: number;
-	/** The first epoch in which the deadline needs its members. */
-	readonly neededFrom: number;
-	/** Partitions whose proofs are not on chain yet. */
-	readonly partitions: number;
-}
+/** A part that returns needs this long to start, and to be found by the members. The current epoch may be almost over. */
+export const RESUME_EPOCHS = 2;
 
-/** The outcome of one window. `window` and `proving` are references, because copying thousands of them is slow. */
-export interface Forecast extends Misfit {
-	readonly window: Window;
-	readonly proving: Finish;
-	/** Includes the wait for slow storage. Null without a slot. */
-	readonly endMs: number | null;
-	/** The time between the last proof and the safety margin before the close. */
-	readonly spareMs: number | null;
-	/** Those of `lostSectors` that are stored on several nodes. The summary does not say which, so a copy may remain. */
-	readonly doubtfulSectors: number;
-}
+export type Step =
+	/** Finished proofs wait for their message. */
+	| 'sending'
+	/** The mesh starts no proof, and none is sent. */
+	| 'proving'
+	/** The mesh goes on with the slots that work. */
+	| 'slots'
+	/** The mesh waits for sectors, and holds the proofs that skip them. */
+	| 'reading'
+	/** The mesh sends its proofs at the opening, without the few sectors that it lacks. */
+	| 'early-reading'
+	/** The miner software does nothing, and catches up when it is back. */
+	| 'software'
+	/** The miner software tries once, when it starts on the deadline. */
+	| 'start';
 
-export interface NextDeadline {
-	readonly miner: string;
-	readonly deadline: number;
-	readonly partitions: number;
-	/** Proving starts at the challenge. */
-	readonly challengeInMs: number;
-	readonly openInMs: number;
-}
+/** Describes one snapshot. It computes only what it is asked, and remembers that. */
+export class Forecast {
+	readonly situation: Situation;
+	readonly absence: Absence;
+	/** By close. */
+	readonly windows: readonly Window[];
+	readonly mesh: MeshTime;
+	readonly software: SoftwareTime;
+	readonly pathOf = memoize((miner: ActorId): PlannedPath => new PlannedPath(this.situation, miner, this.absence));
+	readonly #reads: ReadSchedule;
 
-type Calendar = Pick<Situation, 'epoch' | 'epochMs' | 'summaries' | 'gatherMs' | 'proofsMade'>;
+	constructor(situation: Situation, absence = NOTHING, windows = windowsOf(situation)) {
+		this.situation = situation;
+		this.absence = absence;
+		this.windows = windows;
+		this.mesh = new MeshTime(situation, windows, this.pathOf);
+		this.software = new SoftwareTime(windows, this.pathOf);
+		this.#reads = new ReadSchedule(situation.members.map(({ name }) => name));
+	}
 
-/** Three occurrences of each deadline, so that every gap between two deadlines appears in full. */
-export function windowsOf(calendar: Calendar): readonly Window[] {
-	const { epoch, epochMs, summaries, gatherMs } = calendar;
-	return summaries.flatMap(({ minerId, proofType, provingPeriod, deadlines }) =>
-		deadlines.flatMap((summary) => {
-			const miner = actorId(minerId);
-			const firstPeriod = Math.max(0, Math.floor((epoch - summary.close) / provingPeriod) + 1);
-			return [firstPeriod, firstPeriod + 1, firstPeriod + 2].map((periods): Window => {
-				const shift = periods * provingPeriod;
-				const challenge = summary.challenge + shift;
-				const open = summary.open + shift;
-				const close = summary.close + shift;
-				const partitions = Math.max(0, summary.duePartitions - (shift === 0 ? summary.provenPartitions : 0));
-				const unproven = summary.duePartitions - (challenge <= epoch ? calendar.proofsMade(miner, close) : 0);
-				const proofs = Math.max(0, Math.min(partitions, unproven));
-				const startMs = Math.max(0, (challenge - epoch) * epochMs + gatherMs);
-				const closeMs = (close - epoch) * epochMs;
-				return {
-					miner,
-					proofType,
-					summary,
-					partitions,
-					proofs,
-					challenge,
-					open,
-					close,
-					neededFrom: challenge,
-					startMs,
-					closeMs,
-				};
-			});
-		}),
-	);
-}
+	/** The last epoch by which the part that holds up the step must be back. Infinity if the window can do without it. */
+	lastEpoch(window: Window, step: Step): number {
+		return window.partitions === 0 ? Infinity : this.#latestStart(window, step) - RESUME_EPOCHS;
+	}
 
-/** The first deadline with partitions whose challenge is still ahead. */
-export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summaries'>): NextDeadline | null {
-	const { epoch, epochMs } = known;
-	const [next] = windowsOf({ ...known, gatherMs: 0, proofsMade: () => 0 })
-		.filter(({ challenge, partitions }) => challenge > epoch && partitions > 0)
-		.sort((a, b) => a.challenge - b.challenge);
-	if (next === undefined || epoch < 0) return null;
-	return {
-		miner: minerAddress(next.miner),
-		deadline: next.summary.index,
-		partitions: next.partitions,
-		challengeInMs: (next.challenge - epoch) * epochMs,
-		openInMs: (next.open - epoch) * epochMs,
-	};
-}
+	/** Sentences about what the mesh does not know of the absent parts. */
+	unknowns(): readonly string[] {
+		const { absence, situation } = this;
+		return [...new Set([...absence.unknown, ...situation.miners.flatMap((miner) => absence.software(miner).unknown)])];
+	}
 
-/**
- * Forecasts each window without the member `lost`, and without those that are down or draining. The results are
- * ordered by close, and computed as the iterator advances.
- */
-export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): IteratorObject<Forecast> {
-	const { epoch, epochMs, summaries } = situation;
-	const paths = summaries.map(({ minerId }) => new PlannedPath(situation, actorId(minerId), lost));
-	const miners = new Map(paths.map((path) => [path.miner, resourcesOf(path)]));
-	const present = situation.members.filter((member) => member.state === 'up' && member !== lost);
-	const reads = new ReadSchedule(present.map(({ name }) => name));
-	return schedule(windows, slotsOf(present, paths), epochMs).map(([window, proving]) => {
-		const { partitions, proofs, summary, challenge, closeMs } = window;
-		const { minerSummary, absent, missingServices } = miners.get(window.miner) as MinerResources;
-		const limitMs = closeMs - limits.marginEpochs * epochMs;
+	#latestStart(window: Window, step: Step): number {
+		const { miner, challenge, open, close } = window;
+		const margin = close - limits.marginEpochs;
+		// Work that does not fit at all gains nothing from a part that is back before its start.
+		const start = challenge + this.pathOf(miner).requestEpochs();
+		switch (step) {
+			case 'sending':
+				return margin;
+			case 'proving':
+				return Math.max(start, Math.min(margin, this.mesh.latestStart(window, 'unproven')));
+			case 'slots':
+				return Math.max(start, this.mesh.latestStart(window, 'late'));
+			case 'reading':
+				return Math.max(start, this.#latestRead(window, margin));
+			case 'early-reading':
+				return Math.max(start, this.#latestRead(window, open));
+			case 'software':
+				return this.pathOf(miner).requesters().length > 0
+					? this.#latestStart(window, 'proving')
+					: this.software.latestStart(window);
+			case 'start':
+				return this.software.start(window);
+		}
+	}
+
+	/** When the sectors must be readable, for their proofs to be ready at `end`. */
+	#latestRead(window: Window, end: number): number {
+		const { miner, summary, close } = window;
+		const proofs = this.mesh.count(window, 'incomplete');
+		if (proofs === 0) return Infinity;
+		const provingEpochs = close - limits.marginEpochs - this.mesh.latestStart(window, 'incomplete');
 		const scale = proofs / Math.max(1, summary.duePartitions);
-		const reading = reads.place(minerSummary, {
-			summary,
-			scale,
-			closeMs,
-			startMs: Math.max(0, (challenge - epoch) * epochMs),
-		});
-		// The last proof starts when the last sector has been read.
-		const readEndMs = reading === undefined ? 0 : reading.endMs + proving.proofMs;
-		const endMs = proving.endMs === null ? null : Math.max(proving.endMs, readEndMs);
-		const spareMs = endMs === null || proofs === 0 ? null : limitMs - endMs;
-		const doubtfulSectors = absent.length > 1 ? sharedSectors(summary) : 0;
-		const lostSectors = partitions === 0 ? 0 : summary.atRisk + sectorsLostWith(summary, absent);
-		const isProvingLate = proofs > 0 && (proving.endMs ?? 0) > limitMs;
-		const isReadingLast = reading !== undefined && readEndMs > Math.max(limitMs, proving.endMs ?? 0);
-		// If one proof alone takes too long, any read looks late, but faster storage would not help. The storage is then
-		// blamed only if the reading itself exceeds the limit.
-		const fitsOneProof = window.startMs + proving.proofMs <= limitMs;
-		const isProofTooLong = isProvingLate && !fitsOneProof;
-		const isReadingLate = isReadingLast && (!isProofTooLong || reading.endMs > limitMs);
-		const problems: Problem[] = [];
-		if (endMs === null) problems.push('no-prover');
-		if (isProvingLate) problems.push('too-slow');
-		if (isReadingLate) problems.push('slow-storage');
-		if (lostSectors > 0) problems.push('sectors-lost');
-		if (partitions > 0) problems.push(...missingServices);
-		const slowStorage = isReadingLate ? withoutEnd(reading) : null;
-		return { window, proving, endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems };
-	});
-}
-
-function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] {
-	return path;
-}
-
-/** What is the same for all windows of a miner. */
-interface MinerResources {
-	readonly minerSummary: MinerSummary;
-	/** The names of the storage nodes that have its sectors but cannot serve them. */
-	readonly absent: readonly string[];
-	/** The chain node, submitter or adapter that it needs and lacks. */
-	readonly missingServices: readonly Problem[];
-}
-
-function resourcesOf(path: PlannedPath): MinerResources {
-	const { situation, miner } = path;
-	const minerSummary = path.summary as MinerSummary;
-	const isServing = (holder: string): boolean =>
-		situation.members.some((member) => member.name === holder && path.can(member, 'storage'));
-	const missingServices: Problem[] = [];
-	if (path.needsChain() && path.inRole('chain').length === 0) missingServices.push('no-chain');
-	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) missingServices.push('no-submitter');
-	if (path.lacksAdapter()) missingServices.push('no-adapter');
-	return { minerSummary, absent: holdersOf(minerSummary).filter((holder) => !isServing(holder)), missingServices };
-}
-
-/** What goes wrong for a miner that no chain node follows. Any of its storage nodes may hold a sector's only copy. */
-export function attachedProblems(path: PlannedPath): readonly Problem[] {
-	const problems: Problem[] = [];
-	if (path.bestSlot() === 'none') problems.push('no-prover');
-	if (path.members('storage').some((member) => !path.can(member, 'storage'))) problems.push('sectors-lost');
-	if (path.lacksAdapter()) problems.push('no-adapter');
-	return problems;
-}
-
-/**
- * Throws `plan-no-deadlines` if a miner's deadlines are unknown, because a forecast without its load would promise
- * too much. The miners in `except` are checked with `attachedProblems` instead.
- */
-export function requireDeadlines({ epoch, miners, summaries }: Situation, except: readonly ActorId[]): void {
-	const unread = miners.filter(
-		(miner) => !except.includes(miner) && (epoch < 0 || !summaries.some(({ minerId }) => minerId === miner)),
-	);
-	if (unread.length === 0) return;
-	throw new PosterError('plan-no-deadlines', `the deadlines of ${minersText(unread.map(minerAddress))} are not known`, {
-		advice: 'A chain node of this release must read them first. Check `poster-node nodes` and `poster-node status`.',
-	});
-}
-
-export function findMember({ members }: Situation, wanted: string): Member {
-	const member =
-		members.find(({ id, name }) => id === wanted || name === wanted) ??
-		members.find(({ name }) => name.toLowerCase() === wanted.trim().toLowerCase());
-	if (member !== undefined) return member;
-	throw new PosterError('member-unknown', `the roster has no member "${wanted}"`, {
-		advice: '`poster-node nodes` lists the names.',
-	});
+		const readMs = this.#reads.aloneMs(this.pathOf(miner).summary as MinerSummary, summary, scale);
+		// The proving time includes the usual wait for the first sectors. Slow storage makes that wait longer.
+		const { gatherMs, epochMs } = this.situation;
+		const slowEpochs = Math.round(Math.max(0, readMs - gatherMs) / epochMs);
+		return Math.min(end - provingEpochs - slowEpochs, close - limits.doubtfulEpochs);
+	}
 }

@@ -4,29 +4,27 @@
  * Invariant: the given snapshot is not changed. A lost slot is removed from a copy.
  *
  * Example: `prover-1/gpu-0` gives a snapshot in which prover-1 lacks the slot `gpu-0-device-0`. `prover-1` gives the
- * same snapshot as before, and the member for the forecast to leave out.
+ * same snapshot as before, and the member's machine for the forecast to leave out.
  */
 import { PosterError } from '../../../../domain/errors.ts';
-import type { Member } from '../../observations/members/members.ts';
 import type { Situation } from '../path/situation.ts';
-import { findMember } from './forecast.ts';
+import { type Absence, findMember, machineOf, NOTHING } from './absence.ts';
 
-export interface Loss {
+export interface PlannedLoss {
 	/** `member` or `member/slot`. */
 	readonly name: string;
 	/** Without the lost slot. */
 	readonly situation: Situation;
-	/** Undefined if only a slot is lost. */
-	readonly member: Member | undefined;
+	readonly absence: Absence;
 }
 
 /** Throws `member-unknown` or `slot-unknown`. */
-export function lossOf(situation: Situation, wanted: string): Loss {
+export function lossOf(situation: Situation, wanted: string): PlannedLoss {
 	const slash = wanted.lastIndexOf('/');
 	const namesMember = slash < 0 || situation.members.some(({ name }) => name === wanted);
 	if (namesMember) {
 		const member = findMember(situation, wanted);
-		return { name: member.name, situation, member };
+		return { name: member.name, situation, absence: machineOf(situation, member) };
 	}
 	const owner = findMember(situation, wanted.slice(0, slash));
 	const slot = wanted.slice(slash + 1);
@@ -41,5 +39,5 @@ export function lossOf(situation: Situation, wanted: string): Loss {
 	const isKept = ({ name }: { readonly name?: string | undefined }): boolean => name !== lost;
 	const rest = { ...profile, slots: profile.slots.filter(isKept), reserves: profile.reserves?.filter(isKept) };
 	const members = situation.members.map((member) => (member === owner ? { ...owner, profile: rest } : member));
-	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, member: undefined };
+	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, absence: NOTHING };
 }

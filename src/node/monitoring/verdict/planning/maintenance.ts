@@ -1,156 +1,176 @@
 /**
- * Answers `maintenance`: when can this member be switched off? It forecasts the deadlines without the member, and
- * looks for a gap between those that would then fail.
+ * Answers `maintenance`: when can a machine, the miner software or a full node be down? It forecasts the deadlines
+ * without that part, and picks a gap between those that need it.
  *
- * Invariant: an interval never overlaps a deadline that needs the member, from its challenge until its messages
- * should be confirmed.
+ * Invariant: an interval begins now only on facts, such as a finished or landed proof. A later start is an estimate.
  *
- * Example: it is epoch 900, and store-1 has the only copy of sectors whose challenge is at 980. The first gap runs
- * from now to 979, which is 39.5 minutes. A request for 30 minutes gets that gap. One for 60 must wait until after
- * that deadline.
+ * Example: it is epoch 900, and store-1 has the only copy of sectors that lotus-miner reads at 981. The first gap runs
+ * from now to 979, which is 39.5 minutes. A request for 30 minutes gets that gap. One for 60 must wait until those
+ * proofs have landed.
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import { type Member, serves } from '../../observations/members/members.ts';
+import { minersText } from '../../../../text/lists.ts';
+import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { soleSectors } from '../../observations/sectors/holders.ts';
+import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/holders.ts';
+import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
-import {
-	attachedProblems,
-	type Forecast,
-	findMember,
-	forecast,
-	requireDeadlines,
-	type Window,
-	windowsOf,
-} from './forecast.ts';
-import { PlannedPath, seriousAlarms } from './planned-path.ts';
-import { PROBLEMS, type Problem } from './problems.ts';
+import { type Absence, NOTHING } from './absence.ts';
+import { Forecast } from './forecast.ts';
+import { type Gap, gapsBetween } from './gaps.ts';
+import { isCausedByAbsence, type Need, needsOf } from './needs.ts';
+import { attachedProblems, inTurns, type Outlook, outlooksOf } from './outlook.ts';
+import { type PlannedPath, seriousAlarms } from './planned-path.ts';
+import type { Problem } from './problems.ts';
+import { type Subject, type SubjectRequest, subjectOf } from './subject.ts';
+import { requireDeadlines, type Window, windowsOf } from './windows.ts';
 
 export interface Interval {
 	/** Zero means now. */
 	readonly startInMs: number;
 	readonly startWallMs: number;
-	/** This and `endedBy` are null if no deadline needs the member again. */
+	/** This and `endedBy` are null if no deadline needs the part again. */
 	readonly endWallMs: number | null;
 	readonly endedBy: { readonly miner: string; readonly deadline: number } | null;
 }
 
 export interface MaintenanceReport {
+	/** The member's name. For another part, its address or `all`. */
 	readonly node: string;
+	readonly part: Subject['part'];
 	readonly minutes: number;
 	/** The first interval that is long enough. */
 	readonly interval: Interval | null;
 	/** The longest interval, if none is long enough. */
 	readonly longest: Interval | null;
-	/** What goes wrong without the member at other times. */
+	/** What goes wrong without the part at other times. */
 	readonly problems: readonly Problem[];
 	/** Sectors that only this member serves. WinningPoSt can challenge them in any epoch. */
 	readonly soleSectors: number;
 	/** Faulty sectors that are declared recovered or have a usable copy. Their deadlines count as due. */
 	readonly awaitingRecovery: number;
-	/** The miners that need the member and are proven on request, which can come at any time. */
+	/** The miners that need the part and are proven on request, which can come at any time. */
 	readonly attached: readonly string[];
 	/** Other members that are down or draining. */
 	readonly down: readonly string[];
 	/** Alarms that are critical or that keep a member from being counted. */
 	readonly alarms: readonly string[];
-}
-
-/** A window that would have problems without the member. */
-interface Need {
-	readonly window: Window;
-	/** When its proofs end with the member's help. Null if the member may be needed until the close. */
-	readonly endMs: number | null;
-	readonly problems: readonly Problem[];
+	/** Sentences about blocks, and about what the mesh does not know. */
+	readonly notes: readonly string[];
 }
 
 const MINUTE_MS = 60_000;
-/** The forecast yields to the event loop after this many windows. Each miner has 144. */
-const WINDOWS_PER_TURN = 1024;
+/** Two proving periods show every gap between two deadlines in full. */
+const PERIODS = 2;
 
 export async function maintenance(
-	clock: Clock,
+	clock: Pick<Clock, 'nextTurn'>,
 	situation: Situation,
-	node: string,
-	minutes: number,
+	request: SubjectRequest & { readonly minutes: number },
 ): Promise<MaintenanceReport> {
-	const { epoch, summaries } = situation;
-	const member = findMember(situation, node);
+	const { epoch, epochMs, summaries } = situation;
+	const { minutes } = request;
+	const { part, name, absence, miners } = subjectOf(situation, request);
 	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
 	requireDeadlines(situation, onRequest);
+	const windows = windowsOf(situation, PERIODS)
+		.map((window) => withRecovery(window, epoch))
+		.filter(({ partitions }) => partitions > 0);
+	const forecast = new Forecast(situation, absence, windows);
+	const needs = await findNeeds(clock, forecast, miners);
 	const attached = onRequest
-		.map((miner) => ({
-			miner: minerAddress(miner),
-			problems: attachedProblems(new PlannedPath(situation, miner, member)).filter((one) =>
-				canSolve(member, one, miner),
-			),
-		}))
+		.filter((miner) => miners.includes(miner))
+		.map(forecast.pathOf)
+		.map((path) => ({ path, problems: attachedProblems(path).filter((one) => isCausedByAbsence(path, one)) }))
 		.filter(({ problems }) => problems.length > 0);
-	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
-	const without = await collectInTurns(clock, forecast(situation, windows, member));
-	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
-	const backlog = backlogOf(without);
-	const independent = new Set(situation.miners.filter((miner) => new PlannedPath(situation, miner).isIndependent()));
-	const needs: readonly Need[] = (await collectInTurns(clock, forecast(situation, windows)))
-		.map(({ window, endMs }, i) => ({
-			window,
-			// A miner that proves without the mesh needs only its disks, and may read them until the close.
-			endMs: independent.has(window.miner) ? null : endMs,
-			problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)).filter(
-				(problem) => !independent.has(window.miner) || PROBLEMS[problem].role === 'storage',
-			),
-		}))
-		.filter(({ problems }) => problems.length > 0)
-		.sort((a, b) => a.window.neededFrom - b.window.neededFrom);
-	// If a miner with unknown deadlines needs the member, no time is safe.
-	const gaps = attached.length > 0 ? [] : gapsBetween(situation, needs);
-	const interval = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS) ?? null;
-	const [longest = null] = interval === null ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a)) : [];
+
+	// A need that lies ahead comes back every day, also after the periods that we have looked at.
+	const recurs = needs.some(({ window }) => window.challenge > epoch);
+	// If a miner with unknown deadlines needs the part, no time is safe.
+	const gaps = attached.length > 0 ? [] : gapsBetween(epoch, needs).filter(({ end }) => end < Infinity || !recurs);
+	const lengthMs = ({ start, end }: Gap): number => (end - start) * epochMs;
+	const first = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS);
+	const longest = first === undefined ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a))[0] : undefined;
 	return {
-		node: member.name,
+		node: name,
+		part,
 		minutes,
-		interval,
-		longest,
-		down: situation.members.flatMap((other) => (other === member || other.state === 'up' ? [] : other.name)),
+		interval: intervalOf(situation, first),
+		longest: intervalOf(situation, longest),
+		down: situation.members.flatMap((other) => (other === absence.member || other.state === 'up' ? [] : other.name)),
 		alarms: seriousAlarms(situation.incidents),
-		problems: [...new Set([...needs, ...attached].flatMap(({ problems }) => problems))],
-		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member.name), 0),
+		problems: [...new Set([...needs.map(({ problem }) => problem), ...attached.flatMap(({ problems }) => problems)])],
+		soleSectors: summaries.reduce((sum, summary) => sum + soleSectorsOf(summary, absence), 0),
 		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + recoverableSectors(summary), 0),
-		attached: attached.map(({ miner }) => miner),
+		attached: attached.map(({ path }) => path.address),
+		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
 	};
 }
 
-/** `needs` must be ordered by the epoch from which they need the member. */
-function gapsBetween(situation: Situation, needs: readonly Need[]): Interval[] {
-	const { epoch, epochMs, wallMs } = situation;
-	const gaps: Interval[] = [];
-	let startInMs = 0;
-	for (const { window, endMs } of needs) {
-		// The current epoch may be almost over.
-		const endInMs = (window.neededFrom - epoch - 1) * epochMs;
-		const endedBy = { miner: minerAddress(window.miner), deadline: window.summary.index };
-		if (endInMs > startInMs)
-			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
-		startInMs = Math.max(startInMs, confirmedInMs(situation, window, endMs));
-	}
-	// If no future challenge needs the member, the last gap has no end.
-	if (needs.every(({ window }) => window.challenge <= epoch)) {
-		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
-	}
-	return gaps;
+async function findNeeds(
+	clock: Pick<Clock, 'nextTurn'>,
+	forecast: Forecast,
+	miners: readonly ActorId[],
+): Promise<readonly Need[]> {
+	const { situation, windows } = forecast;
+	const usual = await inTurns(clock, outlooksOf(new Forecast(situation, NOTHING, windows)));
+	const byWindow = outlooksOf(forecast).map((without, i) =>
+		miners.includes(without.window.miner) ? needsOf(forecast, without, usual[i] as Outlook) : [],
+	);
+	return (await inTurns(clock, byWindow)).flat().map((need) => {
+		const lastEpoch = Math.min(need.lastEpoch, recoveryEpoch(need.window, situation.epoch));
+		return { ...need, lastEpoch };
+	});
 }
 
-async function collectInTurns(clock: Clock, forecasts: Iterable<Forecast>): Promise<readonly Forecast[]> {
-	const all: Forecast[] = [];
-	for (const one of forecasts) {
-		if (all.length % WINDOWS_PER_TURN === 0) await clock.nextTurn();
-		all.push(one);
+function intervalOf({ epoch, epochMs, wallMs }: Situation, gap: Gap | undefined): Interval | null {
+	if (gap === undefined) return null;
+	const startInMs = (gap.start - epoch) * epochMs;
+	const start = { startInMs, startWallMs: wallMs + startInMs };
+	if (gap.endedBy === undefined) return { ...start, endWallMs: null, endedBy: null };
+	const { miner, summary } = gap.endedBy.window;
+	const endedBy = { miner: minerAddress(miner), deadline: summary.index };
+	return { ...start, endWallMs: wallMs + (gap.end - epoch) * epochMs, endedBy };
+}
+
+function soleSectorsOf(summary: MinerSummary, { member, hasDisks }: Absence): number {
+	if (member === undefined) return 0;
+	return hasDisks ? sectorsLostWithMachine(summary, member.name) : soleSectors(summary, member.name);
+}
+
+function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need | undefined): readonly string[] {
+	const notes = [...forecast.unknowns()];
+	const blockless = miners
+		.map(forecast.pathOf)
+		.filter(losesBlocks)
+		.map(({ address }) => address);
+	if (blockless.length > 0) notes.push(`${minersText(blockless)} may lose a block that is won during the downtime.`);
+	if (endedBy?.step === 'software') {
+		const { window } = endedBy;
+		const provesItself = forecast.pathOf(window.miner).requesters().length === 0;
+		if (provesItself && !forecast.software.isKnown(window))
+			notes.push(
+				'The mesh has not yet timed your miner software on a deadline of this size, so the interval ends before the opening.',
+			);
 	}
-	return all;
+	return notes;
+}
+
+/** True if WinningPoSt needs the absent part. Its sectors are reported apart. */
+function losesBlocks(path: PlannedPath): boolean {
+	const { absence, miner, situation } = path;
+	const { losesProver, losesFullNode, skippedSectors } = absence.software(miner);
+	if (losesProver || losesFullNode || skippedSectors > 0) return true;
+	const isOnlyOne = (members: readonly Member[]): boolean =>
+		members.some((one) => one === absence.member) &&
+		members.every((one) => one === absence.member || one.state !== 'up');
+	const dependent = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
+	if (dependent.length === 0) return false;
+	const provers = situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
+	return isOnlyOne(provers) || dependent.some(({ adapters }) => isOnlyOne(adapters.map(({ member }) => member)));
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
@@ -165,54 +185,17 @@ function recoverableSectors({
 }
 
 /**
- * Faulty sectors with a usable copy will be checked and declared before the fault cutoff, and then proven. So their
- * deadline may get more partitions, and it needs its members earlier.
+ * Faulty sectors with a usable copy are checked and declared in the challenge window before the fault cutoff. This is
+ * the last epoch before that work, or Infinity if the window has none ahead.
  */
-function withRecovery(window: Window, epoch: number): Window {
-	const { summary, open, close } = window;
+function recoveryEpoch({ summary, open, close }: Window, epoch: number): number {
 	const faultCutoff = summary.faultCutoff + close - summary.close;
-	if (recoverableSectors(summary) === 0 || faultCutoff <= epoch) return window;
-	const partitions = Math.min(summary.partitions, window.partitions + recoverableSectors(summary));
-	// The last checks and the declaration fall into the challenge window before the cutoff.
-	return { ...window, partitions, proofs: partitions, neededFrom: faultCutoff - (close - open) };
+	return recoverableSectors(summary) === 0 || faultCutoff <= epoch ? Infinity : faultCutoff - (close - open) - 1;
 }
 
-function lengthMs({ startWallMs, endWallMs }: Interval): number {
-	return (endWallMs ?? Infinity) - startWallMs;
-}
-
-/** The positions of the deadlines that are too slow, and of those that still run when such a deadline starts. */
-function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
-	const backlog = new Set<number>();
-	let fromMs = Infinity;
-	for (const [i, { problems, window, endMs }] of [...forecasts.entries()].reverse()) {
-		if (!problems.includes('too-slow') && (window.proofs === 0 || (endMs ?? 0) <= fromMs)) continue;
-		backlog.add(i);
-		fromMs = Math.min(fromMs, window.startMs);
-	}
-	return backlog;
-}
-
-function canSolve(member: Member, problem: Problem, miner: ActorId): boolean {
-	const { role } = PROBLEMS[problem];
-	return role === null ? Boolean(member.profile?.adapters?.length) : serves(member, role, miner);
-}
-
-/** Leaves out the problems that the member could not solve anyway. */
-function problemsWithout(
-	member: Member,
-	{ problems, window: { miner, summary }, doubtfulSectors }: Forecast,
-	isBacklog: boolean,
-): readonly Problem[] {
-	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
-	const hasSectors = member.state === 'down' || soleSectors(summary, member.name) + doubtfulSectors > 0;
-	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
-		(problem) => canSolve(member, problem, miner) && (problem !== 'sectors-lost' || hasSectors),
-	);
-}
-
-/** When the deadline's messages should be confirmed, plus the safety margin. */
-function confirmedInMs({ epoch, epochMs }: Situation, { open, closeMs }: Window, endMs: number | null): number {
-	const sentMs = Math.max(endMs ?? closeMs, (open + limits.submitDelayEpochs - epoch) * epochMs);
-	return Math.min(closeMs, sentMs + (limits.confirmationEpochs + limits.marginEpochs) * epochMs);
+/** Recovered sectors must be proven, so their deadline may get more partitions. */
+function withRecovery(window: Window, epoch: number): Window {
+	if (recoveryEpoch(window, epoch) === Infinity) return window;
+	const partitions = Math.min(window.summary.partitions, window.partitions + recoverableSectors(window.summary));
+	return { ...window, partitions, proofs: partitions };
 }

@@ -9,12 +9,14 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
-import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
-import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
+import { Forecast } from './forecast.ts';
 import { lossOf } from './loss.ts';
-import { PlannedPath, seriousAlarms } from './planned-path.ts';
+import { attachedProblems, outlooksOf } from './outlook.ts';
+import { seriousAlarms } from './planned-path.ts';
 import { type Misfit, type Problem, tightestFirst } from './problems.ts';
+import { requireDeadlines, type Window, windowsOf } from './windows.ts';
 
 export interface PlanRequest {
 	/** A member's name or peer id, optionally followed by `/` and one of its slots. */
@@ -52,6 +54,8 @@ export interface PlanReport {
 	readonly down: readonly string[];
 	/** Alarms that are critical or that keep a member from being counted. */
 	readonly alarms: readonly string[];
+	/** Sentences about what the mesh does not know of the lost machine. */
+	readonly notes: readonly string[];
 	readonly tightest: PlannedDeadline | null;
 	/** The next challenge of every deadline, by close. */
 	readonly deadlines: readonly PlannedDeadline[];
@@ -67,24 +71,18 @@ export interface PlanReport {
 export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
 	const loss = lose === undefined ? undefined : lossOf(current, lose);
 	const situation = loss?.situation ?? current;
-	const lost = loss?.member;
 	const { epoch, epochMs, members } = situation;
 	// Growth cannot be planned without the deadlines, so with `--add` every miner must have them.
 	const onRequest = addBytes === undefined ? situation.miners.filter((id) => isUnfollowed(situation, id)) : [];
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
-	const next = nextWindows(windows, epoch);
-	// Slots take the earliest close first, so a window that closes after all the listed ones cannot delay them.
-	const lastClose = next.values().reduce((last, { close }) => Math.max(last, close), -Infinity);
-	const relevant = windows.filter(({ close }) => close <= lastClose);
-	const forecasts = forecast(situation, relevant, lost)
-		.filter(({ window }) => next.has(window))
-		.toArray();
-	const watched = new Set(situation.miners.filter((id) => new PlannedPath(situation, id).isOnlyWatched()));
-	const deadlines = forecasts.map(
+	const forecast = new Forecast(situation, loss?.absence, windows);
+	const coming = [...outlooksOf(forecast)].filter(({ window }) => window.challenge > epoch);
+	const deadlines = coming.map(
 		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems: all }): PlannedDeadline => {
-			const problems = watched.has(window.miner) ? all.filter((problem) => problem !== 'no-prover') : all;
+			const isOnlyWatched = forecast.pathOf(window.miner).isOnlyWatched();
+			const problems = isOnlyWatched ? all.filter((problem) => problem !== 'no-prover') : all;
 			const { open, close, partitions } = window;
 			return {
 				miner: minerAddress(window.miner),
@@ -108,23 +106,24 @@ export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest)
 	const [tightest = null] = tightestFirst(deadlines);
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
-	const attached = onRequest
-		.map((id) => new PlannedPath(situation, id, lost))
-		.map((path) => ({
-			miner: path.address,
-			problems: attachedProblems(path),
-			...(path.bestSlot() === 'reserve' && { reserveOnly: true as const }),
-		}));
+	const attached = onRequest.map(forecast.pathOf).map((path) => ({
+		miner: path.address,
+		problems: attachedProblems(path),
+		...(path.bestSlot() === 'reserve' && { reserveOnly: true as const }),
+	}));
 	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
-	return { epoch, fits, lose: loss?.name ?? null, add, down, alarms, tightest, deadlines, attached };
-}
-
-/** The first window of each deadline whose challenge is still ahead. */
-function nextWindows(windows: readonly Window[], epoch: number): ReadonlySet<Window> {
-	const first = new Map<DeadlineSummary, Window>();
-	for (const window of windows)
-		if (window.challenge > epoch && !first.has(window.summary)) first.set(window.summary, window);
-	return new Set(first.values());
+	return {
+		epoch,
+		fits,
+		lose: loss?.name ?? null,
+		add,
+		down,
+		alarms,
+		tightest,
+		deadlines,
+		attached,
+		notes: forecast.unknowns(),
+	};
 }
 
 /** The windows after adding `bytes` of sectors to the miner `wanted`, or else to the largest miner. */

@@ -2,7 +2,7 @@
  * Decides which members and slots a plan can count on. It reads the same checks as the verdict, but accepts a part
  * that is only untested.
  *
- * Invariant: a plan never counts a member that is absent or has failed a check. If the plan takes a member away, the
+ * Invariant: a plan never counts a member that is absent or has failed a check. If the plan takes a part away, the
  * others must also have passed their rehearsal, because the operator may switch that machine off.
  *
  * Example: prover-2 has just restarted, and has not run its `spool` step yet. `plan` counts it.
@@ -15,17 +15,54 @@ import { groupHeadline } from '../../alarms/group.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Profile } from '../../observations/members/profile.ts';
+import type { ProvingSoftware } from '../../observations/miner-software/find-software.ts';
+import { softwareOf } from '../miner-software.ts';
+import type { AttachedSoftware } from '../path/attached-software.ts';
 import type { Check } from '../path/checks.ts';
 import { MinerPath } from '../path/miner-path.ts';
-import type { Situation } from '../path/situation.ts';
+import { isSubmitting, type Situation } from '../path/situation.ts';
+
+import { type Absence, NOTHING } from './absence.ts';
 
 export class PlannedPath extends MinerPath {
-	/** The member that `plan --lose` or `maintenance` takes away. */
-	readonly #lost: Member | undefined;
+	readonly absence: Absence;
+	#software: ProvingSoftware | undefined;
 
-	constructor(situation: Situation, miner: ActorId, lost?: Member) {
+	constructor(situation: Situation, miner: ActorId, absence = NOTHING) {
 		super(situation, miner);
-		this.#lost = lost;
+		this.absence = absence;
+	}
+
+	software(): ProvingSoftware {
+		this.#software ??= softwareOf(this);
+		return this.#software;
+	}
+
+	/** The epochs from a challenge until the miner software starts on the deadline. */
+	startEpochs(): number {
+		const { program, setup } = this.software();
+		return setup.startEpochs ?? program.startEpochs;
+	}
+
+	/** The epochs from a challenge until the mesh starts on the proofs that will be sent. */
+	requestEpochs(): number {
+		return this.requesters().length > 0 ? this.startEpochs() : 0;
+	}
+
+	/** The programs that get the miner's WindowPoSt from the mesh. */
+	requesters(): readonly AttachedSoftware[] {
+		return this.attached().filter(({ needsWindow }) => needsWindow);
+	}
+
+	/** False if the miner software makes its own WindowPoSt, and the mesh sends none. */
+	needsMeshProofs(): boolean {
+		if (isSubmitting(this.situation, this.miner) || this.requesters().length > 0) return true;
+		// An older member may have an adapter that we cannot see.
+		return !this.isIndependent() && this.attached().length === 0;
+	}
+
+	usesSlots(): boolean {
+		return this.needsMeshProofs() || this.situation.modeOf(this.miner) === 'shadow';
 	}
 
 	/** The members that can do the role. A prover must reach every sector that the others serve. */
@@ -36,7 +73,23 @@ export class PlannedPath extends MinerPath {
 	}
 
 	can(member: Member, role: Role): boolean {
-		return member !== this.#lost && this.parts(member, role).every((check) => this.#canCountOn(check, member));
+		if (this.isAbsent(member, role)) return false;
+		return this.parts(member, role).every((check) => this.#canCountOn(check, member));
+	}
+
+	/** True if the absence takes away the member, or a full node that it needs for the role. */
+	isAbsent(member: Member, role: Role): boolean {
+		const { absence } = this;
+		if (absence === NOTHING) return false;
+		if (member === absence.member) return true;
+		if (role !== 'chain' && role !== 'submitter') return false;
+		return absence.withoutFullNode.includes(member) || (role === 'submitter' && this.#losesKey(member));
+	}
+
+	/** A second full node does not help a submitter whose key is only in the wallet of the first. */
+	#losesKey(member: Member): boolean {
+		const { fullNodes = [] } = member.profile ?? {};
+		return fullNodes.length > 0 && fullNodes.every((url) => this.absence.includes(url, member));
 	}
 
 	/** A slot's timed proofs show that it works, so it counts before its first rehearsal. */
@@ -55,11 +108,15 @@ export class PlannedPath extends MinerPath {
 		return provers.some((member) => has(member, timed(member))) ? 'reserve' : 'none';
 	}
 
-	/** True if a caller that cannot prove by itself has nowhere to send a deadline. */
+	/**
+	 * True if attached software has nowhere to send a deadline. We cannot time lotus-miner's own prover, so no plan may
+	 * take its last adapter away. If that adapter is only broken, the verdict reports the fallback instead.
+	 */
 	lacksAdapter(): boolean {
-		return this.attached().some(({ provesItself, needsWindow, adapters }) => {
-			if (!needsWindow || provesItself) return false;
-			return !adapters.some(({ member, check }) => member !== this.#lost && !isBroken(check));
+		const isAbsent = ({ member }: { readonly member: Member }): boolean => member === this.absence.member;
+		return this.requesters().some(({ provesItself, adapters }) => {
+			if (provesItself && !adapters.some(isAbsent)) return false;
+			return adapters.every((adapter) => isAbsent(adapter) || isBroken(adapter.check));
 		});
 	}
 
@@ -67,7 +124,7 @@ export class PlannedPath extends MinerPath {
 	#reachesSectors(prover: Member): boolean {
 		const hasFailed = this.situation.outcomes(prover.id, this.miner).some(({ passed }) => passed === false);
 		const isCut = this.faults('link').some(({ nodes }) => nodes.includes(prover.name));
-		if (this.#lost === undefined && !hasFailed && !isCut) return true;
+		if (this.absence === NOTHING && !hasFailed && !isCut) return true;
 		const links = this.links(prover);
 		const absent = links.filter(({ holder }) => !this.can(holder, 'storage'));
 		const lacking = links.filter(
@@ -79,7 +136,7 @@ export class PlannedPath extends MinerPath {
 
 	#canCountOn(check: Check, { profile }: Member): boolean {
 		if (isBroken(check)) return false;
-		const mustPass = this.#lost !== undefined && profile?.rehearsal?.enabled === true;
+		const mustPass = this.absence !== NOTHING && profile?.rehearsal?.enabled === true;
 		const isUntested = check.state === 'unknown' && check.doubt !== 'rehearsal-off';
 		return !(mustPass && isUntested);
 	}

@@ -18,6 +18,8 @@ export type Problem =
 	| 'no-chain'
 	| 'no-submitter'
 	| 'no-adapter'
+	| 'no-software'
+	| 'no-full-node'
 	| 'sectors-lost';
 
 export interface Misfit {
@@ -27,7 +29,7 @@ export interface Misfit {
 	readonly slowStorage: Omit<Reading, 'endMs'> | null;
 }
 
-/** `role` is the one whose members can solve the problem. An adapter needs no role. */
+/** `role` is the one whose members can solve the problem. It is null for the miner software's side. */
 // biome-ignore format: one row per problem
 export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; readonly text: string; readonly fix: string }>> = {
 	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
@@ -36,6 +38,8 @@ export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; re
 	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Restore a chain node, or give another member that role.' },
 	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Restore a submitter, or give another member that role.' },
 	'no-adapter': { role: null, text: 'miner software not connected', fix: 'Restore your miner software, or the member that takes its requests.' },
+	'no-software': { role: null, text: 'miner software not proving', fix: 'In standby mode, the mesh sends the proofs while your miner software is down.' },
+	'no-full-node': { role: null, text: 'no full node for the miner software', fix: 'Give your miner software a second full node.' },
 	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
 };
 

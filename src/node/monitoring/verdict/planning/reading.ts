@@ -86,6 +86,11 @@ export class ReadSchedule {
 		return { node, path, sectorsPerSecond, endMs: last.endMs };
 	}
 
+	/** How long the deadline's sectors take on idle paths. Use it only on a schedule in which nothing is placed. */
+	aloneMs(miner: MinerSummary, summary: DeadlineSummary, scale: number): number {
+		return this.place(miner, { summary, scale, startMs: 0, closeMs: 0 })?.endMs ?? 0;
+	}
+
 	#findReaders(miner: MinerSummary): Readers {
 		const all = readersOf(miner);
 		const present = all.filter(({ node }) => this.#present.includes(node));

@@ -1,21 +1,42 @@
-/** Serves the verdicts, `plan` and `maintenance`. */
+/** Serves the verdicts, `plan`, `maintenance` and the warnings before a change. */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
-import { type Added, queryAmount, queryMiner, serve, withQuery } from '../../../base/control/routes.ts';
+import {
+	type Added,
+	queryAmount,
+	queryFlag,
+	queryMiner,
+	serve,
+	withBody,
+	withQuery,
+} from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Judgment } from '../judge.ts';
 import type { Situations } from '../situations.ts';
+import { Change, changeWarnings } from './change.ts';
 import { type MaintenanceReport, maintenance } from './maintenance.ts';
 import { type PlanReport, plan } from './plan.ts';
 
 const addBytes = queryAmount.max(limits.planAddBytes);
 const PlanQuery = z.strictObject({ lose: z.string(), addBytes, miner: queryMiner }).partial();
-const MaintenanceQuery = z.strictObject({ node: z.string(), minutes: queryAmount.positive() });
+const MaintenanceQuery = z
+	.strictObject({
+		node: z.string().optional(),
+		onlyNode: queryFlag.optional(),
+		software: z.string().optional(),
+		fullNode: z.string().optional(),
+		miner: queryMiner.optional(),
+		minutes: queryAmount.positive(),
+	})
+	.refine(
+		({ node, software, fullNode }) => [node, software, fullNode].filter((one) => one !== undefined).length === 1,
+		'expected one of node, software and fullNode',
+	);
 
 type Verdicts = Partial<Pick<Judgment, 'verdicts'>>;
 /** Releases before 0.4 omit the verdicts and the added keys. */
-export type PlanAnswer = Added<PlanReport, 'attached'> & Verdicts;
-export type MaintenanceAnswer = Added<MaintenanceReport, 'attached' | 'awaitingRecovery'> & Verdicts;
+export type PlanAnswer = Added<PlanReport, 'attached' | 'notes'> & Verdicts;
+export type MaintenanceAnswer = Added<MaintenanceReport, 'attached' | 'awaitingRecovery' | 'part' | 'notes'> & Verdicts;
 
 export function startPlanning(
 	{ clock, control }: Needs<'clock' | 'control'>,
@@ -28,10 +49,13 @@ export function startPlanning(
 			const { incidents, verdicts } = latest();
 			return { ...plan(situation(incidents), request), verdicts };
 		}),
-		'GET /maintenance': withQuery(MaintenanceQuery, async ({ node, minutes }): Promise<MaintenanceAnswer> => {
+		'GET /maintenance': withQuery(MaintenanceQuery, async (request): Promise<MaintenanceAnswer> => {
 			const { incidents, verdicts } = latest();
-			return { ...(await maintenance(clock, situation(incidents), node, minutes)), verdicts };
+			return { ...(await maintenance(clock, situation(incidents), request)), verdicts };
 		}),
+		'POST /plan/change': withBody(Change, async (change) => ({
+			warnings: await changeWarnings(clock, situation(latest().incidents), change),
+		})),
 		'GET /verdicts': () => ({ verdicts: shownVerdicts() }),
 	});
 }

@@ -8,9 +8,9 @@ import { test } from 'node:test';
 import { actorId } from '../../../../../src/domain/ids.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { mergeIncidents } from '../../../../../src/node/monitoring/alarms/incident.ts';
-import { nextDeadline } from '../../../../../src/node/monitoring/verdict/planning/forecast.ts';
 import { maintenance } from '../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
+import { nextDeadline } from '../../../../../src/node/monitoring/verdict/planning/windows.ts';
 import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
@@ -77,7 +77,7 @@ test('added storage fills the emptiest deadlines first', () => {
 test('plan and maintenance refuse to answer while the deadlines of a miner are unknown', async () => {
 	const situation = { ...situationOf([minerWith(1000, {})], two), miners: [actorId(1000), actorId(2000)] };
 	assert.throws(() => plan(situation, {}), { code: 'plan-no-deadlines' });
-	await assert.rejects(maintenance(systemClock, situation, 'a', 1), { code: 'plan-no-deadlines' });
+	await assert.rejects(maintenance(systemClock, situation, { node: 'a', minutes: 1 }), { code: 'plan-no-deadlines' });
 });
 
 test('the next deadline skips empty ones and wraps into the next proving period', () => {
@@ -91,41 +91,47 @@ test('the next deadline skips empty ones and wraps into the next proving period'
 	assert.equal(at(200)?.challengeInMs, 1440 * MINUTE);
 });
 
-test('maintenance takes the first gap that is long enough, and ends before a challenge', async () => {
+test('maintenance takes the first gap that is long enough, and ends in time for the next proof', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two);
 	const interval = async (node: string, minutes: number) =>
-		(await maintenance(systemClock, situation, node, minutes)).interval;
-	assert.partialDeepStrictEqual(await interval('store', 39), { startInMs: 0, endWallMs: 39.5 * MINUTE });
-	assert.partialDeepStrictEqual(await interval('store', 40), { startInMs: 88.5 * MINUTE, endedBy: { deadline: 5 } });
+		(await maintenance(systemClock, situation, { node, minutes })).interval;
+	assert.partialDeepStrictEqual(await interval('store', 65), { startInMs: 0, endWallMs: 65 * MINUTE });
+	assert.partialDeepStrictEqual(await interval('store', 66), { startInMs: 80 * MINUTE, endedBy: { deadline: 5 } });
 	assert.partialDeepStrictEqual(await interval('a', 9999), { startInMs: 0, endWallMs: null });
-	assert.partialDeepStrictEqual(await maintenance(systemClock, situation, 'chain', 1440), {
+	assert.partialDeepStrictEqual(await maintenance(systemClock, situation, { node: 'chain', minutes: 1440 }), {
 		interval: null,
 		longest: { endedBy: { deadline: 0 } },
 	});
 });
 
 test('maintenance yields to the event loop within each forecast of a fleet', async (t) => {
-	const miners = Array.from({ length: 40 }, (_, i) => minerWith(1000 + i, { 0: 1 }));
+	const miners = Array.from({ length: 40 }, (_, i) => minerWith(1000 + i, Array(48).fill(1)));
 	const nextTurn = t.mock.fn(async () => undefined);
-	await maintenance({ nextTurn }, situationOf(miners, two), 'store', 10);
+	await maintenance({ nextTurn }, situationOf(miners, two), { node: 'store', minutes: 10 });
 	assert.ok(nextTurn.mock.callCount() >= 10);
 });
 
 test('an open deadline needs its members until its proofs are on chain', async () => {
 	const miner = minerWith(1000, { 0: 1 });
 	const startInMs = async () =>
-		(await maintenance(systemClock, { ...situationOf([miner], two, 130), proofsMade: () => 1 }, 'chain', 40)).interval
-			?.startInMs;
-	assert.equal(await startInMs(), 6.5 * MINUTE);
+		(
+			await maintenance(
+				systemClock,
+				{ ...situationOf([miner], two, 130), proofsMade: () => 1 },
+				{ node: 'chain', minutes: 40 },
+			)
+		).interval?.startInMs;
+	assert.equal(await startInMs(), 0.5 * MINUTE);
 	for (const deadline of miner.deadlines) deadline.provenPartitions = deadline.partitions;
 	assert.equal(await startInMs(), 0);
 });
 
-test('a prover is needed from the first of the deadlines that form a backlog', async () => {
+test('a prover must be back for the backlog that builds up without it', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 3 }), minerWith(2000, { 0: 3 }, 130)], two);
-	assert.deepEqual((await maintenance(systemClock, situation, 'a', 10)).interval?.endedBy, {
-		miner: 'f01000',
-		deadline: 0,
+	// The other prover makes five proofs from epoch 80 to 180. The sixth must be ready at 182.
+	assert.partialDeepStrictEqual((await maintenance(systemClock, situation, { node: 'a', minutes: 10 })).interval, {
+		endWallMs: 80 * MINUTE,
+		endedBy: { miner: 'f02000' },
 	});
 });
 
@@ -140,8 +146,7 @@ test('a member whose full node, sender or store has failed is no substitute', as
 					...situation,
 					incidents: mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0))),
 				},
-				node,
-				40,
+				{ node, minutes: 40 },
 			)
 		).problems;
 	assert.deepEqual(await without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
@@ -157,12 +162,10 @@ test('a mirror that drains or has only just stopped is no substitute', async () 
 	for (const deadline of miner.deadlines) deadline.lostWith = {};
 	const problems = async (state) =>
 		(
-			await maintenance(
-				systemClock,
-				situationOf([miner], [...two, member('mirror', ['storage'], { state })]),
-				'store',
-				40,
-			)
+			await maintenance(systemClock, situationOf([miner], [...two, member('mirror', ['storage'], { state })]), {
+				node: 'store',
+				minutes: 40,
+			})
 		).problems;
 	assert.deepEqual(await Promise.all(['up', 'draining', 'down'].map(problems)), [
 		[],
@@ -219,7 +222,7 @@ test('a recovery needs its members from before the fault cutoff, unless the sect
 		const miner = minerWith(1000, { 5: 1 });
 		for (const counts of [miner, miner.deadlines[5]])
 			Object.assign(counts, { faulty: 2349, duePartitions: 0, ...change });
-		return await maintenance(systemClock, situationOf([miner], [prover('a', 10)]), node, 30);
+		return await maintenance(systemClock, situationOf([miner], [prover('a', 10)]), { node, minutes: 30 });
 	};
 	// The fault cutoff is at epoch 330, and the challenge at 380.
 	for (const node of ['store', 'chain', 'a']) {
@@ -230,7 +233,7 @@ test('a recovery needs its members from before the fault cutoff, unless the sect
 	}
 	assert.partialDeepStrictEqual(await report('store', { recovering: 2349, duePartitions: 1 }), {
 		awaitingRecovery: 2349,
-		interval: { endWallMs: 189.5 * MINUTE },
+		interval: { endWallMs: 215 * MINUTE },
 	});
 	assert.partialDeepStrictEqual(await report('chain', { noHolder: 2349 }), {
 		awaitingRecovery: 0,
@@ -248,12 +251,12 @@ test('without a chain node, a member can be down only if the others can serve a 
 	});
 	assert.partialDeepStrictEqual(plan(attached(two), { lose: 'a' }), { fits: true, attached: [{ miner: 'f01000' }] });
 	assert.equal(plan(attached(two.slice(0, 1)), { lose: 'a' }).fits, false);
-	assert.equal((await maintenance(systemClock, attached(two), 'a', 60)).interval.startInMs, 0);
-	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two.slice(0, 1)), 'a', 60), {
+	assert.equal((await maintenance(systemClock, attached(two), { node: 'a', minutes: 60 })).interval.startInMs, 0);
+	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two.slice(0, 1)), { node: 'a', minutes: 60 }), {
 		interval: null,
 		problems: ['no-prover'],
 	});
-	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two), 'store', 60), {
+	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two), { node: 'store', minutes: 60 }), {
 		interval: null,
 		problems: ['sectors-lost'],
 	});

@@ -421,7 +421,7 @@ test('an adapter that fails is a risk if its caller cannot prove by itself and h
 		mesh.state.modeOf = () => 'watch';
 		attach(mesh, 'a', caller, 0);
 		assert.equal(mesh.verdict().state, 'safe');
-		assert.deepEqual(plan(mesh.state, { lose: 'a' }).tightest.problems, caller === 'lotus' ? [] : ['no-adapter']);
+		assert.deepEqual(plan(mesh.state, { lose: 'a' }).tightest.problems, ['no-adapter']);
 		const { id } = mesh.raise('a', 'adapter-disconnected', caller, caller === 'lotus' ? { severity: 'warning' } : {});
 		assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], [state, severity], caller);
 		attach(mesh, 'b', caller);

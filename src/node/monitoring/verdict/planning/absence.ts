@@ -1,0 +1,99 @@
+/**
+ * Describes what a forecast takes away: a member's machine, only its node, the miner software or a full node.
+ *
+ * Example: lotus-miner and its full node run beside the member main. Without main's machine, both are gone too, and so
+ * is the chain role of each member that uses only that full node. Without main's node, they keep running.
+ */
+import { PosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { Member } from '../../observations/members/members.ts';
+import { type Loss, lostWithMachine, lostWithServer } from '../path/machine-loss.ts';
+import type { Situation } from '../path/situation.ts';
+import { machinesOf, softwareWithout } from '../software-machines.ts';
+import { memoize } from './memoize.ts';
+
+export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'unknown'> {
+	/** The member whose node stops. */
+	readonly member: Member | undefined;
+	/** Its disks stop too, and with them the other members' views of those. */
+	readonly hasDisks: boolean;
+	software(miner: ActorId): SoftwareLoss;
+}
+
+/** What the program that proves a miner loses. */
+export interface SoftwareLoss {
+	/** None of its machines runs. */
+	readonly isStopped: boolean;
+	/** It loses at least one machine that makes WindowPoSt. */
+	readonly losesProver: boolean;
+	readonly losesFullNode: boolean;
+	/** The sectors that only the lost machines serve to the others. */
+	readonly skippedSectors: number;
+	/** Sentences about what we cannot see of the program. */
+	readonly unknown: readonly string[];
+}
+
+/** A server, as one member's config names it. */
+export interface Server {
+	readonly address: string;
+	readonly namedBy: Member;
+}
+
+export const NO_LOSS: SoftwareLoss = {
+	isStopped: false,
+	losesProver: false,
+	losesFullNode: false,
+	skippedSectors: 0,
+	unknown: [],
+};
+
+export const NOTHING: Absence = {
+	member: undefined,
+	hasDisks: false,
+	withoutFullNode: [],
+	unknown: [],
+	includes: () => false,
+	software: () => NO_LOSS,
+};
+
+export const ALL_SOFTWARE: Absence = {
+	...NOTHING,
+	software: () => ({ ...NO_LOSS, isStopped: true, losesProver: true }),
+};
+
+export function allFullNodes({ members }: Situation): Absence {
+	return { ...NOTHING, withoutFullNode: members, software: () => ({ ...NO_LOSS, losesFullNode: true }) };
+}
+
+export function machineOf(situation: Situation, member: Member): Absence {
+	return { ...absenceOf(situation, lostWithMachine(situation, member)), member, hasDisks: true };
+}
+
+/** A full node or a machine of the miner software, as `HOST` or `HOST:PORT`. */
+export function serverAt(situation: Situation, address: string): Absence {
+	return absenceOf(situation, lostWithServer(situation, address));
+}
+
+function absenceOf(situation: Situation, loss: Loss): Absence {
+	const isLost = ({ address, namedBy }: Server): boolean => loss.includes(address, namedBy);
+	const software = memoize((miner: ActorId): SoftwareLoss => {
+		const { losesAllMachines, losesFullNode, machines } = loss.software(miner);
+		const probed = machinesOf(situation, miner).filter(isLost);
+		if (probed.length === 0)
+			return { ...NO_LOSS, isStopped: losesAllMachines, losesProver: machines.length > 0, losesFullNode };
+		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
+		const losesProver = losesAllMachines || !canProve || probed.some(({ proves }) => proves);
+		return { isStopped: losesAllMachines, losesProver, losesFullNode, skippedSectors, unknown };
+	});
+	return { ...NOTHING, ...loss, software };
+}
+
+export function findMember({ members }: Situation, wanted: string): Member {
+	const member =
+		members.find(({ id, name }) => id === wanted || name === wanted) ??
+		members.find(({ name }) => name.toLowerCase() === wanted.trim().toLowerCase());
+	if (member !== undefined) return member;
+	throw new PosterError('member-unknown', `the roster has no member "${wanted}"`, {
+		advice: '`poster-node nodes` lists the names.',
+	});
+}

@@ -1,0 +1,117 @@
+/**
+ * Warns before a roster edit or a change of mode. It forecasts the deadlines twice, and names those that only the
+ * change would put at risk.
+ *
+ * Example: two provers share deadlines of 4 partitions, and need 10 minutes per proof. Without one of them, each
+ * deadline would take 40 minutes, so its removal gets the warning "too slow".
+ */
+import { z } from 'zod';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { type ActorId, actorId } from '../../../../domain/ids.ts';
+import { MODES } from '../../../../domain/mode.ts';
+import { type Component, SOFTWARE } from '../../../../domain/path.ts';
+import { ROLES } from '../../../../domain/roster.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import { coarseDuration, countOf } from '../../../../text/format.ts';
+import { minersText } from '../../../../text/lists.ts';
+import { queryMiner } from '../../../base/control/routes.ts';
+import { headline } from '../../alarms/incident.ts';
+import { isSubmitting, type Situation } from '../path/situation.ts';
+import { NOTHING } from './absence.ts';
+import { Forecast } from './forecast.ts';
+import { inTurns, type Outlook, outlooksOf } from './outlook.ts';
+import { whyNot } from './problems.ts';
+import { type Window, windowsOf } from './windows.ts';
+
+const count = z.int().min(0);
+const Grant = z.object({
+	id: z.string(),
+	roles: z.array(z.enum(ROLES)).readonly(),
+	slots: count,
+	miners: z.array(count).readonly(),
+});
+
+export const Change = z.strictObject({
+	/** The ids of the members that leave. */
+	removed: z.array(z.string()).default([]),
+	/** The members whose entry in the roster changes. */
+	changed: z.array(Grant).default([]),
+	modes: z.record(queryMiner, z.enum(MODES)).default({}),
+});
+type Change = z.infer<typeof Change>;
+
+/** A fault of one of these keeps the miner software from landing a proof. */
+const SOFTWARE_PATH: readonly Component[] = [...SOFTWARE, 'caller', 'caller-sender'];
+
+/** Says nothing about a miner whose deadlines are unknown. */
+export async function changeWarnings(
+	clock: Pick<Clock, 'nextTurn'>,
+	situation: Situation,
+	change: Change,
+): Promise<readonly string[]> {
+	const { epoch, epochMs } = situation;
+	if (epoch < 0) return [];
+	const windows = windowsOf(situation).filter(({ partitions }) => partitions > 0);
+	const risksIn = (one: Situation): Promise<readonly Risk[]> => {
+		const forecast = new Forecast(one, NOTHING, windows);
+		return inTurns(
+			clock,
+			outlooksOf(forecast).map((outlook) => riskOf(forecast, outlook)),
+		);
+	};
+	const before = await risksIn(situation);
+	const after = await risksIn(changed(situation, change));
+	const added = after.flatMap((risk, i) => {
+		const reason = addedRisk(before[i] as Risk, risk);
+		return reason === undefined ? [] : { ...(windows[i] as Window), reason };
+	});
+	const [first] = added;
+	if (first === undefined) return [];
+	const deadlines = countOf(new Set(added.map(({ summary }) => summary)).size, 'deadline');
+	const miners = minersText([...new Set(added.map(({ miner }) => minerAddress(miner)))]);
+	const which = `Deadline ${first.summary.index} of ${minerAddress(first.miner)}`;
+	const closesIn = coarseDuration((first.close - epoch) * epochMs);
+	return [`this puts ${deadlines} of ${miners} at risk. ${which} closes in ${closesIn}: ${first.reason}.`];
+}
+
+/** One entry for each side that the mode relies on: why it would fail the deadline, or undefined if it would not. */
+type Risk = ReadonlyMap<'mesh' | 'software', string | undefined>;
+
+function riskOf({ situation, pathOf }: Forecast, outlook: Outlook): Risk {
+	const { miner, summary } = outlook.window;
+	const path = pathOf(miner);
+	// Sectors that nobody can read today must not hide what the change costs.
+	const problems = outlook.problems.filter((one) => one !== 'sectors-lost' || outlook.lostSectors > summary.atRisk);
+	const misfit = problems.length > 0 ? whyNot({ ...outlook, problems }) : undefined;
+	const faultOf = (components: readonly Component[]): string | undefined => {
+		const fault = components.flatMap((one) => path.faults(one)).at(0);
+		return fault && headline(fault);
+	};
+	const risk = new Map<'mesh' | 'software', string | undefined>();
+	if (isSubmitting(situation, miner)) risk.set('mesh', misfit ?? faultOf(['sender']));
+	if (situation.modeOf(miner) !== 'active') {
+		const isAttached = path.requesters().length > 0;
+		risk.set('software', faultOf(SOFTWARE_PATH) ?? (isAttached ? misfit : undefined));
+	}
+	return risk;
+}
+
+/** The change matters if it breaks a side that worked, or gives up the last side that works. */
+function addedRisk(before: Risk, after: Risk): string | undefined {
+	const working = [...before].flatMap(([side, reason]) => (reason === undefined ? side : []));
+	const broken = working.flatMap((side) => after.get(side) ?? []).at(0);
+	const reasons = [...after.values()];
+	const losesLastSide = working.length > 0 && !reasons.includes(undefined);
+	return broken ?? (losesLastSide ? reasons[0] : undefined);
+}
+
+function changed(situation: Situation, { removed, changed: grants, modes }: Change): Situation {
+	const members = situation.members
+		.filter(({ id }) => !removed.includes(id))
+		.map((member) => {
+			const grant = grants.find(({ id }) => id === member.id);
+			if (grant === undefined) return member;
+			return { ...member, roles: grant.roles, slots: grant.slots, miners: grant.miners.map(actorId) };
+		});
+	return { ...situation, members, modeOf: (miner: ActorId) => modes[minerAddress(miner)] ?? situation.modeOf(miner) };
+}

@@ -1,0 +1,173 @@
+/**
+ * Asks the core when the mesh's proofs end, and when they must start at the latest. For the second answer, it runs the
+ * same computation backwards in time: the latest deadline first, from its safety margin towards its challenge.
+ *
+ * Invariant: all miners are placed together, because they compete for the same slots.
+ *
+ * Example: one slot needs 20 epochs per proof. Two deadlines with one partition each have their margins at 72 and 82.
+ * The second must start at 62, and so the first at 42.
+ */
+import { type Demand, type Fit, fitProofs, type Slot } from '../../../../core/reader.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Situation } from '../path/situation.ts';
+import { memoize } from './memoize.ts';
+import type { PlannedPath } from './planned-path.ts';
+import { type ListedSlot, listSlots, type SlotState, slotStates } from './slots.ts';
+import { closingBetween, type Window } from './windows.ts';
+
+/** The assumed time of a proof while no prover's times are known: 10 minutes on mainnet. */
+export const UNTIMED_EPOCHS = 20;
+/**
+ * Placing a fleet's whole day backwards would be too slow for a verdict. So deadlines are placed in stretches of this
+ * length, each together with the stretch that follows it.
+ */
+const STRETCH_EPOCHS = 180;
+
+/**
+ * The proofs that wait for a missing part.
+ * - `unproven`: all that the mesh has not made.
+ * - `incomplete`: also those that it has made with skips.
+ * - `late`: those that the working slots cannot finish. They wait for the missing slots.
+ */
+export type Waiting = 'unproven' | 'incomplete' | 'late';
+
+interface WindowDemand extends Demand {
+	readonly window: Window;
+}
+
+export class MeshTime {
+	readonly #situation: Situation;
+	readonly #windows: readonly Window[];
+	readonly #pathOf: (miner: ActorId) => PlannedPath;
+	readonly #slots: readonly ListedSlot[];
+	readonly #statesOf = memoize((miner: ActorId) => slotStates(this.#slots, this.#pathOf(miner)));
+	/** Fills `#fits`, only as far as the questions need. */
+	#forwards: Iterator<readonly [WindowDemand, Fit]> | undefined;
+	readonly #fits = new Map<Window, Fit>();
+	readonly #stretches = new Map<string, ReadonlyMap<Window, number>>();
+
+	/** `windows` must be ordered by close. */
+	constructor(situation: Situation, windows: readonly Window[], pathOf: (miner: ActorId) => PlannedPath) {
+		this.#situation = situation;
+		this.#windows = windows;
+		this.#pathOf = pathOf;
+		this.#slots = listSlots(situation.members);
+	}
+
+	/** When the first proof can start, from now. Attached software asks for it only when it starts on the deadline. */
+	startMs({ miner, challenge }: Window): number {
+		return this.#msUntil(challenge + this.#pathOf(miner).requestEpochs()) + this.#situation.gatherMs;
+	}
+
+	/** When the last proof must end, from now. */
+	limitMs({ close }: Window): number {
+		return this.#msUntil(close - limits.marginEpochs);
+	}
+
+	/** How the working slots would prove the window. */
+	fitOf(window: Window): Fit {
+		this.#forwards ??= this.#placeForwards();
+		while (!this.#fits.has(window)) {
+			const [demand, fit] = this.#forwards.next().value;
+			this.#fits.set(demand.window, fit);
+		}
+		return this.#fits.get(window) as Fit;
+	}
+
+	count(window: Window, waiting: Waiting): number {
+		if (waiting === 'incomplete') return window.proofs + window.partialProofs;
+		if (waiting === 'unproven') return window.proofs;
+		const { endMs, lateProofs } = this.fitOf(window);
+		const fitsWithReserve = endMs !== null && endMs <= this.limitMs(window);
+		return fitsWithReserve ? 0 : lateProofs;
+	}
+
+	/** The last epoch in which the waiting proofs can start. Infinity if none waits, or no missing slot could help. */
+	latestStart(window: Window, waiting: Waiting): number {
+		if (this.count(window, waiting) === 0) return Infinity;
+		const from = Math.floor(window.close / STRETCH_EPOCHS) * STRETCH_EPOCHS;
+		// A miner that the mesh only watches takes no slot from the others. Its own proofs matter only for a rescue, and
+		// then the other watched miners may need one too.
+		const isRescue = !this.#pathOf(window.miner).usesSlots();
+		const key = [from, waiting, isRescue].join();
+		let starts = this.#stretches.get(key);
+		if (starts === undefined) {
+			const near = closingBetween(this.#windows, from, from + 2 * STRETCH_EPOCHS).filter(
+				({ miner }) => isRescue || this.#pathOf(miner).usesSlots(),
+			);
+			starts = this.#placeBackwards(near, waiting);
+			this.#stretches.set(key, starts);
+		}
+		return starts.get(window) ?? Infinity;
+	}
+
+	#placeForwards(): Iterator<readonly [WindowDemand, Fit]> {
+		const demands = this.#windows.map((window) => ({
+			window,
+			kind: window.miner,
+			proofs: window.proofs,
+			startMs: this.startMs(window),
+			closeMs: this.#msUntil(window.close),
+		}));
+		const slots = this.#slots.map(
+			(slot): Slot<WindowDemand> => ({
+				isReserve: slot.isReserve,
+				// A running proof is among the demands, so its slot begins in the past.
+				busyMs: -slot.elapsedMs,
+				proofMs: ({ window: { miner } }) =>
+					this.#statesOf(miner).get(slot) === 'working' ? this.#timeOf(slot, miner) : null,
+			}),
+		);
+		return fitProofs(demands, slots, this.#situation.epochMs);
+	}
+
+	#placeBackwards(windows: readonly Window[], waiting: Waiting): ReadonlyMap<Window, number> {
+		const { epoch, epochMs, gatherMs } = this.#situation;
+		const untimedMs = UNTIMED_EPOCHS * epochMs;
+		// Every time is negated. The core ends its work a safety margin before `closeMs`, which is then the window's start.
+		const demands = windows.toReversed().map((window) => ({
+			window,
+			kind: window.miner,
+			proofs: this.count(window, waiting),
+			startMs: -this.limitMs(window),
+			closeMs: -this.startMs(window) + limits.marginEpochs * epochMs,
+		}));
+		const slotsOf = memoize((miner: ActorId) => this.#slotsAfterReturn(miner, waiting));
+		const slots = this.#slots.map(
+			(slot): Slot<WindowDemand> => ({
+				isReserve: slot.isReserve,
+				busyMs: -Infinity,
+				proofMs: ({ window: { miner } }) => {
+					const time = slotsOf(miner).has(slot) ? this.#timeOf(slot, miner) : null;
+					return time === 'untimed' ? untimedMs : time;
+				},
+			}),
+		);
+		const starts = new Map<Window, number>();
+		for (const [{ window, proofs, startMs }, { endMs }] of fitProofs(demands, slots, epochMs)) {
+			if (waiting === 'late' && endMs === null) continue;
+			const latestMs = -(endMs ?? startMs + proofs * untimedMs) - gatherMs;
+			starts.set(window, epoch + Math.floor(latestMs / epochMs));
+		}
+		return starts;
+	}
+
+	/** The slots that make the waiting proofs. Untimed and broken ones count only if there is no other. */
+	#slotsAfterReturn(miner: ActorId, waiting: Waiting): ReadonlySet<ListedSlot> {
+		const all = [...this.#statesOf(miner)];
+		const inState = (...wanted: readonly SlotState[]): readonly ListedSlot[] =>
+			all.filter(([, state]) => wanted.includes(state)).map(([slot]) => slot);
+		const whole = waiting === 'late' ? inState('absent') : inState('absent', 'working');
+		const timed = whole.filter((slot) => typeof this.#timeOf(slot, miner) === 'number');
+		return new Set(timed.length > 0 ? timed : [...whole, ...inState('broken')]);
+	}
+
+	#timeOf(slot: ListedSlot, miner: ActorId): ReturnType<ListedSlot['timeOf']> {
+		return slot.timeOf(this.#pathOf(miner).summary?.proofType ?? -1);
+	}
+
+	#msUntil(epoch: number): number {
+		return (epoch - this.#situation.epoch) * this.#situation.epochMs;
+	}
+}

@@ -1,0 +1,113 @@
+/**
+ * Finds when a deadline needs an absent part. The part can either stay until the deadline is done with it, or leave
+ * earlier and be back by the last epoch.
+ *
+ * Example: the only prover needs 10 epochs for a deadline that is challenged at 980 and closes at 1060. If it leaves
+ * before 990, it must be back by 1040. From 990 on, this deadline does not need it.
+ */
+import { limits } from '../../../../domain/limits.ts';
+import { isSubmitting } from '../path/situation.ts';
+import type { Forecast, Step } from './forecast.ts';
+import { type Outlook, skippedSectors } from './outlook.ts';
+import type { PlannedPath } from './planned-path.ts';
+import { PROBLEMS, type Problem } from './problems.ts';
+import { LANDING_EPOCHS } from './software-time.ts';
+import type { Window } from './windows.ts';
+
+export interface Need {
+	readonly window: Window;
+	readonly problem: Problem;
+	readonly step: Step;
+	readonly lastEpoch: number;
+	/** When the deadline is expected to be done with the part. It stays in the future until that has happened. */
+	readonly doneEpoch: number;
+	/** From this epoch until `doneEpoch`, the part must not leave even briefly. Infinity if it may. */
+	readonly busyEpoch: number;
+}
+
+/** `without` is the window's outlook in this forecast, and `usual` its outlook if nothing is taken away. */
+export function needsOf(forecast: Forecast, without: Outlook, usual: Outlook): readonly Need[] {
+	const { window } = without;
+	const path = forecast.pathOf(window.miner);
+	const isCaused = (problem: Problem): boolean =>
+		problem === 'sectors-lost' ? without.absentSectors > 0 : isCausedByAbsence(path, problem);
+	// In standby mode, it is enough if the mesh is whole again in time.
+	const isCovered = (problem: Problem): boolean =>
+		isSubmitting(path.situation, path.miner) && PROBLEMS[problem].role === null && usual.problems.length === 0;
+	return without.problems
+		.filter((problem) => isCaused(problem) && !isCovered(problem))
+		.map((problem): Need => {
+			const step = stepOf(path, problem);
+			// Without a full node, a program sees no new deadline. But one that it has begun fails, and it may give that up.
+			const givesUp = problem === 'no-full-node' && path.software().program.givesUpOn.length > 0;
+			return {
+				window,
+				problem,
+				step,
+				lastEpoch: forecast.lastEpoch(window, step),
+				doneEpoch: doneEpoch(forecast, usual, step),
+				busyEpoch: givesUp ? forecast.lastEpoch(window, 'start') : Infinity,
+			};
+		})
+		.filter(({ lastEpoch }) => lastEpoch < Infinity);
+}
+
+/** False for a problem that the absent part could not solve anyway, or that costs the miner nothing. */
+export function isCausedByAbsence(path: PlannedPath, problem: Problem): boolean {
+	const { role } = PROBLEMS[problem];
+	if (problem === 'no-adapter') return Boolean(path.absence.member?.profile?.adapters?.length);
+	if (role === null) return true;
+	if (problem === 'sectors-lost' && skippedSectors(path) > 0) return true;
+	if (role !== 'storage' && !path.needsMeshProofs()) return false;
+	return path.members(role).some((member) => path.isAbsent(member, role));
+}
+
+function stepOf(path: PlannedPath, problem: Problem): Step {
+	switch (problem) {
+		case 'no-prover':
+		case 'too-slow':
+			return stepWithoutSlots(path);
+		case 'no-adapter':
+			return stepWithoutAdapter(path);
+		case 'no-chain':
+			return 'proving';
+		case 'no-submitter':
+			return 'sending';
+		case 'no-software':
+		case 'no-full-node':
+			return 'software';
+		case 'slow-storage':
+		case 'sectors-lost':
+			return stepWithoutSectors(path);
+	}
+}
+
+/** A program that falls back to its own prover keeps the deadline, and we cannot time that prover. */
+export function stepWithoutSlots(path: PlannedPath): Step {
+	return path.requesters().some(({ provesItself }) => provesItself) ? 'start' : 'slots';
+}
+
+export function stepWithoutAdapter(path: PlannedPath): Step {
+	const triesOnce = path
+		.requesters()
+		.some(({ provesItself, program }) => provesItself || program.givesUpOn.includes('call'));
+	return triesOnce ? 'start' : 'proving';
+}
+
+/** The miner software reads each sector once, and skips it if that fails. It skips nothing while it is stopped too. */
+export function stepWithoutSectors({ situation, miner, absence }: PlannedPath): Step {
+	if (situation.modeOf(miner) === 'active') return 'reading';
+	if (!absence.software(miner).isStopped) return 'start';
+	return isSubmitting(situation, miner) ? 'reading' : 'software';
+}
+
+function doneEpoch({ situation, software, pathOf }: Forecast, { window, endMs }: Outlook, step: Step): number {
+	const { epoch, epochMs } = situation;
+	const { miner, open, close } = window;
+	const meshEnd = endMs === null ? close : epoch + Math.ceil(endMs / epochMs);
+	const sendsMeshProofs = situation.modeOf(miner) === 'active' || pathOf(miner).requesters().length > 0;
+	const sent = Math.max(open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));
+	// A mesh that sends keeps its finished proofs. Of the miner software's, we know only when they have landed.
+	const endsWithProofs = isSubmitting(situation, miner) && (step === 'slots' || step === 'reading');
+	return Math.max(epoch + 1, Math.min(close, endsWithProofs ? meshEnd : sent + LANDING_EPOCHS));
+}

@@ -1,0 +1,90 @@
+/** Lists the mesh's proving slots with their measured times, from what the members publish. */
+import type { Member } from '../../observations/members/members.ts';
+import type { PlannedPath } from './planned-path.ts';
+
+export interface ListedSlot {
+	readonly member: Member;
+	readonly name?: string | undefined;
+	readonly miners: readonly number[] | null;
+	readonly proofTypes: readonly number[] | null;
+	readonly isReserve: boolean;
+	/** Stands for the slots of a prover that has none in service, so that their repair can be timed. */
+	readonly isOutOfService: boolean;
+	/** How long its current proof has run, or 0. */
+	readonly elapsedMs: number;
+	/** The p95 proof time. */
+	readonly timeOf: (proofType: number) => number | 'untimed' | null;
+}
+
+/** `absent`: it works, but the forecast takes its member away. */
+export type SlotState = 'working' | 'absent' | 'broken';
+
+const ANY_SLOT = { device: null, miners: null, proofTypes: null };
+
+/** Slots that are limited to some miners come first, so that ties leave the general ones free. */
+export function listSlots(members: readonly Member[]): readonly ListedSlot[] {
+	const isGeneral = ({ miners, member }: ListedSlot): boolean => miners === null && member.miners.length === 0;
+	return members
+		.filter(({ slots }) => slots > 0)
+		.flatMap((member) => [...ordinarySlots(member), ...reserveSlots(member)])
+		.sort((a, b) => Number(isGeneral(a)) - Number(isGeneral(b)));
+}
+
+/** The state of each slot that accepts the miner's partitions. */
+export function slotStates(slots: readonly ListedSlot[], path: PlannedPath): ReadonlyMap<ListedSlot, SlotState> {
+	const provers = new Set(path.members('prover'));
+	const working = new Set(path.inRole('prover'));
+	const accepts = ({ member, miners, proofTypes }: ListedSlot): boolean =>
+		provers.has(member) &&
+		miners?.includes(path.miner) !== false &&
+		proofTypes?.includes(path.summary?.proofType ?? -1) !== false;
+	const stateOf = ({ member, name, isOutOfService }: ListedSlot): SlotState => {
+		if (isOutOfService || !path.hasSlot(member, name)) return 'broken';
+		if (member === path.absence.member) return 'absent';
+		return working.has(member) ? 'working' : 'broken';
+	};
+	return new Map(slots.filter(accepts).map((slot) => [slot, stateOf(slot)]));
+}
+
+/** The slots that a member lists, up to the number that the roster grants it. */
+function ordinarySlots(member: Member): readonly ListedSlot[] {
+	const { profile, record } = member;
+	const listed = profile?.slots ?? Array.from({ length: record?.slots ?? 0 }, () => ANY_SLOT);
+	const isOutOfService = listed.length === 0;
+	const running = runningProofsMs(member);
+	return (isOutOfService ? [ANY_SLOT] : listed).slice(0, member.slots).map(({ device, ...slot }, index) => ({
+		...slot,
+		member,
+		isReserve: false,
+		isOutOfService,
+		elapsedMs: running[index] ?? 0,
+		timeOf: (proofType) => {
+			const timed = record?.estimates.filter((estimate) => estimate.proofType === proofType) ?? [];
+			if (timed.length === 0) return 'untimed';
+			const own = timed.find((estimate) => estimate.device === device);
+			return Math.max(1, ...(own === undefined ? timed : [own]).map(({ p95Ms }) => p95Ms));
+		},
+	}));
+}
+
+/** How long each of the member's proofs has run. One that has exceeded its usual time may hang, and does not count. */
+function runningProofsMs({ record }: Member): readonly number[] {
+	if (record === null) return [];
+	const usualMs = Math.min(...record.estimates.map(({ p95Ms }) => p95Ms));
+	return record.leases
+		.filter(({ phase, backup }) => phase === 'prove' && !backup)
+		.map(({ workSeconds }) => workSeconds * 1000)
+		.filter((ms) => ms <= usualMs);
+}
+
+/** Without a timing they give null instead of `untimed`. Otherwise a plan that fails would seem only to wait for it. */
+function reserveSlots(member: Member): readonly ListedSlot[] {
+	return (member.profile?.reserves ?? []).slice(0, member.slots).map(({ times, ...slot }) => ({
+		...slot,
+		member,
+		isReserve: true,
+		isOutOfService: false,
+		elapsedMs: 0,
+		timeOf: (proofType) => times.find((time) => time.proofType === proofType)?.p95Ms ?? null,
+	}));
+}

@@ -1,0 +1,110 @@
+/** Resolves what `maintenance` is asked about to the absence that the forecast needs. */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { PosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { listText } from '../../../../text/lists.ts';
+import type { Situation } from '../path/situation.ts';
+import { machinesOf } from '../software-machines.ts';
+import {
+	type Absence,
+	ALL_SOFTWARE,
+	allFullNodes,
+	findMember,
+	machineOf,
+	NO_LOSS,
+	NOTHING,
+	type Server,
+	type SoftwareLoss,
+	serverAt,
+} from './absence.ts';
+
+/** Exactly one of `node`, `software` and `fullNode` is set. The last two are `all`, `HOST` or `HOST:PORT`. */
+export interface SubjectRequest {
+	readonly node?: string | undefined;
+	/** Only the member's node stops, and its machine keeps running. */
+	readonly onlyNode?: boolean | undefined;
+	readonly software?: string | undefined;
+	readonly fullNode?: string | undefined;
+	/** Limits `all` to the program or the full nodes of this miner. */
+	readonly miner?: string | undefined;
+}
+
+export interface Subject {
+	readonly part: 'machine' | 'node' | 'software' | 'full-node';
+	/** A member's name, an address or `all`. */
+	readonly name: string;
+	readonly absence: Absence;
+	/** The miners whose deadlines count. */
+	readonly miners: readonly ActorId[];
+}
+
+/** Throws `member-unknown` or `miner-unknown`. */
+export function subjectOf(
+	situation: Situation,
+	{ node, onlyNode, software, fullNode, miner }: SubjectRequest,
+): Subject {
+	const { miners } = situation;
+	if (node !== undefined) {
+		const member = findMember(situation, node);
+		if (onlyNode) return { part: 'node', name: member.name, absence: { ...NOTHING, member }, miners };
+		return { part: 'machine', name: member.name, absence: machineOf(situation, member), miners };
+	}
+	const part = software === undefined ? 'full-node' : 'software';
+	const name = software ?? fullNode ?? 'all';
+	const chosen = miner === undefined ? miners : minersOfProgram(situation, miner);
+	if (name !== 'all') return { part, name, absence: knownServer(situation, part, name), miners };
+	return { part, name, absence: part === 'software' ? ALL_SOFTWARE : allFullNodes(situation), miners: chosen };
+}
+
+/**
+ * Stops only the servers of this kind, also if the host has others. An address that the mesh does not know is refused,
+ * because no deadline would seem to need it.
+ */
+function knownServer(situation: Situation, part: 'software' | 'full-node', address: string): Absence {
+	const servers = part === 'software' ? softwareMachines(situation) : fullNodes(situation);
+	const absence = serverAt(situation, address);
+	if (!servers.some((server) => absence.includes(server.address, server.namedBy))) {
+		const known = [...new Set(servers.map((server) => server.address))];
+		const list = known.length === 0 ? '' : `It knows ${listText(known, 'addresses')}. `;
+		const what = part === 'software' ? 'machine of the miner software' : 'full node';
+		throw new PosterError('member-unknown', `the mesh knows no ${what} at "${address}"`, {
+			advice: `${list}Add the address to [[miner_software]], or leave it out to ask about all of them at once.`,
+		});
+	}
+	if (part === 'software') {
+		const software = (miner: ActorId): SoftwareLoss => ({ ...absence.software(miner), losesFullNode: false });
+		return { ...NOTHING, unknown: absence.unknown, software };
+	}
+	return { ...absence, software: (miner) => ({ ...NO_LOSS, losesFullNode: absence.software(miner).losesFullNode }) };
+}
+
+function softwareMachines(situation: Situation): readonly Server[] {
+	const configured = situation.members.flatMap((namedBy) =>
+		(namedBy.profile?.machine?.software ?? []).flatMap(({ machines }) =>
+			machines.map((address) => ({ address, namedBy })),
+		),
+	);
+	return [...configured, ...situation.miners.flatMap((miner) => machinesOf(situation, miner))];
+}
+
+function fullNodes({ members }: Situation): readonly Server[] {
+	return members.flatMap((namedBy) => {
+		const { profile } = namedBy;
+		const ofSoftware = profile?.machine?.software.flatMap((one) => one.fullNodes) ?? [];
+		return [...(profile?.fullNodes ?? []), ...ofSoftware].map((address) => ({ address, namedBy }));
+	});
+}
+
+/** The miner, and those that the same entry of [[miner_software]] names. They stop together. */
+function minersOfProgram({ miners, members }: Situation, address: string): readonly ActorId[] {
+	const wanted = miners.find((miner) => minerAddress(miner) === address);
+	if (wanted === undefined) {
+		throw new PosterError('miner-unknown', `the roster has no miner ${address}`, {
+			advice: '`poster-node roster show` lists the miners.',
+		});
+	}
+	const entries = members
+		.flatMap(({ profile }) => profile?.software ?? [])
+		.filter((one) => one.miners.includes(wanted));
+	return miners.filter((miner) => miner === wanted || entries.some((one) => one.miners.includes(miner)));
+}
