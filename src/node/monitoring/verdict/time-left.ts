@@ -10,7 +10,6 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
-import { isAssigned } from '../../../domain/roster.ts';
 import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
@@ -23,7 +22,7 @@ import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
 import { memoize } from './planning/memoize.ts';
 import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
-import { closingBetween, dueSectors, shiftPast, type Window, windowsOf } from './planning/windows.ts';
+import { dueSectors, shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
 type Components = readonly (Component | null)[];
 const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
@@ -83,7 +82,7 @@ function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 /** The last epoch by which the broken parts must work again. Infinity if no coming deadline needs them. */
 function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, hasRescue }: Trouble): number {
 	const path = forecast.pathOf(miner);
-	const due = forecast.windows.filter((window) => window.miner === miner);
+	const due = forecast.windowsOf(miner);
 	const lacksSectors = sectorTest(path, causes);
 	// Only in watch mode do the proofs wait for the rescue.
 	const rescueStep = path.situation.modeOf(miner) === 'watch' ? 'proving' : 'sending';
@@ -129,23 +128,9 @@ function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident, win
 function soonest(forecast: Forecast, windows: readonly Window[], stepOf: (window: Window) => Step): number {
 	const lastEpochs = windows
 		.values()
-		.map((window) => lastEpochInQueue(forecast, window, stepOf(window)))
+		.map((window) => forecast.lastEpochInQueue(window, stepOf(window)))
 		.filter((epoch) => epoch < Infinity);
 	return Math.min(...lastEpochs.take(DEADLINES_COMPARED));
-}
-
-/** The same fault may hold up other miners. After the repair, their deadlines get the slots first if they close sooner. */
-function lastEpochInQueue(forecast: Forecast, window: Window, step: Step): number {
-	const last = forecast.lastEpoch(window, step);
-	const path = forecast.pathOf(window.miner);
-	if (!['proving', 'slots', 'reading'].includes(step)) return last;
-	const isAhead = ({ miner, summary, proofs }: Window): boolean => {
-		const isHeldUp = step === 'reading' ? summary.atRisk > 0 : proofs > 0;
-		const needsSlots = forecast.pathOf(miner).usesSlots() || !path.usesSlots();
-		return isHeldUp && needsSlots && path.members('prover').some((prover) => isAssigned(prover, miner));
-	};
-	const ahead = closingBetween(forecast.windows, last + limits.marginEpochs, window.close).filter(isAhead);
-	return Math.min(last, ...ahead.map((other) => forecast.lastEpoch(other, step)));
 }
 
 /** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */

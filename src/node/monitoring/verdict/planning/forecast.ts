@@ -12,6 +12,7 @@
  */
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { isAssigned } from '../../../../domain/roster.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import type { Situation } from '../path/situation.ts';
 import { type Absence, NOTHING } from './absence.ts';
@@ -20,7 +21,7 @@ import { MeshTime } from './mesh-time.ts';
 import { PlannedPath } from './planned-path.ts';
 import { ReadSchedule } from './reading.ts';
 import { SoftwareTime } from './software-time.ts';
-import { type Window, windowsOf } from './windows.ts';
+import { closingBetween, type Window, windowsOf } from './windows.ts';
 
 /** A part that returns needs this long to start, and to be found by the members. The current epoch may be almost over. */
 export const RESUME_EPOCHS = 2;
@@ -50,6 +51,10 @@ export class Forecast {
 	readonly mesh: MeshTime;
 	readonly software: SoftwareTime;
 	readonly pathOf = memoize((miner: ActorId): PlannedPath => new PlannedPath(this.situation, miner, this.absence));
+	readonly windowsOf = memoize((miner: ActorId) => this.windows.filter((window) => window.miner === miner));
+	/** A judgment asks these two for each incident of each miner. */
+	readonly #starts = memoize((step: Step) => memoize((window: Window) => this.#latestStart(window, step)));
+	readonly #queued = memoize((step: Step) => memoize((window: Window) => this.#lastBehindOthers(window, step)));
 	readonly #reads: ReadSchedule;
 
 	constructor(situation: Situation, absence = NOTHING, windows = windowsOf(situation)) {
@@ -63,13 +68,35 @@ export class Forecast {
 
 	/** The last epoch by which the part that holds up the step must be back. Infinity if the window can do without it. */
 	lastEpoch(window: Window, step: Step): number {
-		return window.partitions === 0 ? Infinity : this.#latestStart(window, step) - RESUME_EPOCHS;
+		return window.partitions === 0 ? Infinity : this.#starts(step)(window) - RESUME_EPOCHS;
+	}
+
+	/**
+	 * Like `lastEpoch`, for a caller that looks at one miner alone. The same fault may hold up other miners, and after the
+	 * repair their deadlines get the slots first if they close sooner.
+	 */
+	lastEpochInQueue(window: Window, step: Step): number {
+		return this.#queued(step)(window);
 	}
 
 	/** Sentences about what the mesh does not know of the absent parts. */
 	unknowns(): readonly string[] {
 		const { absence, situation } = this;
 		return [...new Set([...absence.unknown, ...situation.miners.flatMap((miner) => absence.software(miner).unknown)])];
+	}
+
+	#lastBehindOthers(window: Window, step: Step): number {
+		const last = this.lastEpoch(window, step);
+		if (step !== 'proving' && step !== 'slots' && step !== 'reading') return last;
+		const path = this.pathOf(window.miner);
+		const isAhead = ({ miner, summary, proofs }: Window): boolean => {
+			const isHeldUp = step === 'reading' ? summary.atRisk > 0 : proofs > 0;
+			if (!isHeldUp) return false;
+			const needsSlots = this.pathOf(miner).usesSlots() || !path.usesSlots();
+			return needsSlots && path.members('prover').some((prover) => isAssigned(prover, miner));
+		};
+		const ahead = closingBetween(this.windows, last + limits.marginEpochs, window.close).filter(isAhead);
+		return Math.min(last, ...ahead.map((other) => this.lastEpoch(other, step)));
 	}
 
 	#latestStart(window: Window, step: Step): number {

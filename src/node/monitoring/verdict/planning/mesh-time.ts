@@ -42,6 +42,9 @@ export class MeshTime {
 	readonly #pathOf: (miner: ActorId) => PlannedPath;
 	readonly #slots: readonly ListedSlot[];
 	readonly #statesOf = memoize((miner: ActorId) => slotStates(this.#slots, this.#pathOf(miner)));
+	readonly #returnedSlots = memoize((waiting: Waiting) =>
+		memoize((miner: ActorId) => this.#slotsAfterReturn(miner, waiting)),
+	);
 	/** Fills `#fits`, only as far as the questions need. */
 	#forwards: Iterator<readonly [WindowDemand, Fit]> | undefined;
 	readonly #fits = new Map<Window, Fit>();
@@ -133,7 +136,7 @@ export class MeshTime {
 			startMs: -this.limitMs(window),
 			closeMs: -this.startMs(window) + limits.marginEpochs * epochMs,
 		}));
-		const slotsOf = memoize((miner: ActorId) => this.#slotsAfterReturn(miner, waiting));
+		const slotsOf = this.#returnedSlots(waiting);
 		const slots = this.#slots.map(
 			(slot): Slot<WindowDemand> => ({
 				isReserve: slot.isReserve,

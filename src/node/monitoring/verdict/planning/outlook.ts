@@ -44,7 +44,7 @@ interface Shortage {
 }
 
 /** A request yields to the event loop after this many windows. Each miner has 48 in a day. */
-const WINDOWS_PER_TURN = 64;
+const WINDOWS_PER_TURN = 16;
 
 /** The results are ordered by close, and computed as the iterator advances. */
 export function* outlooksOf(forecast: Forecast): Generator<Outlook, void> {
@@ -125,12 +125,14 @@ function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] 
 
 function shortageOf(path: PlannedPath): Shortage {
 	const { situation, miner } = path;
-	const serving = new Set(path.inRole('storage').map(({ name }) => name));
+	const holders = new Set(holdersOf(path.summary as MinerSummary));
+	for (const member of path.members('storage'))
+		if (holders.has(member.name) && path.can(member, 'storage')) holders.delete(member.name);
 	const services: Problem[] = [];
 	if (path.needsChain() && path.inRole('chain').length === 0) services.push('no-chain');
 	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) services.push('no-submitter');
 	if (path.lacksAdapter()) services.push('no-adapter');
-	return { holders: holdersOf(path.summary as MinerSummary).filter((holder) => !serving.has(holder)), services };
+	return { holders: [...holders], services };
 }
 
 function missingSectors(

@@ -73,7 +73,7 @@ export class PlannedPath extends MinerPath {
 	}
 
 	can(member: Member, role: Role): boolean {
-		if (this.isAbsent(member, role)) return false;
+		if (member.state !== 'up' || this.isAbsent(member, role)) return false;
 		return this.parts(member, role).every((check) => this.#canCountOn(check, member));
 	}
 

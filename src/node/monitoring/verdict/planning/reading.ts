@@ -10,6 +10,7 @@
  */
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { sharedSectors, soleSectors } from '../../observations/sectors/holders.ts';
+import { memoize } from './memoize.ts';
 
 export interface Reading {
 	/** The path that finishes last. */
@@ -22,8 +23,8 @@ export interface Reading {
 
 /** A storage node, represented by the path that takes longest. */
 interface Reader extends Omit<Reading, 'endMs'> {
-	/** Identifies the node and path. */
-	readonly key: string;
+	/** When the path has read the deadlines placed so far. All its miners share this object. */
+	readonly queue: { freeAtMs: number };
 	/** The time that this path adds for each sector that the node reads from any path. 0 if it is not measured. */
 	readonly msPerSector: number;
 	/** The node's part of the sectors that several nodes serve. */
@@ -54,14 +55,14 @@ export interface ReadDemand {
 
 export class ReadSchedule {
 	/** The names of the members that are up. */
-	readonly #present: readonly string[];
+	readonly #present: ReadonlySet<string>;
 	/** A cache that is filled at each miner's first deadline. */
 	readonly #readers = new Map<MinerSummary, Readers>();
-	/** When each path has read the deadlines placed so far, by `Reader.key`. `place` moves it, at most to the close. */
-	readonly #freeAtMs = new Map<string, number>();
+	/** By node and path. */
+	readonly #queueOf = memoize((_key: string): Reader['queue'] => ({ freeAtMs: 0 }));
 
 	constructor(present: readonly string[]) {
-		this.#present = present;
+		this.#present = new Set(present);
 	}
 
 	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
@@ -70,7 +71,7 @@ export class ReadSchedule {
 		const shared = sharers.length === 0 ? 0 : sharedSectors(summary);
 		const finish = (reader: Reader, sharedCount: number): Finished => {
 			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
-			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
+			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, reader.queue.freeAtMs) + ms };
 		};
 		const slowestSharer = isRedundant
 			? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader
@@ -78,7 +79,7 @@ export class ReadSchedule {
 		let last: Finished | undefined;
 		for (const reader of present) {
 			const reading = finish(reader, reader === slowestSharer ? 0 : shared);
-			if (reading.endMs > 0) this.#freeAtMs.set(reader.key, Math.min(reading.endMs, closeMs));
+			if (reading.endMs > 0) reader.queue.freeAtMs = Math.min(reading.endMs, closeMs);
 			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
 		}
 		if (last === undefined) return undefined;
@@ -92,8 +93,8 @@ export class ReadSchedule {
 	}
 
 	#findReaders(miner: MinerSummary): Readers {
-		const all = readersOf(miner);
-		const present = all.filter(({ node }) => this.#present.includes(node));
+		const all = readersOf(miner, this.#queueOf);
+		const present = all.filter(({ node }) => this.#present.has(node));
 		const sharers = present.filter(({ sharedPart }) => sharedPart > 0);
 		const readers = { present, sharers, isRedundant: present.length === all.length && sharers.length > 1 };
 		this.#readers.set(miner, readers);
@@ -101,7 +102,7 @@ export class ReadSchedule {
 	}
 }
 
-function readersOf(miner: MinerSummary): readonly Reader[] {
+function readersOf(miner: MinerSummary, queueOf: (key: string) => Reader['queue']): readonly Reader[] {
 	const serving = miner.paths.filter(({ sectors, problem }) => sectors > 0 && problem === null);
 	const shared = sharedSectors(miner);
 	return [...Map.groupBy(serving, ({ node }) => node)].map(([node, paths]) => {
@@ -113,7 +114,7 @@ function readersOf(miner: MinerSummary): readonly Reader[] {
 		});
 		const slowest = timed.reduce((a, b) => (b.msPerSector > a.msPerSector ? b : a));
 		const sharedPart = shared > 0 ? Math.min(1, Math.max(0, held - soleSectors(miner, node)) / shared) : 0;
-		return { key: `${node}/${slowest.path}`, node, ...slowest, sharedPart };
+		return { queue: queueOf(`${node}/${slowest.path}`), node, ...slowest, sharedPart };
 	});
 }
 

@@ -1,5 +1,6 @@
 /** Lists the mesh's proving slots with their measured times, from what the members publish. */
 import type { Member } from '../../observations/members/members.ts';
+import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
 
 export interface ListedSlot {
@@ -39,9 +40,10 @@ export function slotStates(slots: readonly ListedSlot[], path: PlannedPath): Rea
 		miners?.includes(path.miner) !== false &&
 		proofTypes?.includes(path.summary?.proofType ?? -1) !== false;
 	const stateOf = ({ member, name, isOutOfService }: ListedSlot): SlotState => {
-		if (isOutOfService || !path.hasSlot(member, name)) return 'broken';
-		if (member === path.absence.member) return 'absent';
-		return working.has(member) ? 'working' : 'broken';
+		const isAbsent = member === path.absence.member;
+		const isWhole = (isAbsent || working.has(member)) && !isOutOfService && path.hasSlot(member, name);
+		if (!isWhole) return 'broken';
+		return isAbsent ? 'absent' : 'working';
 	};
 	return new Map(slots.filter(accepts).map((slot) => [slot, stateOf(slot)]));
 }
@@ -58,12 +60,12 @@ function ordinarySlots(member: Member): readonly ListedSlot[] {
 		isReserve: false,
 		isOutOfService,
 		elapsedMs: running[index] ?? 0,
-		timeOf: (proofType) => {
+		timeOf: memoize((proofType) => {
 			const timed = record?.estimates.filter((estimate) => estimate.proofType === proofType) ?? [];
 			if (timed.length === 0) return 'untimed';
 			const own = timed.find((estimate) => estimate.device === device);
 			return Math.max(1, ...(own === undefined ? timed : [own]).map(({ p95Ms }) => p95Ms));
-		},
+		}),
 	}));
 }
 
