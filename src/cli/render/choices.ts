@@ -71,5 +71,8 @@ function brief(setting: string, list: string): string {
 /** The changes to make in an attached system. */
 export function renderSteps(steps: readonly string[]): string {
 	const lines = steps.map((step, i) => `  ${i + 1}. ${step.split('\n').map(safeText).join('\n       ')}`);
-	return ['Once the node is running, and while no deadline is due:', ...lines].join('\n');
+	return [
+		'Once the node is running, and when `poster-node maintenance --software --minutes 5` allows a restart:',
+		...lines,
+	].join('\n');
 }
