@@ -4,6 +4,7 @@ import { joinFixes, LAST_RESORT } from '../text/fix.ts';
 import { coarseDuration, countOf } from '../text/format.ts';
 import { shellCommand } from '../text/shell.ts';
 import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
+import { UNKNOWN_PROOF_TYPE } from './proof.ts';
 import { adviceOf, type Setup, type Step, UNKNOWN_SOFTWARE } from './setup.ts';
 
 /** What a text can name beside the facts. */
@@ -63,6 +64,17 @@ function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasib
 	return `${work}. That takes ${needed}, with ${left} left and ${countOf(slots, 'slot')} in service.`;
 }
 
+function unreadCause(a: Facts<'miner-unread'> & Names): string {
+	if (a.error?.startsWith(UNKNOWN_PROOF_TYPE)) return `${a.reporter} cannot follow ${a.miner}, because ${a.error}.`;
+	return `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`;
+}
+
+function unreadFix(a: Facts<'miner-unread'> & Names): string {
+	if (a.error?.startsWith(UNKNOWN_PROOF_TYPE))
+		return 'Upgrade poster-node on every member. Until then, your miner software must prove without the mesh.';
+	return `Check that ${a.miner} is your miner's address on this network. If it is, repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.`;
+}
+
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
@@ -97,7 +109,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, `${LAST_RESORT} if it cannot be repaired, remove it from [chain].`) }) },
 	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
-	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Check that ${a.miner} is your miner's address on this network. If it is, repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
+	'miner-unread': { title: "A member cannot read a miner's state", cause: unreadCause, fix: unreadFix },
 	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
 	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : doctor('tests the sender')(a)) },
 	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },

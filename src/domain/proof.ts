@@ -49,6 +49,15 @@ export function proofShape(type: PoStProofType): ProofShape {
 	return shape;
 }
 
+/** Begins the error for a miner whose proof type is not in the table. Its alarm then advises an upgrade. */
+export const UNKNOWN_PROOF_TYPE = 'this release does not know the proof type';
+
+/** A miner whose WindowPoSt type is unknown counts as unreadable. Throws `proof-type`. */
+export function requireKnownProofType(type: PoStProofType): void {
+	if (isWindowProofType(type)) return;
+	throw new PosterError('proof-type', `${UNKNOWN_PROOF_TYPE} ${type}`, { advice: 'Upgrade poster-node.' });
+}
+
 export function isWindowProofType(type: PoStProofType): boolean {
 	return SHAPES.get(type)?.kind === 'window';
 }

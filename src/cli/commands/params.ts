@@ -217,5 +217,7 @@ function findingJson({ file, problem }: ParamsFinding): object {
 
 function findingText({ file, problem }: ParamsFinding): string {
 	if (problem === undefined) return `good    ${fileTitle(file)} (${bytesText(file.bytes)})`;
-	return `${problem.code === 'params-missing' ? 'missing' : 'BAD    '} ${fileTitle(file)}: ${problem.message}`;
+	if (problem.code === 'params-missing') return `missing ${fileTitle(file)}: ${problem.message}`;
+	const advice = problem.advice === undefined ? '' : `\n        ${problem.advice}`;
+	return `BAD     ${fileTitle(file)}: ${problem.message}${advice}`;
 }

@@ -5,7 +5,7 @@ import type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../../node
 import { countOf, duration } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { alike, firstLines, nodesText, type Scope, total } from './fleet.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Cell, type Column, renderTable } from './table.ts';
 
 const GIB = 2 ** 30;
 const SHOWN_WARNINGS = 4;
@@ -14,7 +14,7 @@ const STATE_STYLE = { up: 'green', draining: 'yellow', down: 'red' } as const;
 
 const service: readonly Column<NodeRow>[] = [
 	{ title: 'Node', align: 'left', cell: ({ name }) => name },
-	{ title: 'State', align: 'left', cell: ({ state }) => ({ text: state, style: STATE_STYLE[state] }) },
+	{ title: 'State', align: 'left', cell: stateCell },
 	{ title: 'Heartbeat', align: 'right', cell: heartbeat },
 	{ title: 'Version', align: 'left', cell: ({ version }) => version ?? 'unknown' },
 	{ title: 'Roles', align: 'left', cell: ({ roles }) => roles.join(',') || '-' },
@@ -24,7 +24,7 @@ const service: readonly Column<NodeRow>[] = [
 
 const groups: readonly Column<readonly [NodeRow, ...NodeRow[]]>[] = [
 	{ title: 'Nodes', align: 'right', cell: ({ length }) => String(length) },
-	{ title: 'State', align: 'left', cell: ([{ state }]) => ({ text: state, style: STATE_STYLE[state] }) },
+	{ title: 'State', align: 'left', cell: ([row]) => stateCell(row) },
 	{ title: 'Site', align: 'left', cell: ([{ site }]) => site },
 	{ title: 'Version', align: 'left', cell: ([{ version }]) => version ?? 'unknown' },
 	{ title: 'Roles', align: 'left', cell: ([{ roles }]) => roles.join(',') || '-' },
@@ -56,6 +56,10 @@ const engines: readonly Column<EngineLine>[] = [
 	},
 ];
 
+function stateCell({ state, joining }: NodeRow): Cell {
+	return joining ? { text: 'joining', style: 'yellow' } : { text: state, style: STATE_STYLE[state] };
+}
+
 export function engineText({ engine, kernels, arithmetic }: NodeEngine): string {
 	if (engine === 'stock') return 'rust-fil-proofs';
 	const variant = kernels ?? arithmetic;
@@ -76,7 +80,9 @@ export function renderNodes({ nodes }: NodesReport, { all }: Scope = {}): string
 /** Members that are alike share a row. Those that are not up come first. */
 function summary(nodes: readonly NodeRow[]): readonly string[] {
 	const ordered = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
-	const rows = alike(ordered, ({ state, site, version, roles }) => [state, site, version, roles].join());
+	const rows = alike(ordered, ({ state, joining, site, version, roles }) =>
+		[state, joining, site, version, roles].join(),
+	);
 	const slow = engineLines(nodes).filter(({ fix }) => fix !== null);
 	const warnings = alike(slow, ({ reason }) => reason).map((lines) => {
 		const names = nodesText(lines.map(({ node }) => node));

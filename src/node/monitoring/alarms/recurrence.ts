@@ -8,7 +8,7 @@
  *
  *     first failure     an ordinary incident, which is resolved
  *     second failure    `returns` is 1, and `hasReturned` now holds back the resolve
- *     third failure     it is flapping, so it stays listed between failures, with `isPaused`
+ *     third failure     it is flapping, so it stays listed between failures, as a warning with `isPaused`
  *     30 min without    it is forgotten, and can be resolved
  */
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -38,9 +38,13 @@ const isFlapping = ({ returns = 0 }: Incident): boolean => returns + 1 >= limits
 const canReturn = (one: Incident): boolean => endingOf(one) === 'repair' || one.component === 'sectors';
 
 function inPause(incident: Incident, collectMs: number): Incident {
+	const fix = 'Unless you caused these outages, look for their cause in the logs of that machine.';
 	return {
 		...incident,
 		isPaused: true,
+		severity: 'warning',
+		fix,
+		fleetFix: fix,
 		detail: `It works now, and the alarm ends after ${coarseDuration(collectMs)} without a return. ${incident.detail}`,
 	};
 }

@@ -62,6 +62,16 @@ export function assign(
 		return areBothNew && !mustPageDespiteSilence ? groupIdOf(cause) : faults.id;
 	};
 
+	/**
+	 * A slot fails minutes before its parameter file has been hashed and found damaged. The message about the slot has
+	 * told the operator to verify that file, so the finding joins it.
+	 */
+	const coverageOfSymptom = ({ id, component }: Incident): Coverage | undefined => {
+		if (component !== 'params') return undefined;
+		const slot = incidents.find((one) => one.code === 'slot-fails' && one.causedBy === id);
+		return slot && coverageById.get(slot.id);
+	};
+
 	const groupIdOf = (incident: Incident): string => {
 		const { id, causedBy = '' } = incident;
 		const cause = byId.get(causedBy);
@@ -69,7 +79,7 @@ export function assign(
 
 		// The same deadline can be missed again a day later, with the same id. So a message about an event stands only for
 		// what began before it was sent.
-		const named = coverageById.get(id);
+		const named = coverageById.get(id) ?? coverageOfSymptom(incident);
 		const isNamed = named !== undefined && (!named.isOfEvent || incident.sinceWallMs <= named.wallMs);
 		const ofMiss = incident.code === 'deadline-missed' && !isNamed ? coverageOfMiss(incident, cause) : undefined;
 		if (ofMiss !== undefined) return ofMiss.id;

@@ -54,9 +54,14 @@ export function scopesOf(silences: readonly Silence[], mesh: Mesh, clock: Clock)
 		const isNewMute = silence.covered === undefined;
 		const mayWiden = isNewMute || (isExceeded && group.some((one) => isNewCause(one, coverage, mesh, clock)));
 		if (!mayWiden) return scope;
-		const severity = hasCritical(group) ? 'critical' : 'warning';
+		const severity = severityToCover(group);
 		return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
 	});
+}
+
+/** A paused fault is listed as a warning, but an ack or a mute is meant for its returns. */
+export function severityToCover(group: readonly Incident[]): Incident['severity'] {
+	return hasCritical(group) || group.some(({ isPaused }) => isPaused) ? 'critical' : 'warning';
 }
 
 /**

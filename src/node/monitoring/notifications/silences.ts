@@ -23,13 +23,13 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { type Group, sectorsOf, severityOf } from '../alarms/group.ts';
+import { type Group, sectorsOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { Harms } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
 import { type Silence, silenceSchema } from './silence-record.ts';
-import { coveredByAck, isMiss, isNewCause, type Mesh, type Scope, scopesOf } from './silence-scope.ts';
+import { coveredByAck, isMiss, isNewCause, type Mesh, type Scope, scopesOf, severityToCover } from './silence-scope.ts';
 
 /** Who sets a silence, why, and for how long. */
 export type Terms = Pick<Silence, 'reason' | 'by'> & { readonly forMs: number };
@@ -101,7 +101,7 @@ export class Silences {
 	ack(group: Group, open: readonly Incident[], terms: Terms): Silence {
 		const { id, code, subject, scope, nodes, summary } = group.cause;
 		const all = [group.cause, ...group.consequences];
-		const severity = severityOf(group);
+		const severity = severityToCover(all);
 		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
 		const covered = { severity, ...coveredByAck(group, open) };
 		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);

@@ -18,6 +18,7 @@ import { type Incident, mergeIncidents } from '../alarms/incident.ts';
 import { withGrace } from '../alarms/urgency.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, decide, type Stakes, type Standing } from './decide.ts';
+import { withoutJoiningMembers } from './joining-members.ts';
 import type { Situation } from './path/situation.ts';
 import { withPathServers } from './path-servers.ts';
 import { PlanWatch } from './plan-watch.ts';
@@ -59,8 +60,13 @@ export class Judge {
 		this.#ports = ports;
 	}
 
-	judge(situation: Situation & Pick<Standing, 'inRoster' | 'synced'>, delays: Delays): Judgment {
-		const { inRoster, synced, epoch, epochMs } = situation;
+	judge(observed: Situation & Pick<Standing, 'inRoster' | 'synced'>, delays: Delays): Judgment {
+		const { inRoster, synced, epoch, epochMs } = observed;
+		// A flapping fault stays listed while it is absent, but the verdicts describe the present.
+		const { paused = [], present = [] } = Object.groupBy(observed.incidents, (one) =>
+			one.isPaused ? 'paused' : 'present',
+		);
+		const situation = withoutJoiningMembers({ ...observed, incidents: present });
 		const now = this.#ports.clock.now();
 		const last = this.#last;
 		if (epoch !== this.#lastEpoch.epoch) this.#lastEpoch = { epoch, atMs: now };
@@ -85,7 +91,9 @@ export class Judge {
 			}),
 		);
 		const unknowns = this.#raise('verdict-unknown', this.#unknownTooLong(decisions, now, epochMs), situation);
-		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns]);
+		// A page or an ack must go on counting the proofs that a paused fault stops, or each return would be growth.
+		const resting = paused.map((one): Incident => ({ ...one, stops: before.get(one.id)?.stops ?? [] }));
+		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns, ...resting]);
 		const incidents = explain(
 			rated.map((one) => withGrace(one, situation.wallMs, delays)),
 			delays,

@@ -8,7 +8,7 @@
  * up. That is a warning for f01000, but stops f01001. So it is rated critical, with `endangers: ['f01001']`.
  */
 import type { Severity } from '../../../domain/alarms.ts';
-import { minersOf } from '../alarms/faults.ts';
+import { minersOf, overlap } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
@@ -59,11 +59,13 @@ function worstSeverity(id: string, concerned: readonly Decision[], previous: Sev
 
 /**
  * Adds what is known only after the rating. A safe miner can have a critical incident, such as a lost block, and
- * `despite` names it. The miner's `verdict-unknown` joins its warnings.
+ * `despite` names it. The miner's `verdict-unknown` and its paused incidents join its warnings.
  */
 export function withOpenAlarms(verdict: Verdict, incidents: readonly Incident[]): Verdict {
 	const critical = incidents.find(({ id, severity }) => severity === 'critical' && verdict.warnings.includes(id));
-	const own = incidents.filter(({ code, miners }) => code === 'verdict-unknown' && miners?.includes(verdict.miner));
+	const own = incidents.filter(
+		(one) => (one.code === 'verdict-unknown' || one.isPaused) && overlap(minersOf(one), [verdict.miner]),
+	);
 	return {
 		...verdict,
 		...(verdict.state === 'safe' && critical && { despite: groupHeadline(critical, incidents) }),

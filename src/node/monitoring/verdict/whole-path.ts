@@ -124,6 +124,10 @@ function missingRole({ address }: MinerPath, role: Role): Check {
 
 /** If sectors are missing without an alarm and a storage node has just stopped, the doubt names that node. */
 function sectorsCheck(path: MinerPath): Check {
+	const { noHolder = 0, atRisk = 0, faulty = 0, arriving = 0 } = path.summary ?? {};
+	// A summary that was made before the first storage node ran counts no sector as at risk.
+	if (noHolder > atRisk + faulty + arriving && path.members('storage').length > 0)
+		return unknown('state-unread', `No storage node has reported the sectors of ${path.address} yet.`);
 	const evidence = fromSummary(path, path.situation.epoch);
 	if (evidence.state === 'passed' || evidence.doubt !== 'unconfirmed') return evidence;
 	const presences = path.members('storage').map((member) => path.presence(member));

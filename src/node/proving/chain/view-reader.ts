@@ -4,11 +4,11 @@ import { encodeSignedMessage, signedMessageCid } from '../../../codec/chain/mess
 import { decodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { DeadlineState, TipSet, TipSetKey } from '../../../domain/chain.ts';
+import type { DeadlineState, TipSet } from '../../../domain/chain.ts';
 import { expected, isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { ActorId, AttoFil } from '../../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../../domain/message.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { type PoStProofType, requireKnownProofType } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { type DeadlineWindow, dueDeadlines } from './due-deadlines.ts';
 import type { DuePartitions } from './due-partitions.ts';
@@ -85,8 +85,6 @@ export class ViewReader {
 	readonly #chain: Chain;
 	readonly #partitions: DuePartitions;
 	readonly #senders: SenderCheck;
-	/** Each miner's proof type, cached for one proving period. Only a network upgrade changes it. */
-	readonly #proofTypes = new Map<ActorId, { readonly periodStart: number; readonly proofType: PoStProofType }>();
 
 	constructor(chain: Chain, partitions: DuePartitions, senders: SenderCheck) {
 		this.#chain = chain;
@@ -109,11 +107,13 @@ export class ViewReader {
 		const info = await this.#chain.provingDeadline(miner, at);
 		const windows = dueDeadlines(info);
 		const { periodStart } = info;
-		const [{ fault, ...actor }, proofType, deadlines] = await Promise.all([
+		const [{ fault, ...actor }, { windowPoStProofType: proofType }, deadlines] = await Promise.all([
 			this.#senders.read({ miner, sender, periodStart, at, baseFee: head.parentBaseFee, isResting }),
-			this.#proofType(miner, periodStart, at),
+			// A network upgrade can change the proof type at any head. The state cache keeps this read cheap.
+			this.#chain.minerInfo(miner, at),
 			windows.length === 0 ? [] : this.#chain.deadlines(miner, at),
 		]);
+		requireKnownProofType(proofType);
 		const challenges: ChallengeView[] = [];
 		for (const window of windows) {
 			challenges.push(await this.#challenge(miner, window, proofType, deadlines, head));
@@ -152,14 +152,6 @@ export class ViewReader {
 		]);
 		const challenge = { kind: 'post', nonce: 0, miner, ...window, randomness, proofType } as const;
 		return { challenge, due, posted, ...this.#partitions.sectorSets(query, due) };
-	}
-
-	async #proofType(miner: ActorId, periodStart: number, at: TipSetKey): Promise<PoStProofType> {
-		const known = this.#proofTypes.get(miner);
-		if (known?.periodStart === periodStart) return known.proofType;
-		const { windowPoStProofType } = await this.#chain.minerInfo(miner, at);
-		this.#proofTypes.set(miner, { periodStart, proofType: windowPoStProofType });
-		return windowPoStProofType;
 	}
 }
 

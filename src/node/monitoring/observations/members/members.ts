@@ -10,7 +10,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeRecord } from '../../../../codec/mesh/record.ts';
-import { rendezvousOrder } from '../../../../core/reader.ts';
+import { type MemberView, rendezvousOrder } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
@@ -28,6 +28,8 @@ import { WALL_CLOCK } from './wall-clock.ts';
 export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs' | 'clockOffsetMs'> {
 	/** Null for a member that runs release 0.1, or has published none yet. */
 	readonly profile: Profile | null;
+	/** It is in the roster, but has never run. */
+	readonly isJoining: boolean;
 	/** From its last heartbeat. */
 	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
 }
@@ -66,7 +68,13 @@ export class MemberDirectory {
 			const profile = profiles.get(member.id) ?? null;
 			const runningState = profile?.draining ? 'draining' : 'up';
 			const state = member.isUp ? runningState : 'down';
-			return { ...member, profile, state, clockOffsetMs: this.#offsetsMs.get(member.id) ?? null };
+			return {
+				...member,
+				profile,
+				state,
+				isJoining: isJoining(member, profile),
+				clockOffsetMs: this.#offsetsMs.get(member.id) ?? null,
+			};
 		});
 		this.#listed = { views, members };
 		return members;
@@ -127,6 +135,11 @@ export class MemberDirectory {
 	}
 }
 
+/** A restart of this node forgets the heartbeats, but not the profiles. A member publishes its profile at its first start. */
+export function isJoining({ isUp, record }: MemberView, profile: Profile | null | undefined): boolean {
+	return !isUp && record === null && !profile;
+}
+
 /** True if the role is effective for the miner. A member without a profile is assumed to match the roster. */
 export function serves(member: Member, role: Role, miner: ActorId): boolean {
 	if (!isAssigned(member, miner)) return false;
@@ -148,6 +161,7 @@ function nodeRow(member: Member): NodeRow {
 		site,
 		self,
 		state,
+		...(member.isJoining && { joining: true }),
 		roles: effectiveRoles(member),
 		grantedRoles: member.roles,
 		configuredRoles: profile && ROLES.filter((role) => profile.roles.includes(role)),

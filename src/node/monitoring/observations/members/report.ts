@@ -10,6 +10,8 @@ export interface NodeRow {
 	readonly site: string;
 	readonly self: boolean;
 	readonly state: 'up' | 'draining' | 'down';
+	/** Set if it is `down` because it has never run. */
+	readonly joining?: true;
 	/** Effective roles: granted by the roster and, as far as known, configured. */
 	readonly roles: readonly Role[];
 	readonly grantedRoles: readonly Role[];

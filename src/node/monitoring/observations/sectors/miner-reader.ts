@@ -11,6 +11,7 @@
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { isSamePartitions, type PartitionState, type TipSet } from '../../../../domain/chain.ts';
 import { type ActorId, deadlineIndex } from '../../../../domain/ids.ts';
+import { requireKnownProofType } from '../../../../domain/proof.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { deadlineAfter } from '../../../proving/chain/due-deadlines.ts';
 import type { DeadlineTimes, MinerState } from './api.ts';
@@ -52,6 +53,7 @@ export class MinerReader {
 		if (!fresh && this.#state !== undefined && isHead(this.#state.head)) return this.#state;
 		const current = await chain.provingDeadline(miner, head.key);
 		const info = this.#state?.current.open === current.open ? this.#state.info : await chain.minerInfo(miner, head.key);
+		requireKnownProofType(info.windowPoStProofType);
 		const { periodDeadlines, provingPeriod } = current;
 		const times = Array.from({ length: periodDeadlines }, (_, index): DeadlineTimes => {
 			const { challenge, open, close } = deadlineAfter(

@@ -7,7 +7,7 @@ import type { MemberView } from '../../../../core/reader.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { softwareProves } from '../../../../domain/mode.ts';
+import { sendsNothing, softwareProves } from '../../../../domain/mode.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isPublicNetwork } from '../../../../domain/network.ts';
 import { PROGRAM_KINDS } from '../../../../domain/program-kinds.ts';
@@ -23,7 +23,7 @@ import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
-import type { MemberDirectory } from '../members/members.ts';
+import { isJoining, type MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
 import { findSoftware } from '../miner-software/find-software.ts';
 import { LocalMiners } from './local-miners.ts';
@@ -162,11 +162,18 @@ function minerMembers(
 		values.list(PROFILE).find(({ author }) => author === id)?.value;
 	const chainNodes = (miner: ActorId): MemberView[] =>
 		core.members('chain', miner).filter(({ self, isReachable }) => !self && isReachable);
+	const mode = (miner: ActorId): string => core.chainView(miner)?.mode?.mode ?? 'unknown';
+	// Sectors count as at risk only if the miner has a storage node. While its miner software reads them, a first node
+	// that is still joining must not change that.
+	const storageNodes = (miner: ActorId): readonly MemberView[] => {
+		const all = core.members('storage', miner);
+		return sendsNothing(mode(miner)) && all.every((one) => isJoining(one, profileOf(one.id))) ? [] : all;
+	};
 	return {
 		self: core.self,
 		miners: () => minerIds(roster()),
 		storage: (miner) =>
-			core.members('storage', miner).map(({ id, name, isReachable }) => ({
+			storageNodes(miner).map(({ id, name, isReachable }) => ({
 				id,
 				name,
 				reachable: isReachable,
@@ -202,7 +209,7 @@ function minerMembers(
 					(value.droppedPaths ?? []).map((path) => ({ node: core.nameOf(author), path })),
 				),
 		}),
-		mode: (miner) => core.chainView(miner)?.mode?.mode ?? 'unknown',
+		mode,
 		epochMs: () => core.longEpochMs(),
 	};
 }

@@ -113,7 +113,8 @@ function softwareServers({ members, setupOf }: Situation, miner: ActorId): Softw
 /** A member matters if it is the one that is lost, or if it may use the disks or the full node of another. */
 function olderMembersText({ members }: Situation, lost?: Member): string[] {
 	const matters = (member: Member): boolean =>
-		member === lost || effectiveRoles(member).some((role) => role === 'chain' || role === 'storage');
+		member === lost ||
+		(!member.isJoining && effectiveRoles(member).some((role) => role === 'chain' || role === 'storage'));
 	const names = members.filter((member) => matters(member) && !member.profile?.machine).map(({ name }) => name);
 	if (names.length === 0) return [];
 	return [

@@ -196,7 +196,8 @@ export class MinerPath {
 		if (this.attached().length > 0) return false;
 		if (this.members('prover').length === 0) return true;
 		// A member before release 0.6 does not list its adapters, so the miner may depend on one that we cannot see.
-		const mayHaveAdapter = (member: Member): boolean => isAssigned(member, miner) && !member.profile?.adapters;
+		const mayHaveAdapter = (member: Member): boolean =>
+			isAssigned(member, miner) && !member.isJoining && !member.profile?.adapters;
 		return !situation.members.some(mayHaveAdapter);
 	}
 
