@@ -1,9 +1,13 @@
 /** The steps that `init` and a join share. */
+
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { dirname } from 'node:path';
 import type { Role, Roster } from '../domain/roster.ts';
 import { saveConfig } from '../node/entry/config.ts';
+import { writesForService } from '../node/entry/home.ts';
 import { type Draft, type Survey, type SurveyFlags, tokenNotes } from '../node/entry/setup.ts';
+import { withWeakTokens } from '../node/entry/tokens.ts';
 import { type Choice, choicesOf } from './render/choices.ts';
 
 export interface NewHomeOptions extends SurveyFlags {
@@ -33,7 +37,7 @@ export async function writeConfig(
 	file: string,
 	draft: Draft,
 	roster: Roster,
-	{ findings }: Survey,
+	{ findings, flags }: Survey,
 ): Promise<{ chosen: Choice[]; notes: string[] }> {
 	const chosen = choicesOf(roster, draft.config, findings);
 	if (hasOwnConfig(file)) {
@@ -42,8 +46,10 @@ export async function writeConfig(
 			notes: [`${file} already exists. It is unchanged, so no flag or discovered value is saved in it.`],
 		};
 	}
-	await saveConfig(file, draft.layer);
-	return { chosen, notes: [...draft.notes, ...(await tokenNotes(draft.config))] };
+	const isWeak = flags.weakTokens || writesForService(dirname(file));
+	const { layer, config, notes } = isWeak ? await withWeakTokens(draft, file, flags) : draft;
+	await saveConfig(file, layer);
+	return { chosen, notes: [...notes, ...(await tokenNotes(config))] };
 }
 
 /** The host name, reduced to a valid member name. */

@@ -1,9 +1,11 @@
 /** Signs a mesh-wide command with an operator key and sends it through the running node. */
+
 import { isPosterError, PosterError } from '../domain/errors.ts';
-import { openHome } from '../node/entry/home.ts';
+import { commandFor, homeFlag, homePaths, openHome } from '../node/entry/home.ts';
 import { type Delivery, loadRoster, type OperatorCommand, readSigningKey, signCommand } from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
 import { countOf } from '../text/format.ts';
+import { shellCommand } from '../text/shell.ts';
 import { connectControl } from './control-client.ts';
 import type { CommonOptions } from './output.ts';
 
@@ -40,6 +42,13 @@ export async function sendOperatorCommand<T>(
 	const node = await connectControl(options.home);
 	const { version } = await node.get('/operator');
 	return node.post('/operator', signCommand(operator, command, { subject, value, version }));
+}
+
+/** A command for the operator to paste, with the same home and key as this one. */
+export function signedCommand({ home, operatorKey }: SigningOptions, args: string): string {
+	const { root } = homePaths(home);
+	const key = operatorKey === undefined ? '' : ` ${shellCommand(['--operator-key', operatorKey])}`;
+	return `${commandFor(root)} ${args}${key}${homeFlag(root)}`;
 }
 
 export function deliveryText({ applied, unreached }: Delivery): string {

@@ -21,7 +21,11 @@ test('a full node on another network, or a refused token, stops only a node that
 	const open = async (token, network, miner, more = '') => {
 		await using stack = new AsyncDisposableStack();
 		const config = parseConfig(`[chain]\nurl = "${token}:${url}"\n${more}`, 'config.toml');
-		const options = { config, home: { identity: { id: 'self' } }, signal: new AbortController().signal };
+		const options = {
+			config,
+			home: { identity: { id: 'self' }, paths: { root: '/nonexistent' } },
+			signal: new AbortController().signal,
+		};
 		return (await openFullNode(options, { network, miners: [miner], peers: [] }, ports, stack)).blockDelaySeconds;
 	};
 	const sending = { miner: MINER, sender: workers.get(MINER).address };

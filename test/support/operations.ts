@@ -78,6 +78,8 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		miners,
 		modeOf: () => 'active',
 		hasSender: () => true,
+		isBorrowed: () => false,
+		rescueMeansOf: () => undefined,
 		setupOf: () => UNKNOWN_SETUP,
 		hasPassedProbe: () => false,
 		probedMachines: () => [],

@@ -4,7 +4,8 @@ import { actorIdOfAddress } from '../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { type MinerMode, MODES, sendsNothing, wayBackAdvice } from '../../domain/mode.ts';
+import { type MinerMode, MODES, sendsNothing } from '../../domain/mode.ts';
+import { type EarlierSetting, wayBack } from '../../domain/rescue.ts';
 import { withoutSender } from '../../domain/roster.ts';
 import { parseMinerList } from '../../node/entry/home.ts';
 import { type Delivery, inOneVersion, MODE, type ModeRow, withSender } from '../../node/entry/roster.ts';
@@ -12,11 +13,10 @@ import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { connectControl } from '../control-client.ts';
 import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
-import { homeFlag } from '../home-flag.ts';
-import { deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
+import { deliveryText, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
 import { printJson, printResult, printText } from '../output.ts';
 import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
-import { type Borrowing, borrowKeys } from './roster-borrow.ts';
+import { type Borrowing, borrowKeys, needsKey } from './roster-borrow.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly beforeClose?: number;
@@ -57,7 +57,7 @@ export async function mode(options: ModeOptions, words: readonly string[]): Prom
 async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
 	const borrowing = await borrowKeys({ ...options, miner: rows.map(({ miner }) => actorIdOfAddress(miner)) });
 	if (!options.json) for (const line of borrowing.lines) printText(line);
-	const ready = borrowing.rows.filter(({ sender }) => sender !== null);
+	const ready = borrowing.rows.filter((row) => !needsKey(row));
 	if (ready.length > 0) await change(options, ready, name, borrowing);
 	if (borrowing.failure !== undefined) throw borrowing.failure;
 }
@@ -89,16 +89,30 @@ async function change(
 	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
 		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
-		const { borrowed } = row;
-		const delivery = await setMode(options, row.miner, { ...setting, ...(borrowed && { borrowed }) });
-		const returned = borrowed && sendsNothing(name) && { sender: null, borrowed: undefined };
-		return { ...row, beforeCloseEpochs: null, ...setting, ...returned, ...delivery };
+		const { borrowed, ownSender } = row;
+		const isRescue = name === 'active' && (borrowing !== undefined || row.needsRescue);
+		const rescuedFrom = isRescue ? earlierMode(row) : undefined;
+		const kept = {
+			...(borrowed && { borrowed }),
+			...(ownSender && { ownSender }),
+			...(rescuedFrom && { rescuedFrom }),
+		};
+		const delivery = await setMode(options, row.miner, { ...setting, ...kept });
+		const returned = borrowed &&
+			sendsNothing(name) && { sender: ownSender ?? null, borrowed: undefined, ownSender: undefined };
+		return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, ...returned, ...delivery };
 	});
 	if (sendsNothing(name)) await giveKeysBack(options, rows);
+	const taken = rows.flatMap((row, index): EarlierSetting[] => {
+		const earlier = changed[index]?.rescuedFrom ?? (sendsNothing(row.mode) ? row.mode : undefined);
+		return name === 'active' && earlier !== undefined ? [{ ...row, mode: earlier }] : [];
+	});
+	const back = taken.length > 0 ? wayBack(taken, (args) => signedCommand(options, args)) : undefined;
 	if (options.json) {
 		const result = isSeveral(options) ? { miners: changed } : changed[0];
 		// A command that fails prints only its error.
-		if (!borrowing?.failure) printJson({ ...result, warnings: borrowing?.warnings, powers: borrowing?.powers });
+		if (!borrowing?.failure)
+			printJson({ ...result, warnings: borrowing?.warnings, powers: borrowing?.powers, wayBack: back?.commands });
 		return;
 	}
 	const unreached = [...new Set(changed.flatMap((row) => row.unreached))];
@@ -108,16 +122,26 @@ async function change(
 	if (unreached.length > 0) {
 		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
 	}
-	const taken = rows.flatMap((row) => (name === 'active' && sendsNothing(row.mode) ? row.miner : []));
-	if (taken.length > 0) printText(wayBackAdvice(taken.join(), homeFlag(options.home)));
+	if (changed.some(({ rescuedFrom }) => rescuedFrom)) {
+		printText('When the proofs have landed, you get a warning that says so, and `poster-node status` lists it.');
+	}
+	if (back !== undefined) printText(back.advice);
+}
+
+function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
+	return row.mode === 'active' ? row.rescuedFrom : row.mode;
 }
 
 async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Promise<void> {
-	const miners = rows.flatMap(({ miner, borrowed }) => (borrowed ? miner : []));
-	if (miners.length === 0) return;
+	const borrowers = rows.filter(({ borrowed }) => borrowed);
+	if (borrowers.length === 0) return;
+	const entries = borrowers.map(({ miner, ownSender }) => ({
+		...withoutSender(actorIdOfAddress(miner)),
+		...(ownSender && { sender: ownSender }),
+	}));
 	const { text } = await editRoster(options, {
-		what: `gave back the borrowed sender of ${minersText(miners)}`,
-		evolve: (roster) => inOneVersion(roster, miners.map(actorIdOfAddress).map(withoutSender), withSender),
+		what: `gave back the borrowed sender of ${minersText(borrowers.map(({ miner }) => miner))}`,
+		evolve: (roster) => inOneVersion(roster, entries, withSender),
 	});
 	if (!options.json) printText(text);
 }
@@ -143,8 +167,13 @@ export function describeMode({
 	known: isKnown,
 	provingOff,
 	onlyWatched,
+	senderRefused,
 }: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
+	if (senderRefused !== undefined && !sendsNothing(name)) {
+		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow.';
+		return `${miner}: ${name}, but the mesh cannot send now. ${senderRefused.replace(/\.?$/, '.')}${next}`;
+	}
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
 		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,

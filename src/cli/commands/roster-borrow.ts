@@ -1,22 +1,19 @@
 /** `--borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
-import { readFile } from 'node:fs/promises';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { wayBackAdvice } from '../../domain/mode.ts';
+import type { MinerMode } from '../../domain/mode.ts';
+import { wayBack } from '../../domain/rescue.ts';
 import type { Roster, RosterMiner } from '../../domain/roster.ts';
-import { parseToken } from '../../io/chain/endpoint-url.ts';
-import { fileError } from '../../node/entry/home.ts';
 import type { Offer } from '../../node/entry/reports.ts';
 import { inOneVersion, MODE, type ModeRow, withSender, withSubmitter } from '../../node/entry/roster.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { connectControl } from '../control-client.ts';
+import { connectControl, unlessOlder } from '../control-client.ts';
 import { chosenMiners } from '../for-miners.ts';
-import { homeFlag } from '../home-flag.ts';
-import { requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
+import { requireOperator, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
 import { printRemark, printResult, printText } from '../output.ts';
 import { type Edited, editRoster } from '../roster-edit.ts';
 
@@ -48,28 +45,36 @@ export interface Borrowing {
 /** `roster miner senders --borrow` */
 export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	const { rows, lines, warnings, powers, edited, failure } = await borrowKeys(options);
-	const ready = rows.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
-	const text = [
-		...lines,
-		`No mode has changed. To send the proofs, run \`poster-node mode ${ready} active${homeFlag(options.home)}\`.`,
-		wayBackAdvice(ready, homeFlag(options.home)),
-	].join('\n');
+	const ready = rows.filter((row) => !needsKey(row) && row.mode !== 'active');
+	const spell = (args: string): string => signedCommand(options, args);
+	const next = [
+		`No mode has changed. To send the proofs, run \`${spell(`mode ${ready.map(({ miner }) => miner).join()} active`)}\`.`,
+		wayBack(ready, spell).advice,
+	];
+	const text = [...lines, ...(ready.length > 0 ? next : [])].join('\n');
 	if (failure !== undefined) {
-		if (ready !== '' && !options.json) printText(text);
+		if (text !== '' && !options.json) printText(text);
 		throw failure;
 	}
 	const json = { ...edited?.json, changed: edited !== undefined, miners: rows, warnings, powers };
-	printResult(options.json, json, () => text);
+	printResult(options.json, json, () => text || 'Nothing was changed. Each of these miners has a sender.');
 }
 
-/** Borrows a key for each chosen miner that has no sender. It prints the warnings before it changes the roster. */
+/** A refused sender counts as none. A borrowed key must go back before the miner can borrow another. */
+export function needsKey({ sender, senderRefused, borrowed }: ModeRow): boolean {
+	return sender === null || (senderRefused !== undefined && borrowed === undefined);
+}
+
+/** Borrows a key for each chosen miner that needs one. It prints the warnings before it changes the roster. */
 export async function borrowKeys(options: BorrowOptions): Promise<Borrowing> {
 	await requireOperator(options);
 	const node = await connectControl(options.home);
 	const rows = await chosenMiners(node, options.miner);
-	const miners = rows.flatMap(({ miner, sender }) => (sender === null ? actorIdOfAddress(miner) : []));
-	const token = options.tokenFile && (await tokenIn(options.tokenFile));
-	const { offers } = await node.post('/borrow', { miners, token }, ANSWER_MS);
+	const miners = rows.filter(needsKey).map(({ miner }) => actorIdOfAddress(miner));
+	const { wallets = [] } = (await node.get('/borrow').catch(unlessOlder)) ?? {};
+	const { loanTokens } = await import('../loan-tokens.ts');
+	const tokens = await loanTokens(miners.length > 0 ? wallets : [], options.tokenFile);
+	const { offers } = await node.post('/borrow', { miners, ...tokens }, ANSWER_MS);
 	const loans = offers.flatMap(({ miner, sender, ...rest }) =>
 		sender ? { miner: actorId(miner), sender, ...rest } : [],
 	);
@@ -86,7 +91,11 @@ export async function borrowKeys(options: BorrowOptions): Promise<Borrowing> {
 	];
 	const left = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
 	const failure = left.length > 0 ? noKeyError(left, offers) : undefined;
-	return { rows: await chosenMiners(node, options.miner), lines, warnings, powers, edited, failure };
+	// The verdict may still describe the sender that has just been replaced.
+	const after = (await chosenMiners(node, options.miner)).map((row) =>
+		loans.some(({ sender }) => sender === row.sender) ? { ...row, senderRefused: undefined } : row,
+	);
+	return { rows: after, lines, warnings, powers, edited, failure };
 }
 
 function noKeyError(left: readonly ActorId[], offers: readonly Offer[]): PosterError {
@@ -106,12 +115,6 @@ function warningsOf(loans: readonly Loan[]): readonly string[] {
 	);
 }
 
-/** The file may be a pipe. */
-async function tokenIn(file: string): Promise<string> {
-	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
-	return parseToken(text);
-}
-
 function enterLoans(options: BorrowOptions, rows: readonly ModeRow[], loans: readonly Loan[]): Promise<Edited> {
 	const enter = (roster: Roster, loan: Loan): Roster => withSubmitter(withSender(roster, loan), loan.member);
 	const members = [...new Set(loans.map(({ member }) => member))].join(', ');
@@ -121,9 +124,14 @@ function enterLoans(options: BorrowOptions, rows: readonly ModeRow[], loans: rea
 		// The settings go first, so that no submitter has a sender without knowing that it is borrowed.
 		async prepare() {
 			await mapAtOnce(loans, limits.minersPerCommand, ({ miner, sender }) => {
-				const address = minerAddress(miner);
-				const mode = rows.some((row) => row.miner === address && row.mode === 'watch') ? 'watch' : 'shadow';
-				return sendOperatorCommand(options, MODE, address, { mode, borrowed: sender });
+				const row = rows.find((one) => one.miner === minerAddress(miner)) as ModeRow;
+				const { mode, beforeCloseEpochs, sender: ownSender } = row;
+				const setting = (mode === 'standby' ? { mode, beforeCloseEpochs } : { mode }) as MinerMode;
+				return sendOperatorCommand(options, MODE, row.miner, {
+					...setting,
+					borrowed: sender,
+					...(ownSender && { ownSender }),
+				});
 			});
 		},
 	});

@@ -8,7 +8,7 @@ import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
-import { type FullNodeProgram, type Tool, tokenCommand } from '../../domain/setup.ts';
+import type { FullNodeProgram, Tool } from '../../domain/setup.ts';
 import { programOf } from '../../io/chain/rpc-endpoint.ts';
 import { type Config, loadConfig } from '../../node/entry/config.ts';
 import {
@@ -21,7 +21,6 @@ import {
 	keyFileOf,
 	keyFolders,
 	ownerSteps,
-	readOnlyEndpoints,
 	toolOf,
 } from '../../node/entry/miners.ts';
 import {
@@ -32,9 +31,9 @@ import {
 	withSender,
 	withSubmitter,
 } from '../../node/entry/roster.ts';
+import { addWriteTokens } from '../../node/entry/tokens.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
-import { shellCommand } from '../../text/shell.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { printResult } from '../output.ts';
@@ -143,24 +142,20 @@ async function prepareSubmitter(
 	program: FullNodeProgram,
 ): Promise<Submitter> {
 	// A submitter refuses a full node whose token cannot push, so the config waits for the tokens.
-	const readOnly = await readOnlyEndpoints(fullNodesOf(config));
-	if (readOnly.length > 0) {
-		const steps = readOnly.map(
-			({ label, tokenFile }) =>
-				`The token for ${label} cannot send. Save the output of \`${tokenCommand(program, 'write')}\` in ${tokenFile ? shellCommand([tokenFile]) : 'a file, and name it as token_file under [chain]'}.`,
-		);
-		return { isConfigured: false, changes: [], steps };
-	}
+	const tokens = await addWriteTokens(paths, config, program, process.env);
+	if (tokens.steps.length > 0) return { isConfigured: false, ...tokens };
 	const wasConfigured = keyFolders(config).includes(folder);
 	if (!wasConfigured && !(await addWallet(paths.config, folder))) {
 		const step = `Add ${JSON.stringify(folder)} to submitter.wallets in ${paths.config}, and remove submitter.miners if it is set.`;
-		return { isConfigured: false, changes: [], steps: [step] };
+		return { isConfigured: false, changes: tokens.changes, steps: [step] };
 	}
 	await node.post('/reload', {}, limits.reloadMs + limits.controlAnswerMs);
 	const { roles, inactiveRoles } = await node.get('/status');
 	return {
 		isConfigured: true,
-		changes: wasConfigured ? [] : [`Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`],
+		changes: wasConfigured
+			? tokens.changes
+			: [...tokens.changes, `Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`],
 		// A node of release 0.6 cannot start the role at a reload.
 		steps: [...roles, ...inactiveRoles].includes('submitter')
 			? []

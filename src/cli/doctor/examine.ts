@@ -1,4 +1,5 @@
 /** Runs the checks of `doctor`. They change nothing in the home. A running node checks its own settings. */
+
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -11,6 +12,7 @@ import { checkMeshCoverage } from './coverage.ts';
 import { askNode, type Member, openMember, type Running } from './member.ts';
 import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkProcess } from './mesh.ts';
 import { checkSlots } from './proving.ts';
+import { checkRescue } from './rescue.ts';
 import { checkRunningService } from './service.ts';
 import { checkVerdicts } from './verdict.ts';
 
@@ -51,6 +53,7 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 	const { nodes = [] } = (peers && (yield* attempt('peers', peers))) ?? {};
 	if (running !== undefined) {
 		yield* run('coverage', checkMeshCoverage(roster, running.status));
+		yield* run('rescue', checkRescue(member, running));
 		yield* run('slots', checkSlots(running.status, nodes));
 	}
 	yield* run('peers', checkPeers(nodes));

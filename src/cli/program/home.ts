@@ -60,6 +60,7 @@ export function addHomeCommands(root: Command): void {
 				.choices(['lotus', 'curio', 'damocles'])
 				.conflicts(['sender', 'wallet', 'join']),
 		)
+		.option('--weak-tokens', 'save only the weakest tokens that the roles need (always on for the packaged service)')
 		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option(
 			'--sender <address>',

@@ -28,8 +28,15 @@ export function addModeCommand(root: Command): void {
 			`when standby starts to send (default: ${limits.standbyEpochs})`,
 			count(limits.lastEpochs, WINDOW_EPOCHS),
 		)
-		.option('--borrow', "for a miner without a sender, use a control or worker key of the full node's wallet")
-		.option('--token-file <file>', 'with --borrow: a full node token that can sign, if the node finds none', pathText)
+		.option(
+			'--borrow',
+			"for a miner without a sender that works, use a control or worker key of the full node's wallet",
+		)
+		.option(
+			'--token-file <file>',
+			'with --borrow: a full node token that can sign, if the command finds none',
+			pathText,
+		)
 		.addHelpText('after', HELP)
 		.action(async (words, options) => (await import('../commands/mode.ts')).mode(options, words));
 }

@@ -1,8 +1,10 @@
 /** The final screen of `evaluate`, and the command that comes next. */
+
 import { styleText } from 'node:util';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import { STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
+import { callersFolder, defaultHome, writesForService } from '../../node/entry/home.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';
 import { shellCommand } from '../../text/shell.ts';
@@ -111,7 +113,10 @@ export function nextCommand(flags: SurveyFlags, steps: readonly StepResult[]): s
 	const words = Object.entries({ ...own, ...setup }).flatMap(([name, values]) =>
 		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
 	);
-	return shellCommand(['poster-node', command, ...words]);
+	const sudo = callersFolder() === undefined ? [] : ['sudo'];
+	// The home of the packaged service gets weak tokens without the flag.
+	const weak = command === 'init' && !writesForService(defaultHome()) ? ['--weak-tokens'] : [];
+	return shellCommand([...sudo, 'poster-node', command, ...words, ...weak]);
 }
 
 function withoutSecret(apiInfo: string): string {

@@ -102,6 +102,15 @@ export interface LotusChainOptions {
 	readonly network?: string;
 	/** Timeout of one call. */
 	readonly timeoutMs?: number;
+	/** The URLs of the only full nodes to ask for a key. Undefined if every full node should have it. */
+	readonly lendersOf?: (address: string) => readonly string[] | undefined;
+}
+
+/** The wallet of one full node. Its calls do not fail over. */
+export interface FullNodeWallet {
+	readonly url: string;
+	permissions(): Promise<readonly string[]>;
+	has(address: string): Promise<boolean>;
 }
 
 export class LotusChain implements StateSource {
@@ -117,6 +126,7 @@ export class LotusChain implements StateSource {
 	readonly #reader: BulkDecoder;
 	readonly #closing = new AbortController();
 	readonly #open: (options: EndpointOptions) => RpcEndpoint;
+	readonly #lendersOf: LotusChainOptions['lendersOf'];
 	/** As of the last head subscription, or 0 before the first. */
 	blockDelaySeconds = 0;
 	/** Selects the pending messages that go to every full node, besides those that this process pushed. */
@@ -124,10 +134,11 @@ export class LotusChain implements StateSource {
 
 	constructor(
 		components: LotusChainComponents,
-		{ endpoints, network, timeoutMs = limits.chainCallMs }: LotusChainOptions,
+		{ endpoints, network, timeoutMs = limits.chainCallMs, lendersOf }: LotusChainOptions,
 	) {
 		const { clock, log, metrics, http = SOCKETS, decoder = new BulkDecoder() } = components;
 		this.#reader = decoder;
+		this.#lendersOf = lendersOf;
 		this.#components = components;
 		this.#open = (options) => new RpcEndpoint({ clock, metrics, http, reader: this.#reader }, options, timeoutMs);
 		this.#failover = new Failover(endpoints.map(this.#open), (endpoint) => this.#check(endpoint, network), {
@@ -209,13 +220,18 @@ export class LotusChain implements StateSource {
 	}
 
 	/**
-	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`,
+	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `permission`,
 	 * `chain-token` if only the token in use works and its file does not, `wallet-no-key` if the node cannot sign for one of the
 	 * `senders`, `chain-rpc` if it lags or cannot serve a method that a deadline needs (`meta.methods`), `chain-network`, or
 	 * the reason why it does not answer.
 	 */
-	checks(needed: string, senders: readonly string[] = []): ReadonlyMap<string, () => Promise<void>> {
+	checks(
+		permission: string | ((url: string) => string),
+		senders: readonly string[] = [],
+	): ReadonlyMap<string, () => Promise<void>> {
+		const neededAt = ({ url }: RpcEndpoint): string => (typeof permission === 'string' ? permission : permission(url));
 		const checkToken = async (endpoint: RpcEndpoint): Promise<void> => {
+			const needed = neededAt(endpoint);
 			// Any call proves read permission, and hosted providers may block AuthVerify.
 			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
 			else if (!(await permissionsOf(endpoint, needed, this.#closing.signal)).includes(needed)) {
@@ -223,6 +239,7 @@ export class LotusChain implements StateSource {
 			}
 		};
 		const check = async (endpoint: RpcEndpoint): Promise<void> => {
+			const needed = neededAt(endpoint);
 			await this.#failover.use(endpoint, () => this.#methods.run(endpoint, needed, this.#closing.signal));
 			if (needed !== 'read') await checkToken(endpoint);
 			// A fork has its own alarm.
@@ -443,7 +460,9 @@ export class LotusChain implements StateSource {
 	 */
 	async pushMessage(message: Message): Promise<SignedMessage> {
 		const { signal } = this.#closing;
-		const endpoint = await this.#firstWithKey(message.from);
+		const lenders = this.#lenders(message.from);
+		const holder = this.hasFallback ? await this.#firstWithKey(message.from, lenders).catch(expected) : undefined;
+		const endpoint = holder instanceof RpcEndpoint ? holder : (lenders?.[0] ?? this.#failover.current);
 		// Without MaxFee, the full node lowers the fee cap to its own default.
 		const params = [lotus.messageToJson(message), sendSpec(message.gasFeeCap * BigInt(message.gasLimit))];
 		const request = {
@@ -454,22 +473,43 @@ export class LotusChain implements StateSource {
 		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
 	}
 
-	async #firstWithKey(address: string): Promise<RpcEndpoint> {
-		const { endpoints, current } = this.#failover;
+	/** Undefined if no wallet has the key. If one of them could not be asked, it rejects instead. */
+	async #firstWithKey(address: string, endpoints = this.#failover.endpoints): Promise<RpcEndpoint | undefined> {
 		const request = { ...walletHas(address), timeoutMs: limits.chainOthersMs };
-		for (const endpoint of this.hasFallback ? endpoints : []) {
-			if (this.#refused.has(endpoint) && endpoint !== current) continue;
-			if ((await endpoint.call(request, this.#closing.signal).catch(expected)) === true) return endpoint;
+		let failure: PosterError | undefined;
+		for (const endpoint of endpoints) {
+			if (this.#refused.has(endpoint) && endpoint !== this.#failover.current) continue;
+			const answer = await endpoint.call(request, this.#closing.signal).catch(expected);
+			if (answer === true) return endpoint;
+			if (answer !== false) failure ??= answer;
 		}
-		return current;
+		if (failure !== undefined) throw failure;
+		return undefined;
+	}
+
+	/** Undefined unless only some of several full nodes are meant to have the key. */
+	#lenders(address: string): readonly RpcEndpoint[] | undefined {
+		const lenders = this.#failover.endpoints.filter(({ url }) => this.#lendersOf?.(address)?.includes(url));
+		return this.hasFallback && lenders.length > 0 ? lenders : undefined;
 	}
 
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
 		return searchMessage(this.#failover, { cid, from: key(at), lookback }, this.#closing.signal);
 	}
 
-	walletHas(address: string): Promise<boolean> {
-		return this.#request(walletHas(address));
+	async walletHas(address: string): Promise<boolean> {
+		const lenders = this.#lenders(address);
+		if (lenders === undefined) return this.#request(walletHas(address));
+		return (await this.#firstWithKey(address, lenders)) !== undefined;
+	}
+
+	wallets(): readonly FullNodeWallet[] {
+		const { signal } = this.#closing;
+		return this.#failover.endpoints.map((endpoint) => ({
+			url: endpoint.url,
+			permissions: () => permissionsOf(endpoint, 'sign', signal),
+			has: (address) => endpoint.call(walletHas(address), signal),
+		}));
 	}
 
 	walletSignMessage(message: Message): Promise<SignedMessage> {

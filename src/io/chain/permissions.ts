@@ -4,6 +4,14 @@ import { isPosterError } from '../../domain/errors.ts';
 import { isMissingMethod } from './errors.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** From the weakest to the strongest. A token lists its own and all weaker ones (lotus `cli/auth.go`). */
+export const PERMISSIONS = ['read', 'write', 'sign', 'admin'] as const;
+export type Permission = (typeof PERMISSIONS)[number];
+
+export function isStronger(permission: string, than: Permission): boolean {
+	return PERMISSIONS.indexOf(permission as Permission) > PERMISSIONS.indexOf(than);
+}
+
 /** Harmless Venus calls that need each permission (venus `venus-shared/api/chain/v1/wallet.go`). f00 has no key. */
 const PERMISSION_PROBES = [
 	{ permission: 'write', method: 'WalletHas', params: ['f00'] },

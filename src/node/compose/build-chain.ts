@@ -5,14 +5,13 @@ import type { ActorId } from '../../domain/ids.ts';
 import { shareChain } from '../../io/chain/share-chain.ts';
 import type { Chain } from '../../ports/chain.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
-import { followChainSettings, fullNodesOf } from '../proving/chain/chain-settings.ts';
+import { followChainSettings } from '../proving/chain/chain-settings.ts';
 import { DuePartitions } from '../proving/chain/due-partitions.ts';
 import { ChainFollower } from '../proving/chain/follower.ts';
 import { startFullNodeChecks } from '../proving/chain/full-node-checks.ts';
 import { SenderCheck } from '../proving/chain/sender-check.ts';
 import { Submitter } from '../proving/chain/submitter.ts';
 import { ViewReader } from '../proving/chain/view-reader.ts';
-import { requiredPermission } from '../proving/chain/wallets.ts';
 import type { MinerModes } from '../proving/modes/miner-modes.ts';
 import { withModes } from '../proving/modes/mode-views.ts';
 import { PendingPosts } from '../proving/modes/pending-posts.ts';
@@ -33,15 +32,16 @@ export interface ChainParts {
 export function buildChain(node: Node, modes: MinerModes): ChainParts | undefined {
 	const { settings, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
 	if (chain === undefined || wallet === undefined) return undefined;
-	const tokenFiles = () => fullNodesOf(settings.current).map(({ tokenFile }) => tokenFile);
+	const access = () => node.loanFile.accessOf(settings.current);
+	const tokenFiles = () => access().map(({ tokenFile }) => tokenFile);
 	const lookUpKeys = (): void => {
 		senders.forgetKeys();
 		follower.refresh();
 	};
 	startFullNodeChecks(
 		{ chain, tasks, alarms, tokenFiles, onMissingKey: lookUpKeys },
-		() => requiredPermission(settings.current),
-		() => wallet.sendersInFullNode(),
+		(url) => access().find(({ label }) => label === url)?.permission ?? 'read',
+		() => wallet.sendersInFullNode().filter((sender) => node.loanFile.lendersOf(sender) === undefined),
 	);
 	const miners = () => servedMiners(roster(), core.self);
 	const signs = (miner: ActorId): boolean => wallet.signs(miner);

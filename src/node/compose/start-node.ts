@@ -16,6 +16,7 @@ import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
 import { watchRoles } from '../monitoring/observations/members/missing-roles.ts';
+import { publishRescueMeans } from '../monitoring/observations/members/rescue-means.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
 import { findSoftware } from '../monitoring/observations/miner-software/find-software.ts';
 import { watchSoftware } from '../monitoring/observations/miner-software/software-watch.ts';
@@ -164,6 +165,7 @@ export async function runNode(
 	tasks.optional('miner-software', () => watchSoftware({ ...node, health, members, modes, adapters }));
 	tasks.optional('roles', () => watchRoles(node, members, modes));
 	if (checks) tasks.optional('role-checks', () => startRoleChecks(node, members, checks));
+	tasks.optional('rescue-means', () => publishRescueMeans(node, modes, chain?.client));
 	tasks.optional('clocks', () => watchClocks(node, members));
 	const history =
 		tasks.optional('history', () => startHistory(node, members, chain)) ?? new History(node.store, node.clock);

@@ -3,13 +3,10 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NOTHING_TO_DISCOVER } from '../../support/cli.ts';
+import { daemonRepoOf } from '../whole/command.ts';
 import type { Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
-
-// The nodes run in this process, and look for a token in its environment.
-Object.assign(process.env, NOTHING_TO_DISCOVER);
 
 const MINER = 1100;
 const OTHER = 1101;
@@ -97,12 +94,11 @@ function transferFrom(From: string) {
 }
 
 async function writeLotusRepo(world: World, url: string): Promise<string> {
-	const repo = join(world.folder, 'lotus');
+	const repo = daemonRepoOf(world);
 	const token = await world.chain.newToken('sign');
 	mkdirSync(repo, { recursive: true });
 	for (const [name, text] of Object.entries({ api: url, token, 'config.toml': '[Chainstore]\n' }))
 		writeFileSync(join(repo, name), text, { mode: 0o600 });
-	process.env.LOTUS_PATH = repo;
 	return token;
 }
 
@@ -154,7 +150,7 @@ test('with a prepared sender, the rescue borrows no key, and watch mode keeps th
 test("the operator's machine rescues Curio's miner through another node, with a token that it supplies", async () => {
 	using world = await attached({ roles: [], caller: 'curio' });
 	const node = world.machine('chain');
-	// The repo belongs to another full node, so the node must not try its token.
+	// The repo belongs to another full node, so the command must not try its token.
 	const token = await writeLotusRepo(world, world.chain.fullNodes[1].url);
 	world.callers[0].kill();
 	const [borrow] = await notifiedCommands(world);
@@ -216,8 +212,7 @@ test("a lender that was down gives the token back when it returns, and keeps the
 
 test('a token goes back if the command fails before the roster names the key', async () => {
 	using world = await attached();
-	await writeLotusRepo(world, world.chain.fullNodes[0].url);
-	await world.machine('first').post('/borrow', { miners: [MINER] });
+	await world.machine('first').post('/borrow', { miners: [MINER], token: await world.chain.newToken('sign') });
 	await run(world, ['roster', 'set', 'first', '--weight', '2']);
 	await world.epochs(12);
 	assert.match(await tokenCheck(world), /^ok: .* can sign/);
@@ -233,7 +228,7 @@ test('a borrowed token stays until the earlier one works again', async () => {
 	writeFileSync(node.tokenFile, 'expired');
 	await run(world, ['mode', 'watch']);
 	await world.epochs(1);
-	assert.match(await tokenCheck(world), /^ok: .* can sign.*--perm read/);
+	assert.match(await tokenCheck(world), /^ok: .* can sign/);
 	await node.installToken('read');
 	await world.epochs(12);
 	assert.match(await tokenCheck(world), /^ok: .* grants read/);
@@ -295,10 +290,7 @@ test('a blocked, empty, absent or taken key is not borrowed, and the other miner
 	await pushStuck(world, chain.senderOf(MINER));
 	const { code, stdout, stderr } = await node.cli(...BORROW);
 	assert.notEqual(code, 0);
-	assert.match(
-		stderr,
-		/for f01101.*is blocked.*needs at least.*sender of another miner.*not in the full node's wallet/s,
-	);
+	assert.match(stderr, /for f01101.*is blocked.*needs at least.*already a sender.*not in the full node's wallet/s);
 	assert.deepEqual(await sendersOf(world), [chain.workerOf(MINER), null]);
 	await run(world, commandsIn(stdout)[0]);
 });

@@ -3,11 +3,13 @@
  * command, so the result does not depend on the machine's speed. The command itself reads the real wall clock.
  * A simulated node holds no lock, so `stop --drain` returns as soon as the drain has begun.
  */
+
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { type CliResult, residentCli } from '../../support/cli.ts';
+import { type CliResult, residentCliWith } from '../../support/cli.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
@@ -15,9 +17,17 @@ const REQUEST_MS = 20;
 /** A command that polls sleeps in real time. So each repeat of a request waits an epoch longer, up to this limit. */
 const POLL_MS = 30_000;
 
+/** Where the commands look for the repo of a Lotus daemon. It exists only if a test writes it. */
+export const daemonRepoOf = (world: World): string => join(world.folder, 'lotus');
+
 export async function runCommand(machine: Machine, world: World, words: readonly string[]): Promise<CliResult> {
 	const { root, control } = machine.home.paths;
-	const command = () => residentCli(...words, ...(words.includes('--home') ? [] : ['--home', root]));
+	const command = () =>
+		residentCliWith(
+			{ LOTUS_PATH: daemonRepoOf(world) },
+			...words,
+			...(words.includes('--home') ? [] : ['--home', root]),
+		);
 	if (!machine.isRunning) return command();
 	const seen: string[] = [];
 	const forward = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {

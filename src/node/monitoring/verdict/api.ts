@@ -2,7 +2,7 @@
  * The verdict answers "is this miner's power safe?". Reports, metrics and notifications all show this one value, so
  * they cannot disagree. decide.ts computes it.
  */
-import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
+import { type RescueState, rescueAdvice } from '../../../domain/rescue.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
@@ -37,8 +37,10 @@ export interface Verdict {
 	readonly awaitsRequest?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */
 	readonly despite?: string;
-	/** Set if the miner software will miss a deadline that the mesh could prove. `advice` has the command. */
-	readonly rescue?: RescueState & { readonly advice: string };
+	/** Set if the miner software will miss a deadline that the mesh could prove and sign for. */
+	readonly rescue?: RescueState & { readonly command: string; readonly advice: string };
+	/** Why no member can send from the miner's sender now. */
+	readonly senderRefused?: string;
 	/** Set on a verdict other than safe if lotus-miner now proves without the mesh, or will do so if the fault lasts. */
 	readonly fallback?: keyof typeof FALLBACK_TEXTS;
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
@@ -58,9 +60,10 @@ export function shownState({ state, requestsOnly, awaitsRequest }: Verdict): Ver
 /** One command for all miners that the mesh can rescue. Undefined if there is none. */
 export function jointRescueAdvice(verdicts: readonly Verdict[]): string | undefined {
 	const rescues = verdicts.flatMap(({ miner, rescue }) => (rescue ? { ...rescue, miner } : []));
-	if (rescues.length === 0) return undefined;
+	if (rescues[0] === undefined) return undefined;
 	const total = (key: 'ready' | 'due'): number => rescues.reduce((sum, { proofs }) => sum + (proofs?.[key] ?? 0), 0);
 	return rescueAdvice(rescues.map(({ miner }) => miner).join(), {
+		...rescues[0],
 		hasSender: rescues.every(({ hasSender }) => hasSender),
 		...(total('due') > 0 && { proofs: { ready: total('ready'), due: total('due') } }),
 	});

@@ -29,6 +29,7 @@ import { MinerPath } from './path/miner-path.ts';
 import { isUnfollowed, type Situation } from './path/situation.ts';
 import { rescueOf } from './rescue.ts';
 import { safeReason } from './safe-reason.ts';
+import { senderRefusal } from './signers.ts';
 import { stakesOf } from './stakes.ts';
 import {
 	canHarm,
@@ -131,6 +132,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		...stakesOfIds(ordered.slice(0, 1).map(({ id }) => id)),
 		powerBytes: stakesWith(assessment, epoch, threats).powerBytes,
 		...rescueOf(path, causes, stopping, standing.fitsWithReserve),
+		...senderRefusal(path),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		...(path.isIndependent() && { independent: true }),

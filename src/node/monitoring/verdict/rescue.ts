@@ -2,18 +2,20 @@
  * Offers a rescue: the command that lets the mesh send a proof which the miner software will miss. It is only advice,
  * because only the operator changes a mode.
  *
- * Invariant: a rescue is offered only if the mesh has shown that it can prove without the miner software.
+ * Invariant: a rescue is offered only if the mesh has shown that it can prove without the miner software, and a
+ * member can sign now. Otherwise the page leads with the repair.
  *
  * Example: f01000 is in shadow mode, and Curio dies during a deadline with 3 partitions. The mesh is healthy and has
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
  */
-import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
+import { type RescueState, rescueAdvice, rescueCommand } from '../../../domain/rescue.ts';
 import { outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
+import { isCoveredOutage } from './miner-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
-import { isSubmitting } from './path/situation.ts';
 import { costsOnlyShadow } from './shadow-faults.ts';
+import { type Signer, signersOf } from './signers.ts';
 import { risksNoPower } from './threats.ts';
 import { canProveAlone } from './whole-path.ts';
 
@@ -33,20 +35,30 @@ export function rescueOf(
 		// An alarm has `graceEpochs` if it looks like a restart of the miner software.
 		return isAdapterNodeFault(one) || stopping.includes(one) || one.graceEpochs !== undefined;
 	};
-	if (isSubmitting(situation, miner)) return {};
-	if (!causes.some(stopsMinerSoftware)) return {};
+	const mode = situation.modeOf(miner);
+	if (mode === 'active' || !causes.some(stopsMinerSoftware)) return {};
+	const [signer] = signersOf(path);
+	if (signer === undefined) return {};
+	const hasSender = signer.key === 'sender';
+	// A standby mesh sends by itself. It needs a rescue only if both its sender and the miner software fail.
+	const missesProofs = (one: Incident): boolean => one.code === 'deadline-at-risk' || isCoveredOutage(path, one);
+	if (mode === 'standby' && (hasSender || !path.incidents.some(missesProofs))) return {};
 	if (!canProveAlone(path, fitsWithReserve)) return {};
 	// A mesh that is too slow for the requests or its shadow proofs is also too slow on its own.
 	const misfits = path.incidents.filter(({ component }) => component === 'plan');
 	if (misfits.some((one) => stopping.includes(one) || costsOnlyShadow(path, one))) return {};
-	const hasSender = situation.hasSender(miner);
 	if (causes.some(({ component }) => component === 'capacity')) return {};
-	// Without a sender of its own, the mesh would borrow a key of the miner and meet the same shortfall. Among the
-	// payment faults, only a shortfall has an error code.
-	const isShortfall = ({ component, error }: Incident): boolean => component === 'caller-sender' && error !== undefined;
-	if (!hasSender && causes.some(isShortfall)) return {};
-	const state = { hasSender, ...openProofs(path) };
-	return { rescue: { ...state, advice: rescueAdvice(address, state) } };
+	const state = { hasSender, ...openProofs(path), ...placeOf(path, signer) };
+	return { rescue: { ...state, command: rescueCommand(address, state), advice: rescueAdvice(address, state) } };
+}
+
+/** Where to run the command. The signer's machine is the most likely to have its full node's token in reach. */
+function placeOf({ situation }: MinerPath, signer: Signer): Pick<RescueState, 'member' | 'signer' | 'needsSudo'> {
+	const operator = [signer.member, ...situation.members].find(
+		({ id, state }) => state !== 'down' && situation.rescueMeansOf(id)?.hasOperatorKey,
+	);
+	const needsSudo = situation.rescueMeansOf((operator ?? signer.member).id)?.needsSudo ?? false;
+	return { member: operator?.name ?? null, signer: signer.member.name, needsSudo };
 }
 
 /** How many proofs of the open deadline the mesh has ready. Empty if that deadline needs no more. */

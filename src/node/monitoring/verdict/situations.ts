@@ -2,6 +2,7 @@
  * Collects this node's observations into a `Situation`, from which the verdicts and the plans are computed. It reads
  * only memory, so a hung peer or full node cannot delay a verdict.
  */
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { StoredResult } from '../../../core/api.ts';
 import { percentile } from '../../../core/slots/index.ts';
@@ -14,6 +15,7 @@ import type { Incident } from '../alarms/incident.ts';
 import type { History } from '../observations/history/history.ts';
 import { gatherMs } from '../observations/history/row.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
+import { rescueMeansIn } from '../observations/members/rescue-means.ts';
 import { probedMachines } from '../observations/miner-software/machines.ts';
 import { skippedSectorsIn } from '../observations/miner-software/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probe-results.ts';
@@ -68,6 +70,8 @@ export function situations(
 			miners: minerIds(roster()),
 			modeOf: (miner) => modeOf.get(miner) ?? 'active',
 			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
+			isBorrowed: (miner) => roster().miners.some((entry) => entry.miner === miner && modes.of(entry).borrowed),
+			rescueMeansOf: rescueMeansIn(values),
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
 			probedMachines: (miner) => probedMachines(values, listed, miner),

@@ -128,11 +128,16 @@ export async function startStatus(
 		'GET /modes': () => {
 			const all = members.list();
 			const setups = setupsIn(node.values);
+			const { verdicts } = alerts.report();
 			const miners = roster().miners.map((entry): ModeRow => {
+				const row = modes.row(entry, roster());
+				const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
 				const caller = findSoftware(all, setups, entry.miner);
 				const off = provingOff(caller);
 				return {
-					...modes.row(entry, roster()),
+					...row,
+					...(senderRefused && { senderRefused }),
+					...(rescue && { needsRescue: true }),
 					...(caller.kind && { tool: TOOLS[caller.kind] }),
 					...(off && { provingOff: `${off.reason} ${off.advice}` }),
 				};

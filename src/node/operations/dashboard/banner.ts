@@ -4,7 +4,7 @@ import { countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
-import type { Verdict } from '../../monitoring/verdict/api.ts';
+import { jointRescueAdvice, type Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Banner {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
@@ -37,11 +37,10 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	const isReady = all.some((one) => one.requestsOnly || (one.awaitsRequest && worst.length === 0));
 	const titles = isReady ? REQUESTS : POWER;
 	const banner = (level: Banner['level'], reason: string): Banner => ({ level, title: titles[level], reason });
-	if (worst.length > 0)
-		return {
-			...banner(atRisk.length > 0 ? 'critical' : 'unknown', causeOf(worst, all.length > 1)),
-			...stakesOf(worst),
-		};
+	if (worst.length > 0) {
+		const reason = [causeOf(worst, all.length > 1), jointRescueAdvice(worst) ?? []].flat().join(' ');
+		return { ...banner(atRisk.length > 0 ? 'critical' : 'unknown', reason), ...stakesOf(worst) };
+	}
 	const [first] = verdicts;
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
 	const groups = groupsOf(incidents);

@@ -13,7 +13,6 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import { adviceOf, type Setup } from '../../../domain/setup.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { LotusChain, SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import type { Http } from '../../../ports/http.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
@@ -23,9 +22,10 @@ import { minerPower, signingPower } from '../../base/config/powers.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import { type FullNodeAccess, LoanFile } from '../../proving/chain/loan-file.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
-import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving/chain/wallets.ts';
+import { type SubmitterConfig, Wallets } from '../../proving/chain/wallets.ts';
 import { feeDebtFacts } from '../recovery/fee-debt.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, findingOf, ok, skip } from './finding.ts';
 
@@ -44,7 +44,8 @@ export class ChainChecks implements AsyncDisposable {
 	readonly #ports: Omit<FullNodePorts, 'verifier'>;
 	readonly #turns = new Semaphore(DOCTOR_MINERS);
 	readonly #stack = new AsyncDisposableStack();
-	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet }[] = [];
+	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet; readonly access: FullNodeAccess }[] = [];
+	#loan: LoanFile | undefined;
 
 	constructor(node: ExaminedNode, ports: Omit<FullNodePorts, 'verifier'>) {
 		this.#node = node;
@@ -72,18 +73,19 @@ export class ChainChecks implements AsyncDisposable {
 
 	/** Each full node gets its own client, because failover would hide a broken one. */
 	async *fullNodes(): Findings {
-		const { config, roster } = this.#node;
+		const { config, roster, home } = this.#node;
+		this.#loan = await LoanFile.open(home.paths.root);
 		const reached = await Promise.all(
-			(config.chain === undefined ? [] : [config.chain, ...config.chain.fallback]).map(async (entry) => {
-				const { label } = parseApiInfo(entry.url);
+			this.#loan.accessOf(config).map(async (access) => {
+				const { label } = access;
 				try {
-					const endpoints = [await endpointOptions(entry)];
+					const endpoints = [await endpointOptions(access)];
 					const chain = new LotusChain(this.#ports, { endpoints, network: roster.network });
 					this.#stack.defer(() => chain.close());
 					await chain.admit();
 					const head = await chain.head();
 					const alarm = this.#alarm('chain-stalled', label);
-					return { node: { chain, head }, finding: { ...(await this.#sync(chain, head, label)), alarm } };
+					return { node: { chain, head, access }, finding: { ...(await this.#sync(chain, head, label)), alarm } };
 				} catch (error) {
 					return { finding: this.#failure(error, label, 'Start the full node, or correct its URL in [chain].') };
 				}
@@ -94,13 +96,12 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	async *tokens(): Findings {
-		const permission = requiredPermission(this.#node.config);
 		// The sender check covers the key in a single full node.
 		const senders = this.#reachable.length > 1 ? await this.#sendersInFullNode() : [];
-		const checks = this.#reachable.flatMap(({ chain }) =>
-			[...chain.checks(permission, senders)].map(([url, check]) => ({ chain, url, check })),
+		const checks = this.#reachable.flatMap(({ chain, access }) =>
+			[...chain.checks(access.permission, senders).values()].map((check) => ({ ...access, chain, check })),
 		);
-		yield* await this.#each(checks, async ({ chain, url, check }) => {
+		yield* await this.#each(checks, async ({ chain, label: url, permission, tokenFile, check }) => {
 			try {
 				await check();
 				const granted = await chain.permissions();
@@ -108,7 +109,8 @@ export class ChainChecks implements AsyncDisposable {
 				await chain.version();
 				// A strong token endangers no proof, so it must not fail `doctor --strict`.
 				return ok(
-					signingPower({ label: url, program: chain.program, granted }, permission) ?? `${url} grants ${permission}`,
+					signingPower({ label: url, program: chain.program, granted, tokenFile }, permission) ??
+						`${url} grants ${permission}`,
 				);
 			} catch (error) {
 				return this.#failure(error, url);
@@ -139,7 +141,8 @@ export class ChainChecks implements AsyncDisposable {
 
 	async *senders(): Findings {
 		const { submitter } = this.#node.config;
-		const [first] = this.#reachable;
+		// During a loan, only some full nodes may be able to sign.
+		const first = this.#reachable.find(({ access }) => access.permission === 'sign') ?? this.#reachable[0];
 		if (submitter === undefined) return;
 		if (first === undefined) return yield skip('needs a working full node');
 		const { chain, head } = first;
@@ -227,7 +230,7 @@ export class ChainChecks implements AsyncDisposable {
 			const wallet = submitter && (await this.#wallets(submitter, chain).catch(expected));
 			if (wallet instanceof Wallets) for (const sender of wallet.sendersInFullNode()) senders.add(sender);
 		}
-		return [...senders];
+		return [...senders].filter((sender) => this.#loan?.lendersOf(sender) === undefined);
 	}
 
 	/** Block timestamps follow the wall clock only on public networks. Elsewhere the head must be seen to advance. */

@@ -35,6 +35,7 @@ export function procFolder(env: NodeJS.ProcessEnv): string {
 export async function minerProcesses(
 	proc: string,
 	known: ReadonlyMap<number, string> = new Map(),
+	{ withDaemons = false } = {},
 ): Promise<MinerProcess[]> {
 	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
 	const found: MinerProcess[] = [];
@@ -42,7 +43,9 @@ export async function minerProcesses(
 		const folder = join(proc, String(pid));
 		const read = (name: string): Promise<string | undefined> =>
 			readFile(join(folder, name), 'utf8').catch(() => undefined);
-		const program = [known.get(pid), (await read('comm'))?.trim()].find((name) => PROGRAMS.test(name ?? ''));
+		const program = [known.get(pid), (await read('comm'))?.trim()].find(
+			(name) => PROGRAMS.test(name ?? '') || (withDaemons && name === 'lotus'),
+		);
 		if (program === undefined) continue;
 		const args = (await read('cmdline'))?.split('\0').slice(1) ?? [];
 		const environ = await read('environ');

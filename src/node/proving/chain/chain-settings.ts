@@ -1,4 +1,5 @@
 /** Applies [chain] and [submitter] at a reload, after testing the full nodes, tokens and keys that have changed. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -6,12 +7,14 @@ import { limits } from '../../../domain/limits.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../io/chain/errors.ts';
 import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
+import { isStronger } from '../../../io/chain/permissions.ts';
 import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Commit } from '../../base/config/live-config.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { FullNodeAccess, LoanFile } from './loan-file.ts';
 import { endpointOptions } from './open-full-node.ts';
-import { requiredPermission, type Wallets } from './wallets.ts';
+import type { Wallets } from './wallets.ts';
 
 /** Timeout of each call with which a reload tests a full node. */
 const TRIAL_CALL_MS = 5_000;
@@ -19,6 +22,7 @@ const TRIAL_CALL_MS = 5_000;
 export interface ChainSettingsParts extends LotusChainComponents, Needs<'settings' | 'roster'> {
 	readonly chain: LotusChain;
 	readonly wallet: Wallets | undefined;
+	readonly loanFile: LoanFile;
 	/** The last head that the node has seen. */
 	readonly head: () => TipSet | undefined;
 }
@@ -30,26 +34,34 @@ export function fullNodesOf({ chain }: Config): readonly { url: string; tokenFil
 
 /** Calls `applied` after each reload. */
 export function followChainSettings(parts: ChainSettingsParts, applied: () => void): void {
-	const { settings, chain, wallet } = parts;
+	const { settings, chain, wallet, loanFile } = parts;
 	settings.follow(['chain', 'submitter'], async (next): Promise<Commit> => {
 		await using trials = new AsyncDisposableStack();
 		const connect = (endpoints: readonly EndpointOptions[]): LotusChain => {
-			const options = { endpoints, network: parts.roster().network, timeoutMs: TRIAL_CALL_MS };
+			const options = {
+				endpoints,
+				network: parts.roster().network,
+				timeoutMs: TRIAL_CALL_MS,
+				lendersOf: loanFile.lendersOf,
+			};
 			return trials.adopt(new LotusChain(parts, options), (trial) => trial.close());
 		};
 		const entries = fullNodesOf(next);
-		const endpoints = await Promise.all(entries.map(endpointOptions));
+		const access = loanFile.accessOf(next);
+		const endpoints = await Promise.all(access.map(endpointOptions));
 		const before = fullNodesOf(settings.current);
 		const isListed = entries.map(({ url }) => before.some((entry) => entry.url === url));
 		const isUsed = endpoints.map((endpoint) => chain.uses(endpoint));
-		const needed = requiredPermission(next);
-		const needsMore = ![needed, 'sign'].includes(requiredPermission(settings.current));
+		const accessBefore = loanFile.accessOf(settings.current);
 		const isChanged = isUsed.includes(false) || !isDeepStrictEqual(before, entries);
 		// Removing a full node is a change for the others, because they must take over.
 		const isRemoved = before.some(({ url }) => !entries.some((entry) => entry.url === url));
-		const tested = endpoints.map(async (endpoint, i) =>
-			!isUsed[i] || needsMore || isRemoved ? testFullNode(connect([endpoint]), needed, isListed[i]) : undefined,
-		);
+		const tested = endpoints.map(async (endpoint, i) => {
+			const { url, permission } = access[i] as FullNodeAccess;
+			const needsMore = accessBefore.some((old) => old.url === url && isStronger(permission, old.permission));
+			if (isUsed[i] && !needsMore && !isRemoved) return undefined;
+			return testFullNode(connect([endpoint]), permission, isListed[i]);
+		});
 		const heads = await Promise.all(tested);
 		if (isRemoved) requireSuccessor(heads, parts.head(), parseApiInfo(entries[0]?.url ?? '').label);
 		const switchWallets =

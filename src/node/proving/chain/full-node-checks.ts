@@ -27,7 +27,7 @@ export interface FullNodeCheckParts {
 /** Keeps the alarms of each full node up to date. `chain-lost` and `sender-refused` cover the outage and the keys of a single one. */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
-	needed: () => string,
+	needed: (url: string) => string,
 	senders: () => readonly string[] = () => [],
 ): void {
 	/** The full nodes that failed their last check. One failure may be a restart. */
@@ -45,7 +45,7 @@ export function startFullNodeChecks(
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
 		if (error.code === 'wallet-no-key' && !failing.has(url)) onMissingKey?.();
-		const permission = needed();
+		const permission = needed(url);
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
@@ -69,7 +69,7 @@ export function startFullNodeChecks(
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
 	const checkMs = (): number => Math.min(TOKEN_CHECK_MS, 2 * epochMs() || TOKEN_CHECK_MS);
 	tasks.every('full-node-checks', checkMs, async () => {
-		const checks = chain.checks(needed(), chain.hasFallback ? senders() : []);
+		const checks = chain.checks(needed, chain.hasFallback ? senders() : []);
 		const files = tokenFiles();
 		// A reload may have removed a full node.
 		for (const url of failing) if (!checks.has(url)) clear(url);

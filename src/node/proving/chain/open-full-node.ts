@@ -11,19 +11,21 @@ import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { StartOptions } from '../../base/config/start-options.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import { NO_WALLETS, requiredPermission, Wallets } from './wallets.ts';
+import { LoanFile } from './loan-file.ts';
+import { NO_WALLETS, Wallets } from './wallets.ts';
 
 export interface FullNodePorts extends LotusChainComponents {
 	readonly verifier: Verifier;
 }
 
-interface FullNodeEntry {
+export interface FullNodeEntry {
 	readonly url: string;
 	readonly tokenFile?: string | undefined;
 }
 
 export interface OpenedFullNode {
-	/** All three are undefined without the chain role. */
+	readonly loanFile: LoanFile;
+	/** These three are undefined without the chain role. */
 	readonly chain: LotusChain | undefined;
 	readonly wallet: Wallets | undefined;
 	/** Also undefined if no full node was usable at startup. */
@@ -36,8 +38,10 @@ export async function openFullNode(
 	{ verifier, ...ports }: FullNodePorts,
 	stack: AsyncDisposableStack,
 ): Promise<OpenedFullNode> {
-	if (config.chain === undefined) return { chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
-	const { fallback, ...first } = config.chain;
+	const loanFile = await LoanFile.open(home.paths.root);
+	if (config.chain === undefined)
+		return { loanFile, chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
+	const entries = loanFile.accessOf(config);
 	const mustStart = servesCallers(config, roster);
 	const open = (entry: FullNodeEntry): Promise<EndpointOptions> =>
 		endpointOptions(entry).catch((error: unknown) => {
@@ -46,8 +50,8 @@ export async function openFullNode(
 			ports.log.error({ error: expected(error) }, "cannot read a full node's token: the node starts without it");
 			return { url, readToken: () => readToken(tokenFile) };
 		});
-	const endpoints = await Promise.all([first, ...fallback].map(open));
-	const chain = new LotusChain(ports, { endpoints, network: roster.network });
+	const endpoints = await Promise.all(entries.map(open));
+	const chain = new LotusChain(ports, { endpoints, network: roster.network, lendersOf: loanFile.lendersOf });
 	stack.defer(() => chain.close());
 	const signing = { chain, verifier, log: ports.log };
 	const wallet = await Wallets.open(config.submitter ?? NO_WALLETS, roster, home.identity.id, signing);
@@ -57,8 +61,9 @@ export async function openFullNode(
 	const fatalCodes = mustStart
 		? []
 		: [...(isAlone ? ['chain-network'] : []), ...(hasOtherRoles ? [] : ['chain-permission'])];
-	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, fatalCodes);
-	return { chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
+	const mustAllSign = entries.every(({ permission }) => permission === 'sign');
+	const met = checkFullNodes(chain, mustAllSign, ports.log, fatalCodes);
+	return { loanFile, chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
 }
 
 /** Another system's proofs may depend on this node, and they need no full node. */
@@ -72,13 +77,13 @@ function servesCallers({ lotusWorker, damoclesWorker, curio }: Config, { miners 
  */
 async function checkFullNodes(
 	chain: LotusChain,
-	signsRemotely: boolean,
+	mustAllSign: boolean,
 	log: Log,
 	fatalCodes: readonly string[],
 ): Promise<number | undefined> {
 	try {
 		await chain.admit();
-		if (signsRemotely && !(await chain.permissions()).includes('sign')) {
+		if (mustAllSign && !(await chain.permissions()).includes('sign')) {
 			throw missingPermission("a full node's token", 'sign');
 		}
 		return (await chain.version()).blockDelaySeconds;

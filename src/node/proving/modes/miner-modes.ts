@@ -8,19 +8,23 @@ import type { Tool } from '../../../domain/setup.ts';
 import { grantedPeers } from '../../base/config/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
-const borrowed = z.string().optional();
+const rescue = {
+	borrowed: z.string().optional(),
+	ownSender: z.string().optional(),
+	rescuedFrom: z.enum(['watch', 'shadow', 'standby']).optional(),
+};
 
 /** The subject is the miner's address. */
 export const MODE: OperatorCommand<MinerMode> = {
 	name: 'mode',
 	schema: z.union([
-		z.object({ mode: z.enum(['watch', 'shadow', 'active']), borrowed }),
-		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive(), borrowed }),
+		z.object({ mode: z.enum(['watch', 'shadow', 'active']), ...rescue }),
+		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive(), ...rescue }),
 	]),
 	durable: true,
 };
 
-export interface ModeRow {
+export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'rescuedFrom'> {
 	readonly miner: string;
 	readonly mode: MinerMode['mode'];
 	/** Set if the mode is shadow, but the mesh has no prover for the miner yet. Text for humans then says "watch". */
@@ -28,13 +32,15 @@ export interface ModeRow {
 	/** Null unless the mode is standby. */
 	readonly beforeCloseEpochs: number | null;
 	readonly sender: string | null;
-	readonly borrowed?: MinerMode['borrowed'];
 	/** False while the node is learning the modes. It sends nothing meanwhile. */
 	readonly known: boolean;
 	/** Set by `GET /modes` if the miner software has its WindowPoSt switched off. It names the setting and the fix. */
 	readonly provingOff?: string;
 	/** Set by `GET /modes` if any member knows the miner software. It is that software's tool for control addresses. */
 	readonly tool?: Tool;
+	/** `GET /modes` takes these two from the miner's verdict. */
+	readonly senderRefused?: string | undefined;
+	readonly needsRescue?: true;
 }
 
 export class MinerModes {
@@ -67,10 +73,14 @@ export class MinerModes {
 
 	/** A miner without a sender is in shadow mode, unless it is watched. */
 	of(entry: RosterMiner): MinerMode {
-		const { borrowed: key, ...setting }: MinerMode = this.#settings.get(minerAddress(entry.miner)) ?? {
+		const {
+			borrowed: key,
+			ownSender,
+			...setting
+		}: MinerMode = this.#settings.get(minerAddress(entry.miner)) ?? {
 			mode: 'active',
 		};
-		if (key === entry.sender) return { ...setting, borrowed: key };
+		if (key === entry.sender) return { ...setting, borrowed: key, ...(ownSender && { ownSender }) };
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 

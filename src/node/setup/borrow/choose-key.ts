@@ -60,7 +60,7 @@ export function chooseKey(
 		to === minerAddress(miner) && method === minerMethod.submitWindowedPoSt;
 	const whyNot = (key: Key): string | undefined => {
 		if (!key.isHeld) return "is not in the full node's wallet";
-		if (taken.has(key.address)) return 'is the sender of another miner';
+		if (taken.has(key.address)) return 'is already a sender';
 		if (key.balance < price) return `needs at least ${filText(price)} FIL`;
 		// The full node would queue a proof behind the gap, and the mesh fills none for a borrowed key.
 		const free = nextNonces.get(key.address) ?? 0;

@@ -1,16 +1,19 @@
-/** Gives the token and the wallet that `--borrow` added back, once the roster names no borrowed key. */
+/** Holds the tokens and the wallet that `--borrow` adds, and gives them back once the roster names no borrowed key. */
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import { z } from 'zod';
-import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { readText } from '../../programs/common/foreign-file.ts';
-import { endpointOptions } from '../../proving/chain/open-full-node.ts';
+import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
+import type { LoanFile, LoanTerms } from '../../proving/chain/loan-file.ts';
+import { endpointOptions, type FullNodeEntry } from '../../proving/chain/open-full-node.ts';
 import { requiredPermission, type Wallets } from '../../proving/chain/wallets.ts';
 import { editConfig, withoutFullNodeWallet, withoutTokenFile } from '../senders/submitter-config.ts';
 
@@ -19,21 +22,25 @@ const TASK = 'return-token';
 const OFFER_MS = 600_000;
 const RETRY_MS = 60_000;
 
-/** `tokenFile` is spelled as in the config. */
-const Terms = z.object({ keys: z.array(z.string()), tokenFile: z.string().optional(), addedWallet: z.boolean() });
-type Terms = z.infer<typeof Terms>;
+const TOKEN_PREFIX = 'loan-token-';
+/** Releases before 0.11 saved a lent token under this name, and wrote that into the config. */
+const OLD_TOKEN = 'chain-token-sign';
+
+/** A full node that signs with a borrowed key. `lentToken` is undefined if the token in use can do that. */
+export interface Lender {
+	readonly label: string;
+	readonly lentToken: string | undefined;
+}
 
 export interface LoanParts extends LotusChainComponents, Needs<'home' | 'settings' | 'roster' | 'tasks'> {
 	readonly wallet: Wallets | undefined;
+	readonly loanFile: LoanFile;
 	readonly keeper: { onChange(listener: () => void): unknown };
 	readonly reloader: { settings(): { readonly file: string }; reload(cause: 'command'): Promise<unknown> };
 }
 
 export class Loan {
-	/** Holds a borrowed token that has no file of its own. */
-	readonly savedToken: string;
 	readonly #parts: LoanParts;
-	readonly #file: string;
 	readonly #turns = new Semaphore(1);
 	/** The keys that the roster has not named yet. After a restart they are unknown. */
 	#offered: readonly string[] | undefined;
@@ -42,13 +49,11 @@ export class Loan {
 
 	constructor(parts: LoanParts) {
 		this.#parts = parts;
-		this.#file = join(parts.home.paths.root, 'loan.json');
-		this.savedToken = join(parts.home.paths.root, 'chain-token-sign');
 		this.#offeredAtMs = parts.clock.now();
 		parts.keeper.onChange(() => {
 			if (this.#isWatching) void parts.tasks.run(TASK, this.#check);
 		});
-		if (existsSync(this.#file)) this.#watch();
+		if (existsSync(parts.loanFile.path)) this.#watch();
 	}
 
 	/** A token must not go back while another key is being borrowed with it. */
@@ -57,32 +62,52 @@ export class Loan {
 		return step().finally(release);
 	}
 
-	/** Adds to a running loan. Returns whether a token is borrowed. */
-	async record({ keys, tokenFile, addedWallet }: Terms): Promise<boolean> {
-		// A damaged record must not block a rescue.
-		const before = await this.#read().catch(() => undefined);
-		const terms: Terms = {
-			keys: [...new Set([...(before?.keys ?? []), ...keys])],
-			tokenFile: tokenFile ?? before?.tokenFile,
-			addedWallet: addedWallet || before?.addedWallet === true,
-		};
-		if (terms.tokenFile === undefined && !terms.addedWallet) return false;
-		await writeFileAtomic(this.#file, JSON.stringify(terms), 0o600);
+	/** Adds to a running loan, and then runs `apply`, which must reload the node. If that fails, the loan stays as it was. */
+	async extend(
+		{ keys, addedWallet }: Pick<LoanTerms, 'keys' | 'addedWallet'>,
+		lenders: readonly Lender[],
+		apply: () => Promise<void>,
+	): Promise<void> {
+		const { loanFile, home, clock } = this.#parts;
+		const before = loanFile.terms;
+		const tokenFiles = new Map(before?.fullNodes?.map(({ label, tokenFile }) => [label, tokenFile]));
+		try {
+			for (const { label, lentToken } of lenders) {
+				const name = TOKEN_PREFIX + hash('sha256', label).slice(0, 8);
+				if (lentToken !== undefined) await writeFileAtomic(join(home.paths.root, name), `${lentToken}\n`, 0o600);
+				tokenFiles.set(label, lentToken === undefined ? tokenFiles.get(label) : name);
+			}
+			await loanFile.save({
+				...before,
+				keys: [...new Set([...(before?.keys ?? []), ...keys])],
+				addedWallet: addedWallet || before?.addedWallet === true,
+				fullNodes: [...tokenFiles].map(([label, tokenFile]) => ({ label, tokenFile })),
+			});
+			await apply();
+		} catch (error) {
+			await loanFile.save(before);
+			await this.#deleteUnusedTokens();
+			// The node may have switched to the lent tokens already.
+			await this.reload().catch(expected);
+			throw error;
+		}
 		this.#offered = keys;
-		this.#offeredAtMs = this.#parts.clock.now();
+		this.#offeredAtMs = clock.now();
 		this.#watch();
-		return terms.tokenFile !== undefined;
 	}
 
-	/** Runs `undo` if the node refuses the edited config. Deletes the saved token unless the config names it. */
-	async reload(undo: (() => Promise<void>) | undefined): Promise<void> {
+	/** The full nodes whose token goes back with the keys. */
+	get lentAt(): readonly string[] {
+		return this.#parts.loanFile.terms?.fullNodes?.flatMap(({ label, tokenFile }) => (tokenFile ? label : [])) ?? [];
+	}
+
+	/** Runs `undo` if the node refuses the edited config. */
+	async reload(undo?: () => Promise<void>): Promise<void> {
 		try {
 			await this.#parts.reloader.reload('command');
 		} catch (error) {
 			await undo?.();
 			throw error;
-		} finally {
-			await this.#dropSavedToken();
 		}
 	}
 
@@ -93,24 +118,20 @@ export class Loan {
 
 	readonly #check = (): Promise<void> =>
 		this.inTurn(async () => {
-			const terms = await this.#read();
-			if (terms === undefined || this.#isInUse(terms) || (await this.#signsInFullNode())) return;
-			if (terms.addedWallet) await this.#edit(withoutFullNodeWallet, () => true);
-			const { tokenFile } = terms;
-			if (
-				tokenFile &&
-				!(await this.#edit(
-					(text) => withoutTokenFile(text, tokenFile),
-					(next) => this.#suffices(next),
-				))
-			)
-				return;
-			await this.#dropSavedToken();
-			await rm(this.#file, { force: true });
+			const { loanFile } = this.#parts;
+			const terms = await loanFile.read();
+			if (terms === undefined || this.#isInUse(terms)) return;
+			if (terms.addedWallet) {
+				if (await this.#signsInFullNode()) return;
+				await this.#edit(withoutFullNodeWallet, () => true);
+			}
+			if (!(await this.#restoreTokenFile(terms)) || !(await this.#useOwnTokens(terms))) return;
+			await this.#deleteUnusedTokens();
+			await loanFile.save(undefined);
 			this.#parts.log.info({}, 'gave back the access to the full node that came with the borrowed key');
 		});
 
-	#isInUse({ keys }: Terms): boolean {
+	#isInUse({ keys }: LoanTerms): boolean {
 		const { roster, clock } = this.#parts;
 		const named = keys.filter((key) => roster().miners.some(({ sender }) => sender === key));
 		this.#offered = (this.#offered ?? keys).filter((key) => !named.includes(key));
@@ -125,10 +146,33 @@ export class Loan {
 		return wallet.miners().length > wallet.sendersInFiles().length;
 	}
 
+	/** Returns to the tokens of the config. False if one of them does not suffice. */
+	async #useOwnTokens(terms: LoanTerms): Promise<boolean> {
+		const { settings, loanFile } = this.#parts;
+		if (this.lentAt.length === 0) return true;
+		const replaced = fullNodesOf(settings.current).filter(({ url }) => this.lentAt.includes(parseApiInfo(url).label));
+		for (const entry of replaced) if (!(await this.#suffices(entry, settings.current))) return false;
+		await loanFile.save({ ...terms, fullNodes: [] });
+		await this.reload(() => loanFile.save(terms));
+		return true;
+	}
+
+	/** Does the same for the loan of a release before 0.11, which has edited chain.token_file. */
+	async #restoreTokenFile({ tokenFile }: LoanTerms): Promise<boolean> {
+		if (tokenFile === undefined) return true;
+		const isRestored = await this.#edit(
+			(text) => withoutTokenFile(text, tokenFile),
+			(next) => next.chain === undefined || this.#suffices(next.chain, next),
+		);
+		const { reloader, home } = this.#parts;
+		const isNamed = (await readText(reloader.settings().file))?.includes(OLD_TOKEN);
+		if (!isNamed) await rm(join(home.paths.root, OLD_TOKEN), { force: true });
+		return isRestored;
+	}
+
 	/** The earlier token may have expired, or be too weak for a sender that was added since. */
-	async #suffices(config: Config): Promise<boolean> {
-		if (config.chain === undefined) return true;
-		const endpoints = [await endpointOptions(config.chain)];
+	async #suffices(entry: FullNodeEntry, config: Config): Promise<boolean> {
+		const endpoints = [await endpointOptions(entry)];
 		const trial = new LotusChain(this.#parts, { endpoints, network: this.#parts.roster().network });
 		const granted = await trial.permissions().catch(expected);
 		await trial.close();
@@ -148,21 +192,11 @@ export class Loan {
 		return undo !== undefined;
 	}
 
-	async #dropSavedToken(): Promise<void> {
-		const { reloader } = this.#parts;
-		const isNamed = (await readText(reloader.settings().file))?.includes(basename(this.savedToken));
-		if (!isNamed) await rm(this.savedToken, { force: true });
-	}
-
-	async #read(): Promise<Terms | undefined> {
-		const text = await readText(this.#file);
-		try {
-			return text === undefined ? undefined : Terms.parse(JSON.parse(text));
-		} catch (cause) {
-			throw new PosterError('file-io', `${this.#file} is damaged`, {
-				cause,
-				advice: 'Delete it. After the rescue, restore chain.token_file and submitter.wallets in the config.',
-			});
+	async #deleteUnusedTokens(): Promise<void> {
+		const { home, loanFile } = this.#parts;
+		const used = loanFile.terms?.fullNodes?.map(({ tokenFile }) => tokenFile) ?? [];
+		for (const name of await readdir(home.paths.root)) {
+			if (name.startsWith(TOKEN_PREFIX) && !used.includes(name)) await rm(join(home.paths.root, name), { force: true });
 		}
 	}
 }

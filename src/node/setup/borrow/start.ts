@@ -1,22 +1,37 @@
 /** Serves `roster miner senders --borrow`. The operator's node asks the chain nodes in turn for keys of their full nodes. */
+
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { FullNodeProgram } from '../../../domain/setup.ts';
 import { parseToken } from '../../../io/chain/endpoint-url.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { PROFILE } from '../../monitoring/observations/members/profile.ts';
+import { rescueMeansIn } from '../../monitoring/observations/members/rescue-means.ts';
 import { setups } from '../../monitoring/observations/members/setup.ts';
 import { type Choice, type LendParts, lendKeys } from './lend.ts';
 import { Loan } from './loan.ts';
 import { risksOfLoan, type Signer } from './risks.ts';
 
-const Body = z.object({ miners: list(u53, limits.rosterMiners), token: z.string().optional() });
-const Request = Body.extend({ taken: list(text, limits.rosterMiners) });
+/** A chain node has up to nine full nodes, and the command may find a few tokens for each. */
+const TOKENS_PER_MEMBER = 64;
+
+const Token = z.object({ label: text, token: z.string() });
+const Body = z.object({
+	miners: list(u53, limits.rosterMiners),
+	/** For the first full node of the first member that is asked. */
+	token: z.string().optional(),
+	tokens: z.array(Token.extend({ member: text })).optional(),
+});
+const Request = Body.extend({
+	taken: list(text, limits.rosterMiners),
+	tokens: list(Token, TOKENS_PER_MEMBER).optional(),
+});
 
 const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
 	name: 'borrow',
@@ -24,7 +39,13 @@ const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
 	callers: { roles: [], miner: ({ miners }) => miners[0] ?? 0 },
 	request: Request,
 	response: list(
-		z.object({ miner: u53, sender: text.nullable(), reason: shownText, power: shownText.optional() }),
+		z.object({
+			miner: u53,
+			sender: text.nullable(),
+			reason: shownText,
+			power: shownText.optional(),
+			fullNodes: z.array(text).readonly().optional(),
+		}),
 		limits.rosterMiners,
 	),
 };
@@ -36,24 +57,59 @@ export interface Offer extends Choice {
 	readonly risks?: readonly string[];
 }
 
+/** A full node of a running chain node. */
+export interface WalletRow {
+	readonly member: string;
+	readonly self: boolean;
+	readonly label: string;
+	readonly isFirst: boolean;
+	readonly program: FullNodeProgram | undefined;
+	/** These three are as in `RescueMeans`. */
+	readonly canSign: boolean;
+	readonly miners: readonly number[];
+	readonly guessed: readonly number[];
+}
+
 type Parts = LendParts & Needs<'core' | 'queries' | 'control' | 'values' | 'version'>;
 
 export function startBorrow(node: Parts) {
 	if (node.chain !== undefined) {
 		const loan = new Loan(node);
-		node.queries.handle(BORROW, ({ miners, taken, token }) => {
+		node.queries.handle(BORROW, ({ miners, taken, token, tokens = [] }) => {
 			const senders = node.roster().miners.map(({ sender }) => sender);
-			return loan.inTurn(() =>
-				lendKeys(node, loan, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token)),
-			);
+			const [first] = node.loanFile.accessOf(node.settings.current);
+			const all = [...(first && token ? [{ label: first.label, token }] : []), ...tokens];
+			const request = {
+				miners: miners.map(actorId),
+				taken: [...taken, ...senders],
+				tokens: all.map((one) => ({ ...one, token: parseToken(one.token) })),
+			};
+			return loan.inTurn(() => lendKeys(node, loan, request));
 		});
 	}
 	return serve(node.control, {
+		'GET /borrow': () => ({ wallets: walletRows(node) }),
 		'POST /borrow': withBody(Body, async (request) => ({ offers: await askChainNodes(node, request) })),
 	});
 }
 
-async function askChainNodes(node: Parts, { miners, token }: z.infer<typeof Body>) {
+function walletRows(node: Parts): WalletRow[] {
+	const meansOf = rescueMeansIn(node.values);
+	const setupOf = setups(node);
+	const running = node.core.members().filter(({ isUp }) => isUp);
+	return running.flatMap(({ id, name, self }) => {
+		const program = setupOf([name]).fullNode;
+		return (meansOf(id)?.fullNodes ?? []).map((one, index) => ({
+			...one,
+			member: name,
+			self,
+			isFirst: index === 0,
+			program,
+		}));
+	});
+}
+
+async function askChainNodes(node: Parts, { miners, token, tokens = [] }: z.infer<typeof Body>) {
 	const { core, queries, roster } = node;
 	const offers: Offer[] = [];
 	const ownFirst = roster().peers.toSorted((a, b) => Number(b.id === core.self) - Number(a.id === core.self));
@@ -63,8 +119,9 @@ async function askChainNodes(node: Parts, { miners, token }: z.infer<typeof Body
 			.filter((miner) => core.members('chain', actorId(miner)).some((one) => one.id === id && one.isUp));
 		if (open.length === 0) continue;
 		const taken = offers.flatMap(({ sender }) => sender ?? []);
+		const own = tokens.filter(({ member }) => member === name).slice(0, TOKENS_PER_MEMBER);
 		// The token belongs to one full node, so only the first member gets it.
-		const request = { miners: open, taken, ...(offers.length === 0 && token !== undefined && { token }) };
+		const request = { miners: open, taken, tokens: own, ...(offers.length === 0 && token !== undefined && { token }) };
 		const answer = await queries.ask(id, BORROW, request).catch(expected);
 		const choices = isPosterError(answer)
 			? open.map((miner) => ({ miner, sender: null, reason: `${answer.message}. ${answer.advice ?? ''}` }))
@@ -74,7 +131,7 @@ async function askChainNodes(node: Parts, { miners, token }: z.infer<typeof Body
 	return offers;
 }
 
-function risksOf(node: Parts, lender: NodeId, { miner, sender }: Choice): readonly string[] {
+function risksOf(node: Parts, lender: NodeId, { miner, sender, fullNodes }: Choice): readonly string[] {
 	if (sender === null) return [];
 	const { core, values, version } = node;
 	const signer = (id: NodeId): Signer => ({
@@ -83,5 +140,7 @@ function risksOf(node: Parts, lender: NodeId, { miner, sender }: Choice): readon
 	});
 	const others = core.members('submitter', actorId(miner)).flatMap(({ id }) => (id === lender ? [] : signer(id)));
 	const setup = setups(node)([core.nameOf(lender)], minerAddress(actorId(miner)));
-	return risksOfLoan(signer(lender), others, setup, version);
+	const { name, profile } = signer(lender);
+	const signing = profile && fullNodes ? { ...profile, fullNodes: [...fullNodes] } : profile;
+	return risksOfLoan({ name, profile: signing }, others, setup, version);
 }

@@ -86,7 +86,7 @@ export async function askToken(endpoint: Endpoint): Promise<TokenFacts> {
 	const rpc = await open(endpoint, 'v1');
 	const { signal } = new AbortController();
 	const granted = await permissionsOf(rpc, 'sign', signal);
-	if (granted.includes('sign'))
+	if (granted.includes('write'))
 		await rpc.call({ method: 'Version', params: [], read: programOf }, signal).catch(expected);
 	return { label: parseApiInfo(endpoint.url).label, program: rpc.program, granted };
 }

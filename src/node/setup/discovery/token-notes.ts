@@ -2,6 +2,7 @@
 
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import type { Permission } from '../../../io/chain/permissions.ts';
 import type { Config } from '../../base/config/config.ts';
 import { minerPower, signingPower } from '../../base/config/powers.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
@@ -32,7 +33,7 @@ export async function tokenNotes(config: Config): Promise<string[]> {
 	);
 }
 
-async function fullNodeNote(endpoint: Endpoint, needed: string): Promise<string | undefined> {
+async function fullNodeNote(endpoint: Endpoint, needed: Permission): Promise<string | undefined> {
 	const facts = await askToken(endpoint).catch(expected);
 	return isPosterError(facts) ? UNKNOWN : signingPower(facts, needed);
 }

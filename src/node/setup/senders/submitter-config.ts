@@ -1,16 +1,19 @@
 /** Edits the wallets and the token file in a node's config, and keeps the operator's text. */
+
 import { statSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
+import { dirname, relative } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
 import { parseLayer } from '../../base/config/layers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import { readText } from '../../programs/common/foreign-file.ts';
+import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { MAX_FEE } from '../discovery/draft.ts';
 
-/** Comments out the token file that a borrowed one replaces. */
+/** Releases before 0.11 put this before the token file that a borrowed one replaced. */
 const REPLACED = '# before --borrow: ';
 
 /** The directories in which the submitter looks for the key of any miner. */
@@ -20,17 +23,13 @@ export function keyFolders({ submitter }: Config): readonly string[] {
 }
 
 /**
- * Also sets the first full node's token file, if one is given. Returns the function that undoes the edit. Returns
- * undefined, and changes nothing, if the file is read-only or has a form that this edit does not cover.
+ * Returns the function that undoes the edit. Returns undefined, and changes nothing, if the file is read-only or has a
+ * form that this edit does not cover.
  */
-export async function addWallet(
-	file: string,
-	wallet: string,
-	tokenFile?: string,
-): Promise<(() => Promise<void>) | undefined> {
+export async function addWallet(file: string, wallet: string): Promise<(() => Promise<void>) | undefined> {
 	const undo = await editConfig(
 		file,
-		(text, config) => withWallet(tokenFile ? withTokenFile(text, tokenFile) : text, config, wallet),
+		(text, config) => withWallet(text, config, wallet),
 		({ submitter }) => submitter?.miners.length === 0 && submitter.wallets.includes(wallet),
 	).catch(expected);
 	return isPosterError(undo) ? undefined : undo;
@@ -51,7 +50,7 @@ export async function editConfig(
 	return () => write(before);
 }
 
-/** Undoes `withTokenFile`, unless the operator has named another file since. The last replaced line is the oldest. */
+/** Restores the token file from before a loan, unless the operator has named another file since. The last replaced line is the oldest. */
 export function withoutTokenFile(text: string, path: string): string {
 	const rest = text.replace(`\ntoken_file = ${JSON.stringify(path)}`, '');
 	return rest === text ? text : rest.replace(new RegExp(`^(.*)${REPLACED}`, 's'), '$1');
@@ -61,14 +60,32 @@ export function withoutFullNodeWallet(text: string): string {
 	return text.replace(/^([ \t]*(?:submitter\.)?wallets\s*=\s*\[[^\]]*?)"node"(?:\s*, ?)?/m, '$1');
 }
 
-function withTokenFile(text: string, path: string): string {
-	const line = `token_file = ${JSON.stringify(path)}`;
+/** Names the token file of the full node at this position. False, without a change, like `addWallet`. */
+export async function setTokenFile(file: string, index: number, path: string): Promise<boolean> {
+	const option = `token_file = ${JSON.stringify(relative(dirname(file), path))}`;
+	const undo = await editConfig(
+		file,
+		(text) => (index === 0 ? withChainOption(text, option) : withFallbackOption(text, index - 1, option)),
+		(next) => fullNodesOf(next)[index]?.tokenFile === path,
+	).catch(expected);
+	return typeof undo === 'function';
+}
+
+function withChainOption(text: string, option: string): string {
 	const section = /^([ \t]*\[chain\].*)((?:\r?\n(?![ \t]*\[).*)*)/m;
-	if (!section.test(text)) return `${text.trimEnd()}\n\n[chain]\n${line}\n`;
+	if (!section.test(text)) return `${text.trimEnd()}\n\n[chain]\n${option}\n`;
 	return text.replace(
 		section,
-		(_, head, body) => `${head}\n${line}${body.replace(/^[ \t]*token_file\s*=/m, `${REPLACED}$&`)}`,
+		(_, head, body) => `${head}\n${option}${body.replace(/^[ \t]*token_file\s*=/m, '# $&')}`,
 	);
+}
+
+/** Covers the list of inline tables that `init` writes. */
+function withFallbackOption(text: string, index: number, option: string): string {
+	let position = 0;
+	const edit = (table: string): string =>
+		position++ === index ? table.replace(/(,\s*token_file\s*=[^,}]*)?\s*\}$/, () => `, ${option} }`) : table;
+	return text.replace(/^[ \t]*fallback\s*=\s*\[(\s*\{[^}]*\}\s*,?)+/m, (list) => list.replaceAll(/\{[^}]*\}/g, edit));
 }
 
 function withWallet(text: string, { submitter }: Config, wallet: string): string {

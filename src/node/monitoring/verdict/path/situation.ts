@@ -9,6 +9,7 @@ import { isGranted } from '../../../../domain/roster.ts';
 import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
+import type { RescueMeansOf } from '../../observations/members/rescue-means.ts';
 import type { SoftwareMachine } from '../../observations/miner-software/machines.ts';
 import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
@@ -30,6 +31,8 @@ export interface Situation {
 	readonly gatherMs: number;
 	modeOf(miner: ActorId): MinerMode['mode'];
 	hasSender(miner: ActorId): boolean;
+	isBorrowed(miner: ActorId): boolean;
+	readonly rescueMeansOf: RescueMeansOf;
 	readonly setupOf: Setups;
 	readonly hasPassedProbe: HasPassed;
 	probedMachines(miner: ActorId): readonly SoftwareMachine[];

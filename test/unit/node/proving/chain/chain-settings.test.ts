@@ -1,4 +1,5 @@
 /** A reload moves a node between two full nodes, each of which mines its own copy of the chain. */
+
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import { RpcEndpoint } from '../../../../../src/io/chain/rpc-endpoint.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
 import { followChainSettings } from '../../../../../src/node/proving/chain/chain-settings.ts';
+import { LoanFile } from '../../../../../src/node/proving/chain/loan-file.ts';
 import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
 import { until } from '../../../../support/until.ts';
@@ -40,7 +42,11 @@ async function setup(t: TestContext, section = '') {
 	t.after(() => Promise.all([chain.close(), following, ...benches.map(({ close }) => close())]));
 	t.after(() => rm(folder, { recursive: true }));
 	const settings = new LiveConfig(configOf(first));
-	followChainSettings({ ...ports, settings, chain, roster: () => ({ network }), head: () => seen.head }, () => {});
+	const loanFile = await LoanFile.open(folder);
+	followChainSettings(
+		{ ...ports, loanFile, settings, chain, roster: () => ({ network }), head: () => seen.head },
+		() => {},
+	);
 	const follows = async ({ node }, tipSets = 1) => {
 		for (let i = 0; i < tipSets; i++) await node.mine();
 		await until('its head arrives', () => seen.head?.key.join() === node.chain.head.cid);

@@ -179,7 +179,7 @@ test('a token that can sign is named, with the weakest one that suffices', async
 	const server = await jsonServer((body) => dispatch('Filecoin', methods, body));
 	t.after(server.close);
 	for (const [count, wallet, note] of [
-		[4, undefined, /can sign with, and export.*lotus auth create-token --perm read/],
+		[4, undefined, /can sign with, and export.*needs no token/],
 		[3, '/keys', /can sign with every.*--perm write/],
 		[3, 'node', /can sign with every key in that full node's wallet\.$/],
 		[2, undefined, /^$/],

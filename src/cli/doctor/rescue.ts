@@ -1,0 +1,47 @@
+/** Says beforehand what a rescue will need. No finding is a fault, because a watching node should hold no such token. */
+import { existsSync } from 'node:fs';
+import { actorIdOfAddress } from '../../codec/chain/address.ts';
+import { lendTokenAdvice } from '../../domain/rescue.ts';
+import { type Finding, type Findings, ok, skip } from '../../node/entry/reports.ts';
+import type { WalletRow } from '../../node/entry/tokens.ts';
+import { minersText } from '../../text/lists.ts';
+import { unlessOlder } from '../control-client.ts';
+import type { LoanToken } from '../loan-tokens.ts';
+import type { Member, Running } from './member.ts';
+
+export async function* checkRescue({ home }: Member, { control, status }: Running): Findings {
+	const miners = (status.modes ?? []).flatMap(({ miner, sender }) => (sender === null ? miner : []));
+	if (miners.length === 0) return;
+	const { wallets = [] } = (await control.get('/borrow').catch(unlessOlder)) ?? {};
+	const hasKey = existsSync(home.paths.operatorKey);
+	// The command runs beside an operator key, or with a spare key on a chain node.
+	if (!wallets.some(({ self }) => self || hasKey)) return;
+	const tokens = await (await import('../loan-tokens.ts')).tokensInReach(wallets);
+	const needs = miners.map((miner) => ({ miner, finding: needOf(actorIdOfAddress(miner), wallets, tokens) }));
+	for (const [text, group] of Map.groupBy(needs, ({ finding }) => finding.message)) {
+		const message = `a rescue of ${minersText(group.map(({ miner }) => miner))} ${text}`;
+		yield { ...(group[0]?.finding as Finding), message };
+	}
+	if (!hasKey) yield skip('this machine has no operator key, so a rescue from here needs --operator-key FILE');
+}
+
+/** The message continues "a rescue of f01000". */
+function needOf(miner: number, wallets: readonly WalletRow[], tokens: readonly LoanToken[]): Finding {
+	const holders = wallets.filter(({ miners, guessed }) => [...miners, ...guessed].includes(miner));
+	const hasToken = ({ canSign, member, label }: WalletRow): boolean =>
+		canSign || tokens.some((one) => one.member === member && one.label === label);
+	const wallet = holders.find(hasToken) ?? holders[0];
+	const otherWay =
+		'add the full node with the keys to chain.fallback, or create a sender (docs/miners.md#create-the-senders).';
+	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${otherWay}`);
+	const { label, member, program, isFirst } = wallet;
+	const doubt = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
+	if (!hasToken(wallet)) {
+		const advice = lendTokenAdvice(program, label, isFirst);
+		return skip(
+			`will need a token that can sign at ${label} of ${member}, and this user finds none here. ${advice}${doubt}`,
+		);
+	}
+	const source = wallet.canSign ? `${member} holds` : 'the command finds on this machine';
+	return ok(`borrows a key from ${label}, with a token that ${source}.${doubt}`);
+}

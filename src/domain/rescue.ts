@@ -1,0 +1,74 @@
+/** The commands of a rescue and of the way back. Pages, `status`, the dashboard and `doctor` all use these words. */
+import type { MinerMode } from './mode.ts';
+import { type FullNodeProgram, tokenCommand } from './setup.ts';
+
+/** What the mesh has for a deadline that the miner software will miss. */
+export interface RescueState {
+	/** False without a sender that can send now. The rescue then borrows a key. */
+	readonly hasSender: boolean;
+	/** The proofs of the open deadline. Absent if no open deadline lacks a proof, and before release 0.10. */
+	readonly proofs?: { readonly ready: number; readonly due: number };
+	/** A running member that has an operator key, or null. This and the next two are absent before release 0.11. */
+	readonly member?: string | null;
+	/** A member that can sign. If `member` is null, the command must run there, with a spare operator key. */
+	readonly signer?: string;
+	/** True if the command runs in the home of the packaged service. */
+	readonly needsSudo?: boolean;
+}
+
+/** `miners` is a list such as "f01000,f01001". */
+export function rescueCommand(miners: string, { hasSender, needsSudo }: RescueState): string {
+	return `${needsSudo ? 'sudo ' : ''}poster-node mode ${miners} active${hasSender ? '' : ' --borrow'}`;
+}
+
+/** Says whether the mesh's proofs are ready, and gives the command that sends them. */
+export function rescueAdvice(miners: string, state: RescueState): string {
+	const { hasSender, proofs, member = "the operator's machine", signer } = state;
+	const place = member ?? `${signer}, and add --operator-key with the file of your spare key`;
+	const borrowing = hasSender ? '' : ' The mesh then signs with a key that the miner already uses.';
+	const run = `run \`${rescueCommand(miners, state)}\` on ${place}.${borrowing}`;
+	if (proofs === undefined) return `To let the mesh send the next proofs, ${run}`;
+	const { ready, due } = proofs;
+	const all = due === 1 ? 'the proof' : `the ${due} proofs`;
+	const them = due === 1 ? 'it' : 'them';
+	if (ready === due) return `The mesh has ${all} ready. To send ${them}, ${run}`;
+	if (ready > 0) return `The mesh has ${ready} of ${all} ready. To finish and send them, ${run}`;
+	return `The mesh has not made ${all} yet. To make and send ${them}, ${run}`;
+}
+
+/** A token without an address goes to the first full node, so one for a fallback must name it. */
+export function lendTokenAdvice(program: FullNodeProgram | undefined, label: string, isFirst: boolean): string {
+	const address = isFirst ? '' : ` Put ":${label}" right after it in the file.`;
+	return `Add --token-file FILE to the command. \`${tokenCommand(program, 'sign')}\` on that full node prints the token.${address}`;
+}
+
+/** A miner, with the mode that it had before it became active. */
+export interface EarlierSetting extends Pick<MinerMode, 'mode' | 'ownSender'> {
+	readonly miner: string;
+}
+
+/**
+ * The commands that return the miners to their earlier modes, in order. Standby mode comes first, because it covers the
+ * deadline that is open when the miner software returns. `spell` turns arguments into a whole command.
+ */
+export function wayBack(
+	earlier: readonly EarlierSetting[],
+	spell: (args: string) => string,
+): { readonly commands: readonly string[]; readonly advice: string } {
+	const set = (group: readonly EarlierSetting[], mode: string): string =>
+		spell(`mode ${group.map(({ miner }) => miner).join()} ${mode}`);
+	const quoted = (commands: readonly string[]): string => commands.map((command) => `\`${command}\``).join(' and ');
+	const { standby = [], ...others } = Object.groupBy(earlier, ({ mode }) => mode);
+	const first = set(earlier, 'standby');
+	const modes = Object.entries(others).map(([mode, group]) => set(group, mode));
+	// Watch and shadow mode give a borrowed key back. Standby mode needs a sender that works.
+	const senders = standby.flatMap(({ miner, ownSender }) =>
+		ownSender === undefined ? [] : spell(`roster miner sender ${miner} ${ownSender}`),
+	);
+	const advice = [
+		`The way back: when your miner software proves again, run \`${first}\`, or both may pay for a proof.`,
+		modes.length > 0 ? `Once its log shows that it sends them, run ${quoted(modes)}.` : [],
+		senders.length > 0 ? `Once the mesh's own sender is repaired, run ${quoted(senders)}.` : [],
+	];
+	return { commands: [first, ...modes, ...senders], advice: advice.flat().join(' ') };
+}

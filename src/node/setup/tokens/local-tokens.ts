@@ -1,0 +1,60 @@
+/** Finds the tokens of full nodes that the operator's command can read on this machine. */
+import { join } from 'node:path';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import type { Permission } from '../../../io/chain/permissions.ts';
+import { isSameServer } from '../../../io/chain/same-server.ts';
+import { callersFolder } from '../../base/home/location.ts';
+import type { Endpoint } from '../../programs/common/findings.ts';
+import { minerProcesses, procFolder } from '../../programs/common/processes.ts';
+import { daemonsOf, localFullNodes } from '../discovery/sources.ts';
+import { claimedPermissions, mintToken, tokenOf } from './mint.ts';
+
+export interface FoundToken {
+	/** One of the URLs that were asked for. */
+	readonly url: string;
+	readonly token: string;
+}
+
+/**
+ * Returns tokens that may have this permission at these full nodes. An admin token is exchanged for one that has no
+ * more than that. A token is sent only to the address that it was found with, and returned only for that server.
+ */
+export async function findTokens(
+	urls: readonly string[],
+	permission: Permission,
+	env: NodeJS.ProcessEnv,
+): Promise<FoundToken[]> {
+	const found = (await endpointsInReach(env)).map(async (endpoint) => {
+		const matching = [...new Set(urls)].filter((url) => isSameServer(url, endpoint.url));
+		const token = matching.length > 0 ? await weakestToken(endpoint, permission).catch(expected) : undefined;
+		return typeof token === 'string' ? matching.map((url) => ({ url, token })) : [];
+	});
+	return distinct((await Promise.all(found)).flat());
+}
+
+async function weakestToken(endpoint: Endpoint, permission: Permission): Promise<string | undefined> {
+	const token = await tokenOf(endpoint);
+	if (token === undefined) return undefined;
+	const claimed = claimedPermissions(token);
+	if (claimed?.includes('admin')) return mintToken(endpoint.url, token, permission);
+	return claimed?.includes(permission) === false ? undefined : token;
+}
+
+/** Under sudo, the shell's variables and home are gone. The running programs still name their repos and tokens. */
+async function endpointsInReach(env: NodeJS.ProcessEnv): Promise<Endpoint[]> {
+	const processes = await minerProcesses(procFolder(env), undefined, { withDaemons: true });
+	const caller = callersFolder();
+	const lists = [
+		localFullNodes(env),
+		...(caller === undefined ? [] : [localFullNodes({ LOTUS_PATH: join(caller, '.lotus') })]),
+		...processes.map(daemonsOf),
+		// A program's variable may have a weak token, while its repo has the admin token.
+		...processes.map((one) => daemonsOf({ ...one, env: { ...one.env, FULLNODE_API_INFO: '' } })),
+	];
+	const read = await Promise.all(lists.map((list) => list.catch(expected)));
+	return distinct(read.flatMap((list) => (isPosterError(list) ? [] : list)));
+}
+
+function distinct<T>(items: readonly T[]): T[] {
+	return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
+}

@@ -1,0 +1,28 @@
+/** Has a full node create a weaker token. Only commands do this, so that the node never sees the stronger one. */
+import { z } from 'zod';
+import { parseJson, readBytes } from '../../../codec/json-read.ts';
+import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
+import { PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
+import { readToken } from '../../base/config/token-file.ts';
+import type { Endpoint } from '../../programs/common/findings.ts';
+import { connectFullNode } from '../discovery/probes.ts';
+
+const Claims = z.object({ Allow: z.array(z.string()) });
+
+/** Rejects like `readToken`. */
+export async function tokenOf({ url, tokenFile }: Endpoint): Promise<string | undefined> {
+	return tokenFile === undefined ? parseApiInfo(url).token : readToken(tokenFile);
+}
+
+/** The permissions that a token of Lotus or Forest lists, whether it is valid or not. Undefined for any other token. */
+export function claimedPermissions(token: string): readonly string[] | undefined {
+	const payload = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
+	return Claims.safeParse(parseJson(payload)).data?.Allow;
+}
+
+/** AuthNew needs an admin token, and Venus lacks that method. Rejects with `chain-…`. */
+export async function mintToken(url: string, adminToken: string, permission: Permission): Promise<string> {
+	const { call } = await connectFullNode([{ url: `${adminToken}:${parseApiInfo(url).href}` }]);
+	const allowed = PERMISSIONS.slice(0, PERMISSIONS.indexOf(permission) + 1);
+	return call('AuthNew', [allowed], (result) => parseToken(Buffer.from(readBytes(result, 'token')).toString()));
+}
