@@ -64,13 +64,13 @@ export function buildPackage(release: string, out: string, isFast: boolean): str
 	run(tree, 'sh', '-c', 'find lib usr -type f -exec md5sum {} + >DEBIAN/md5sums');
 	const name = `poster-node_${VERSION}_${architecture}.deb`;
 	// Ubuntu's default is zstd, which Debian 11 cannot read.
-	run(tree, 'dpkg-deb', '--root-owner-group', isFast ? '-Znone' : '-Zgzip', '--build', '.', join(out, name));
+	run(tree, 'dpkg-deb', '--root-owner-group', '-Zgzip', isFast ? '-z1' : '-z6', '--build', '.', join(out, name));
 	return name;
 }
 
 /**
- * Removes what Debian does not allow: binaries for other systems, and debugging symbols. Returns the binaries that every
- * machine runs. The GPU workers are not among them, so that a machine without a driver can install the package.
+ * Removes what Debian does not allow, such as binaries for other systems and debugging symbols. Returns the binaries
+ * whose libraries the package depends on. They exclude the GPU workers, so that a machine needs no driver.
  */
 function trim(files: string): string[] {
 	const find = (pattern: string): string[] => globSync(pattern, { cwd: files }).map((path) => join(files, path));
@@ -79,6 +79,9 @@ function trim(files: string): string[] {
 		rmSync(path, { recursive: true });
 	}
 	const binaries = find(`{bin/poster-native,node_modules/node-${PLATFORM}/bin/node,${addons}/*/*.node}`);
+	run(files, 'find', 'node_modules', '-name', '.npmignore', '-delete');
+	// These scripts would need a Node of the system, and nothing starts them directly.
+	run(files, 'sh', '-c', 'find dist src node_modules -type f -executable ! -name node -exec chmod a-x {} +');
 	run(files, 'strip', '--strip-unneeded', ...binaries, ...find('bin/poster-native-*'));
 	return binaries;
 }

@@ -1,6 +1,6 @@
 /**
  * Builds a release archive that includes Node and the native worker, and prints its path. A Debian package of the same
- * files and their checksums are saved beside it. `--fast` hardly compresses them, for tests.
+ * files and their checksums are saved beside it. `--fast` compresses them less, for tests.
  *
  *     npm run release -- [--out DIR] [--gpu cuda] [--gpu opencl] [--fast]
  */
