@@ -116,7 +116,7 @@ function addMachineFlags(target: Command): Command {
 		.option('--slots <count>', 'CPU proving slots (default: 1 without a GPU)', count(0, 64))
 		.option(
 			'--full-node <api info>',
-			'URL of a full node, or the output of `lotus auth api-info` (repeatable)',
+			'URL of a full node, or the output of `lotus auth api-info --perm read` (repeatable)',
 			listFlag(checkedApiInfo, splitApiInfos),
 		)
 		.option('--token-file <file>', "file with the full node's token", pathText)

@@ -13,7 +13,7 @@ import { METHOD_NOT_FOUND } from './json-rpc.ts';
  */
 const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const TOKEN_SOURCES =
-	'Lotus has `lotus auth create-token`, Forest has `forest-cli auth create-token`, and Venus writes ~/.venus/token at every start.';
+	'Lotus has `lotus auth create-token --perm PERMISSION`, Forest has `forest-cli auth create-token --perm PERMISSION`, and Venus writes ~/.venus/token at every start.';
 const NEW_TOKEN = `Save a new token in the token_file of that full node under [chain]. It needs read permission, or write for a submitter with a key file, or sign for wallet = "node". ${TOKEN_SOURCES} Forest's tokens expire after two months unless you set --expire-in.`;
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */

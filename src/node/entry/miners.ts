@@ -1,9 +1,10 @@
 /** Imports miners and creates their senders. */
 
+export { keyFileOf } from '../../io/chain/key-file-wallet.ts';
 export { toolOf } from '../monitoring/observations/members/setup.ts';
 export { fullNodesOf } from '../proving/chain/chain-settings.ts';
 export { checkImport, readImport } from '../setup/discovery/import.ts';
 export { type Call, connectFullNode } from '../setup/discovery/probes.ts';
-export { addressIn, createKeyFile, keyFileOf } from '../setup/senders/key-files.ts';
+export { addressIn, createKeyFile } from '../setup/senders/key-files.ts';
 export { firstFundsFil, type OwnerSteps, ownerSteps } from '../setup/senders/owner-steps.ts';
 export { addWallet, keyFolders } from '../setup/senders/submitter-config.ts';

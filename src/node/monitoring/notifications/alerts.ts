@@ -213,11 +213,13 @@ export class Alerts {
 		await Promise.all(
 			this.#channels.map(async (channel) => {
 				const { notifier, receiver } = channel;
+				// A node that pages nobody must not keep the dead man's switch quiet either.
+				if (!maySend(receiver.id)) return;
 				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
 				const isOwnFailure = ({ code, subject }: Incident): boolean =>
 					code === 'alert-delivery' && subject === receiver.label;
 				const incidents = mesh.incidents.filter((one) => isNotifiable(one) && !isOwnFailure(one));
-				if (mesh.synced && maySend(receiver.id)) await notifier?.tick({ ...mesh, incidents });
+				if (mesh.synced) await notifier?.tick({ ...mesh, incidents });
 			}),
 		);
 	}

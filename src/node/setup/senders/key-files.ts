@@ -7,8 +7,6 @@ import { readKeyFile } from '../../../io/chain/key-file-wallet.ts';
 import { newSecpKey } from '../../../io/chain/signing-key.ts';
 import { fileError, syncFolder, writeTempFile } from '../../base/home/files.ts';
 
-export { keyFileOf } from '../../../io/chain/key-file-wallet.ts';
-
 /** The address of the key, or undefined without the file. Rejects `wallet-key-…` if the file is unusable. */
 export async function addressIn(file: string): Promise<string | undefined> {
 	return existsSync(file) ? (await readKeyFile(file)).address : undefined;
