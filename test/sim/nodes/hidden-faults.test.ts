@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MachineLayout } from '../whole/layout.ts';
+import { webhookOf } from '../whole/receivers.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
 import { complete, layoutOf, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
@@ -134,11 +135,18 @@ test('members that have joined but never run do not make a node isolated', async
 	assert.deepEqual([pages(world), await statesOf(world)], [[], ['safe']]);
 });
 
-test('a removed member that still runs pages nobody, and calls no other member down', async () => {
-	using world = await World.start(layoutOf([complete('one'), complete('two'), complete('removed')]));
+test('a removed member that still runs sends no page or heartbeat, and calls no other member down', async () => {
+	const alerts = { webhook: [webhookOf('removed')], heartbeat: webhookOf('ping') };
+	using world = await World.start(
+		layoutOf([complete('one'), { ...complete('removed'), config: { alerts } }], { epochMs: 10_000 }),
+	);
 	await world.untilHealthy(20);
 	await world.editRoster((roster) => ({ ...roster, peers: roster.peers.filter(({ name }) => name !== 'removed') }));
+	await world.epochs(1);
+	const { heartbeats } = world.receivers;
+	assert.ok(heartbeats > 0);
 	await world.epochs(20);
+	assert.equal(world.receivers.heartbeats, heartbeats);
 	const { verdicts, incidents } = await world.machine('removed').get('/alerts');
 	assert.match(verdicts[0].reason, /The other members refuse this node/);
 	assert.deepEqual([pages(world), incidents.map(({ code }) => code)], [[], []]);

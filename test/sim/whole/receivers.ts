@@ -33,6 +33,7 @@ export interface Notification extends Listed {
 
 export class Receivers {
 	readonly notifications: Notification[] = [];
+	heartbeats = 0;
 	/** Any other status refuses the notification. */
 	status = 200;
 
@@ -40,6 +41,7 @@ export class Receivers {
 		web.bind({ host: RECEIVER_HOST, clock: new ProcessClock(time) }, '0.0.0.0:80', {
 			answer: ({ url, body }) => {
 				const { status } = this;
+				if (body.length === 0) this.heartbeats++;
 				if (status === 200 && body.length > 0)
 					this.notifications.push({ ...JSON.parse(body.toString()), receiver: url.slice(1), epoch: epoch() });
 				return { status, body: '{}' };
