@@ -20,6 +20,7 @@ import { publishRescueMeans } from '../monitoring/observations/members/rescue-me
 import { startInventory } from '../monitoring/observations/members/start.ts';
 import { findSoftware } from '../monitoring/observations/miner-software/find-software.ts';
 import { watchSoftware } from '../monitoring/observations/miner-software/software-watch.ts';
+import { watchStandbyFacts } from '../monitoring/observations/miner-software/standby-facts.ts';
 import { watchMinerSoftware } from '../monitoring/observations/miner-software/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { Links } from '../monitoring/observations/rehearsal/links.ts';
@@ -163,6 +164,7 @@ export async function runNode(
 	const checks = tasks.optional('checks', () => listChecks(parts, { ...parts, links }));
 	if (checks) tasks.optional('rehearsal', () => startRehearsal(node, checks));
 	tasks.optional('miner-software', () => watchSoftware({ ...node, health, members, modes, adapters }));
+	if (chain) tasks.optional('standby-facts', () => watchStandbyFacts(node, members, modes));
 	tasks.optional('roles', () => watchRoles(node, members, modes));
 	if (checks) tasks.optional('role-checks', () => startRoleChecks(node, members, checks));
 	tasks.optional('rescue-means', () => publishRescueMeans(node, modes, chain?.client));

@@ -156,3 +156,20 @@ test('funds that arrive after Curio has given up leave the miner at risk, and th
 	assert.deepEqual(await faultsAfterDeadline(world), []);
 	await world.untilHealthy();
 });
+
+test('standby sends before a Curio whose storage machine dies just before the opening, and no sector is lost', async () => {
+	// The submitter has no record of Curio, so it must learn of the outage from the other member.
+	const machines = [
+		{ ...ONE, hasRecord: false },
+		{ ...TWO, hasRecord: true },
+	];
+	using world = await besideCurio('standby', { machines });
+	await world.runTo(DEADLINE.open - 2);
+	curioOf(world).machines[1].kill();
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+	await world.runTo(DEADLINE.open + 25);
+	assert.deepEqual(
+		world.notifications.map(({ code }) => code),
+		['miner-software-down'],
+	);
+});

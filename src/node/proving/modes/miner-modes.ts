@@ -1,6 +1,7 @@
 /** The mode of each miner, which the operator sets for the whole mesh. */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
+import type { SoftwareView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
@@ -44,6 +45,8 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 }
 
 export class MinerModes {
+	/** What monitoring has found out about the software of each miner in standby mode. */
+	readonly software = new Map<ActorId, SoftwareView>();
 	readonly #settings = new Map<string, MinerMode>();
 	readonly #listeners = new Set<() => void>();
 	#isKnown = false;

@@ -16,8 +16,9 @@ export function withModes(views: Views, modes: MinerModes, pending: PendingPosts
 				before.mode === 'standby' && view.sender.maxFee !== undefined
 					? await pending.read(view, before.beforeCloseEpochs, query.head, (await query.pool)?.messages)
 					: undefined;
+			const software = modes.software.get(query.miner);
 			// The mode may have changed during that read.
-			return { ...view, mode: modes.of(query), ...(pendingPosts && { pendingPosts }) };
+			return { ...view, mode: modes.of(query), ...(pendingPosts && { pendingPosts }), ...(software && { software }) };
 		},
 	};
 }
