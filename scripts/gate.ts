@@ -1,6 +1,8 @@
 /** `npm run gate [-- NAME [OPTION…]] [--json]`: every harness that `npm test -- --all` omits, and each benchmark in a short form. */
 import { spawnSync } from 'node:child_process';
-import { LANES, type Need, REPOSITORY, runStages, type Stages, tests, WORKER } from './stages.ts';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { LANES, type Need, REPOSITORY, runStages, type Stages, simulations, tests, WORKER } from './stages.ts';
 
 const PROMETHEUS: Need = {
 	probe: 'command -v prometheus && command -v promtool && command -v prometheus-alertmanager',
@@ -25,6 +27,9 @@ const GPU_TOOLS: Need = {
 	what: 'the Debian packages g++, make, pocl-opencl-icd and ocl-icd-opencl-dev, and the nvcc of CUDA 12 in PATH (`micromamba create -p DIR -c conda-forge cuda-nvcc-impl=12.6` installs it in DIR/bin)',
 };
 
+const hasSweep = (file: string): boolean => readFileSync(file, 'utf8').includes('/sweep.ts');
+const SWEEPS = simulations(globSync(join(REPOSITORY, 'test/sim/**/*.test.ts')).filter(hasSweep));
+
 /** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
 	worker: WORKER,
@@ -32,6 +37,7 @@ export const STAGES: Stages = {
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },
 	whole: { command: 'npm run sim -- --whole --seeds 82' },
+	sweeps: { ...SWEEPS, command: `env FULL_SWEEPS=1 ${SWEEPS.command}` },
 	'short-faults': { command: 'node test/sim/short-faults/main.ts' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),
 	'bad-week': { command: 'node test/long/bad-week.ts' },

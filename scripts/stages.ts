@@ -1,6 +1,7 @@
 /** Runs a table of stages. A failed stage does not stop the later ones, so one run shows every failure. */
 import { type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { withoutHost } from '../test/support/host.ts';
@@ -16,6 +17,11 @@ export interface Stage {
 	readonly needs?: Need | undefined;
 	/** It has the machine to itself, before the stages that share it. */
 	readonly isAlone?: boolean;
+	/**
+	 * It runs at the lowest priority beside all later stages, on the CPU time that they leave unused. It can starve for
+	 * minutes, so it must have no real timeout.
+	 */
+	readonly isBackground?: boolean;
 }
 
 /** What a stage needs beyond `npm ci` and Rust. */
@@ -42,6 +48,8 @@ const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-n
 
 /** Most stages leave a core idle for part of their time, so two run at once. */
 export const LANES = 2;
+/** The machine may be that of a miner, whose proofs need most of its many cores. */
+export const TEST_PROCESSES = Math.min(availableParallelism(), 4);
 export const WORKER: Stage = { command: 'npm run --silent build:native --', isAlone: true };
 
 /** A stage of Node's test runner. Only a hung test reaches the timeout. */
@@ -49,6 +57,18 @@ export function tests(files: string, concurrency = 1): Stage {
 	return {
 		command: `node --test --test-force-exit --test-timeout=1800000 --test-concurrency=${concurrency}`,
 		files: [files],
+	};
+}
+
+/**
+ * A stage of tests in virtual time. Each file gets its own process: Node keeps the abort signals of simulated nodes
+ * alive, so a shared process grows to gigabytes and spends its time on garbage collection.
+ */
+export function simulations(files: readonly string[]): Stage {
+	const node = 'node --max-semi-space-size=32 --import ./test/support/no-async-hooks.ts';
+	return {
+		command: `${node} --test --test-force-exit --test-timeout=3600000 --test-concurrency=${TEST_PROCESSES}`,
+		files,
 	};
 }
 
@@ -67,25 +87,31 @@ export async function runStages(
 	const startedMs = performance.now();
 	const outcomes: Record<string, Outcome> = {};
 	const logs = new Map<string, string[]>();
-	const runAll = async (queue: Iterable<[string, Stage]>): Promise<void> => {
-		for (const [known, stage] of queue) {
-			const lines: string[] = [];
-			logs.set(known, lines);
-			output.started(known);
-			const outcome = await run(known, stage, [], (text) => {
-				lines.push(text);
-				output.line(known, text);
-			});
-			output.ended(known, outcome.ok, lines);
-			outcomes[known] = outcome;
-		}
+	const runLogged = async (known: string, stage: Stage): Promise<void> => {
+		const lines: string[] = [];
+		logs.set(known, lines);
+		output.started(known);
+		const command = stage.isBackground ? `nice -n 19 ${stage.command}` : stage.command;
+		const outcome = await run(known, { ...stage, command }, [], (text) => {
+			lines.push(text);
+			output.line(known, text);
+		});
+		output.ended(known, outcome.ok, lines);
+		outcomes[known] = outcome;
 	};
-	await runAll(Object.entries(stages).filter(([, { isAlone }]) => isAlone));
+	const background: Promise<void>[] = [];
+	const sharing: [string, Stage][] = [];
+	for (const [known, stage] of Object.entries(stages)) {
+		if (stage.isBackground) background.push(runLogged(known, stage));
+		else if (stage.isAlone) await runLogged(known, stage);
+		else sharing.push([known, stage]);
+	}
 	// The lanes share one iterator, so each takes the next stage when it becomes free.
-	const queue = Object.entries(stages)
-		.filter(([, { isAlone }]) => !isAlone)
-		.values();
-	await Promise.all(Array.from({ length: lanes }, () => runAll(queue)));
+	const queue = sharing.values();
+	const runLane = async (): Promise<void> => {
+		for (const [known, stage] of queue) await runLogged(known, stage);
+	};
+	await Promise.all([...background, ...Array.from({ length: lanes }, runLane)]);
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
 	const failed = [...logs].flatMap(([known, lines]) => (outcomes[known]?.ok ? [] : failedTests(lines)));
 	logs.set('total', [...logs.values()].flat());

@@ -4,14 +4,12 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { availableParallelism } from 'node:os';
+import { TEST_PROCESSES } from './stages.ts';
 
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 900_000;
-/** The machine may be that of a miner, whose proofs need most of its many cores. */
-const MOST_SHARDS = 4;
 
-async function run(shard: number, shards: number): Promise<boolean> {
+async function run(shard: number): Promise<boolean> {
 	const options = [
 		'--max-semi-space-size=32',
 		'--test-isolation=none',
@@ -20,7 +18,7 @@ async function run(shard: number, shards: number): Promise<boolean> {
 	];
 	const child = spawn(
 		process.execPath,
-		['--test', ...options, `--test-shard=${shard}/${shards}`, ...process.argv.slice(2)],
+		['--test', ...options, `--test-shard=${shard}/${TEST_PROCESSES}`, ...process.argv.slice(2)],
 		{
 			stdio: 'inherit',
 		},
@@ -29,6 +27,5 @@ async function run(shard: number, shards: number): Promise<boolean> {
 	return code === 0;
 }
 
-const shards = Math.min(availableParallelism(), MOST_SHARDS);
-const passed = await Promise.all(Array.from({ length: shards }, (_, index) => run(index + 1, shards)));
+const passed = await Promise.all(Array.from({ length: TEST_PROCESSES }, (_, index) => run(index + 1)));
 process.exitCode = passed.every(Boolean) ? 0 : 1;

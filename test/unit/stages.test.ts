@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
 import { test } from 'node:test';
 import { STAGES } from '../../scripts/gate.ts';
-import { type Outcomes, REPOSITORY, type Stages } from '../../scripts/stages.ts';
+import { type Outcomes, REPOSITORY, type Stages, simulations } from '../../scripts/stages.ts';
 
 const SAMPLE: Stages = {
 	failing: { command: 'false' },
@@ -55,6 +55,33 @@ test('two lanes run two stages at once after the one that runs alone, and label 
 	const first = { command: `sleep 0.2 && touch ${folder}/first`, isAlone: true };
 	const { status, stdout } = runTable({ a: meet('a', 'b'), b: meet('b', 'a'), first }, [], 2);
 	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
+});
+
+test('a background stage runs beside a later one at the lowest priority, and its failure counts', (t) => {
+	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
+	t.after(() => rmSync(folder, { recursive: true }));
+	const wait = `timeout 120 sh -c 'until test -e ${folder}/later; do sleep 0.1; done; nice; false'`;
+	const { status, stdout } = runTable(
+		{ early: { command: wait, isBackground: true }, later: { command: `touch ${folder}/later`, isAlone: true } },
+		[],
+	);
+	assert.deepEqual([status, stdout.match(/^\[.*/gm)], [1, ['[early] 19']]);
+});
+
+test('an unhandled rejection fails a simulation, although the runner tracks no promises', (t) => {
+	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
+	t.after(() => rmSync(folder, { recursive: true }));
+	const file = join(folder, 'a.test.mjs');
+	const stage = simulations([file]);
+	const run = (statement) => {
+		const body = `${statement}; await new Promise(setImmediate);`;
+		writeFileSync(file, `import { test } from 'node:test';\ntest('a rule', async () => { ${body} });`);
+		return runTable({ a: { ...stage, command: `env -u NODE_TEST_CONTEXT ${stage.command}` } }, []);
+	};
+	const tracked = "await null; if (process.getBuiltinModule('async_hooks').executionAsyncResource().then) throw 1";
+	assert.equal(run(tracked).status, 0);
+	const { status, stdout } = run("Promise.reject(new Error('stray'))");
+	assert.deepEqual([status, stdout.includes('stray')], [1, true]);
 });
 
 test('a quiet run prints only the log of a failed stage, and ends with each failed test and the counts', (t) => {

@@ -1,6 +1,7 @@
 /** The ordinary troubles of a GPU, judged by what the operator is told and by what lands on chain. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { Cards } from '../whole/fakes/cards.ts';
 import { CALLER_KINDS, type Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
@@ -31,11 +32,11 @@ async function start(devices: readonly number[], more: Partial<Layout> = {}, bef
 
 const pages = ({ notifications }: World) => notifications.filter(({ status }) => status === 'firing');
 
-for (const [name, more, freeMib] of [
+for (const [name, more, freeMib] of sweep(2, [
 	['active', { epochMs: 30_000 }],
 	['no room for a context', {}, 100],
 	...CALLER_KINDS.map((caller) => [caller, { caller, hasNoBuiltin: caller === 'lotus' }]),
-] as [string, Partial<Layout>, number?][]) {
+] as [string, Partial<Layout>, number?][])) {
 	test(`${name}: a sealer fills the only card for 20 epochs, the page names it, and the proof lands`, async () => {
 		using world = await start([0], more);
 		await world.skipTo((name === 'curio' ? open : challenge) - 2);
@@ -58,7 +59,7 @@ for (const [name, more, freeMib] of [
 	});
 }
 
-for (const caller of CALLER_KINDS) {
+for (const caller of sweep(1, CALLER_KINDS)) {
 	test(`${caller}: a request that arrives while the slot waits for memory is proven afterwards`, async () => {
 		using world = await start([0], { caller, hasNoBuiltin: caller === 'lotus' });
 		const release = world.cards.fill();

@@ -1,6 +1,7 @@
 /** A fault that the operator already knows of can last for days, and must not keep paging. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { FAULTS } from '../whole/faults/index.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { commit, deleteFiles, loseForGood, markFaulty, store } from '../whole/sectors.ts';
@@ -49,12 +50,12 @@ async function withDeadServer(layout: Layout, sectors: number[]): Promise<World>
 	return world;
 }
 
-for (const [share, sectors, { caller, partitionSectors }] of [
+for (const [share, sectors, { caller, partitionSectors }] of sweep(1, [
 	['half of each partition', [2, 3, 6, 7], {}],
 	['whole partitions', range(8), {}],
 	['whole partitions of a lotus-miner', range(8), { caller: 'lotus' }],
 	['one of two partitions in each deadline', [0, 1, 4, 5], { partitionSectors: 2 }],
-] as const) {
+] as const)) {
 	test(`a dead server with ${share} pages once while its deadlines pass`, async () => {
 		const layout = provider({ due: [1, 2, 30], per: 4, caller });
 		Object.assign(layout.miners[0], { partitionSectors });

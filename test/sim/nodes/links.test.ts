@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
+import { sweep } from '../sweep.ts';
 import { breakTunnel } from '../whole/faults/network.ts';
 import {
 	CHAIN,
@@ -76,7 +77,7 @@ test('a firewall between the adapter and the only WinningPoSt prover is critical
 	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), false);
 });
 
-for (const caller of ['curio', 'damocles', 'lotus'] as const) {
+for (const caller of sweep(1, ['curio', 'damocles', 'lotus'] as const)) {
 	test(`a firewall between the only prover and a chain node that serves ${caller} is critical`, async () => {
 		const machines = [{ ...CHAIN, roles: ['chain'], hasAdapter: true }, storage('disks'), PROVER];
 		const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];

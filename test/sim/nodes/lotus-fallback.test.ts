@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { Layout } from '../whole/layout.ts';
 import { CHALLENGE, DUE } from '../whole/plan.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
@@ -55,7 +56,13 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 	await world.until('the worker returns', () => isWorker(world), 10);
 });
 
-for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory', 'prover-too-slow']) {
+for (const kind of sweep(2, [
+	'proofs-invalid',
+	'prover-hangs',
+	'spool-full',
+	'verifier-out-of-memory',
+	'prover-too-slow',
+])) {
 	test(`Lotus has time for its own proofs, and the pages name its prover, if ${kind} lasts`, async () => {
 		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { [DUE]: SECTORS } }];
 		// A slot's pace is judged against the time that a request has on mainnet.

@@ -1,6 +1,7 @@
 /** A mesh without an adapter or a sender runs beside a miner that proves by itself. The test plays that miner. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { MachineLayout, Mode } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, pushPost } from './deadline-steps.ts';
@@ -75,13 +76,13 @@ for (const mode of ['shadow', 'watch'] as const) {
 	});
 }
 
-for (const [fault, code, state] of [
+for (const [fault, code, state] of sweep(2, [
 	['disk-unmounted /s1/1000', 'storage-unavailable', 'at-risk'],
 	['sector-overwritten /s1/1000 f01000', 'sectors-at-risk', 'at-risk'],
 	['storage-killed s1', 'member-down', 'at-risk'],
 	['reader-out-of-memory s1', 'storage-unavailable', 'unknown'],
 	['full-node-killed lotus-1', 'chain-lost', 'unknown'],
-]) {
+])) {
 	test(`without a prover, ${fault} pages once`, async () => {
 		using world = await beside([CHAIN, storage('s1')]);
 		await inject(world, fault);
@@ -91,7 +92,7 @@ for (const [fault, code, state] of [
 	});
 }
 
-for (const fault of ['prover-killed', 'params-damaged', 'prover-too-slow']) {
+for (const fault of sweep(1, ['prover-killed', 'params-damaged', 'prover-too-slow'])) {
 	test(`a shadow prover with the fault ${fault} warns, and hides no late proof`, async () => {
 		using world = await beside([WATCHER, PROVER]);
 		await world.until('a shadow prover', async () => /can prove/.test((await world.verdicts())[0].reason));

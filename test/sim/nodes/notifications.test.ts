@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutPeer } from '../../../src/node/base/membership/roster-changes.ts';
+import { sweep } from '../sweep.ts';
 import { allOf } from '../whole/faults/fault.ts';
 import type { Machine } from '../whole/machine.ts';
 import { RECEIVER_HOST } from '../whole/receivers.ts';
@@ -192,7 +193,7 @@ const PAIRS = {
 	'sender-empty f01001': ['params-deleted prover', LOST_DISK],
 };
 
-for (const [first, laterFaults] of Object.entries(PAIRS)) {
+for (const [first, laterFaults] of sweep(1, Object.entries(PAIRS))) {
 	test(`a second fault gets its own notification and resolve while ${first} lasts`, async () => {
 		const node = { ...complete('disks', [1000, 1001]), roles: ['chain', 'submitter', 'storage'] } as const;
 		using world = await startHealthy([node, PROVER], { miners: minersOf(1000, 1001) });
@@ -207,10 +208,10 @@ for (const [first, laterFaults] of Object.entries(PAIRS)) {
 	});
 }
 
-for (const [fault, code] of [
+for (const [fault, code] of sweep(1, [
 	['sender-empty f01000', 'sender-refused'],
 	[LOST_DISK, 'storage-unavailable'],
-]) {
+])) {
 	test(`a deadline that is missed after ${fault} is listed, but sends no page and no resolve`, async () => {
 		using world = await startHealthy([complete('disks')]);
 		const { challenge, close } = world.chain.deadline(1000, DUE);

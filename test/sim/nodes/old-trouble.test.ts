@@ -1,6 +1,7 @@
 /** A long-standing fault must not hide a new one, and what is harmless must not page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { range } from '../whole/layout.ts';
 import { FIL } from '../whole/programs/daemon.ts';
 import { commit, loseForGood, markFaulty, store } from '../whole/sectors.ts';
@@ -53,7 +54,7 @@ const EARLIER_FAULTS: Record<string, (world: World) => unknown> = {
 	},
 };
 
-for (const [trouble, begin] of Object.entries(EARLIER_FAULTS)) {
+for (const [trouble, begin] of sweep(1, Object.entries(EARLIER_FAULTS))) {
 	test(`${trouble} does not hide the death of Curio`, async () => {
 		using world = await startProvider({ caller: 'curio', provers: trouble.includes('prover') ? 2 : 1 });
 		await begin(world);
@@ -62,11 +63,11 @@ for (const [trouble, begin] of Object.entries(EARLIER_FAULTS)) {
 	});
 }
 
-for (const [what, caller, fault, about] of [
+for (const [what, caller, fault, about] of sweep(1, [
 	['lotus-miner sends nothing', 'lotus', 'caller-sends-nothing f01000', /deadline-at-risk/],
 	['lotus-miner underpays', 'lotus', 'caller-underpays f01000', /deadline-at-risk|sender-refused/],
 	['the only prover is too slow', undefined, 'prover-too-slow prover-1', /prover-1|infeasible|deadline-at-risk/],
-] as const) {
+] as const)) {
 	test(`a dead server does not hide that ${what}`, async () => {
 		using world = await startProvider({ caller });
 		killServer(world);

@@ -1,6 +1,7 @@
 /** A repair just before the verdict's time ends loses nothing, and that time is not needlessly short. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { type Layout, type MachineLayout, type Mode, range } from '../whole/layout.ts';
 import { CHAIN, DUE, inject, PROVER, startHealthy } from './monitored.ts';
 
@@ -19,18 +20,18 @@ interface Case {
 
 const CASES: readonly Case[] = [
 	{ fault: 'disk-unmounted /small', earliest: 25, proofEpochs: 10 },
+	{ fault: 'prover-killed prover', earliest: 25, partitions: 2, proofEpochs: 10 },
+	{ fault: 'sender-empty f01000', earliest: 48, proofEpochs: 10 },
+	{ fault: 'caller-killed f01000', earliest: 35, caller: 'lotus', proofEpochs: 10 },
+	{ fault: 'adapter-killed adapter', earliest: -3, caller: 'curio' },
 	{ fault: 'disk-unmounted /small', earliest: 40, sectors: 120 },
 	{ fault: 'disk-emptied /small', earliest: -7, sectors: 120 },
 	{ fault: 'storage-killed small', earliest: 40, sectors: 120 },
-	{ fault: 'prover-killed prover', earliest: 25, partitions: 2, proofEpochs: 10 },
 	{ fault: 'prover-killed prover', earliest: 25, miners: 3, proofEpochs: 6 },
 	{ fault: 'full-node-killed lotus-1', earliest: 35, proofEpochs: 10 },
-	{ fault: 'sender-empty f01000', earliest: 48, proofEpochs: 10 },
 	{ fault: 'disk-unmounted /small', earliest: -22, caller: 'lotus' },
 	{ fault: 'disk-unmounted /small', earliest: -13, caller: 'damocles' },
 	{ fault: 'disk-unmounted /small', earliest: -3, caller: 'curio', mode: 'standby' },
-	{ fault: 'caller-killed f01000', earliest: 35, caller: 'lotus', proofEpochs: 10 },
-	{ fault: 'adapter-killed adapter', earliest: -3, caller: 'curio' },
 	{ fault: 'adapter-killed adapter', earliest: 40, caller: 'damocles' },
 	{ fault: 'prover-killed prover', earliest: 40, caller: 'curio' },
 	// A request's time limit and a prover's backoff assume mainnet's epochs, so this case needs those.
@@ -38,7 +39,7 @@ const CASES: readonly Case[] = [
 	{ fault: 'caller-wallet-empty f01000', earliest: -3, caller: 'curio' },
 ];
 
-for (const { fault, earliest, ...setup } of CASES) {
+for (const { fault, earliest, ...setup } of sweep(5, CASES)) {
 	test(`a repair in the last epoch saves every sector: ${fault} ${JSON.stringify(setup)}`, async () => {
 		const { caller, mode = caller ? 'watch' : 'active', sectors = 4, partitions = 1, proofEpochs = 2 } = setup;
 		const { miners = 1, epochMs = 5_000 } = setup;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutPeer } from '../../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, saveRoster } from '../../../src/node/base/membership/roster-file.ts';
+import { sweep } from '../sweep.ts';
 import { range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import {
@@ -44,7 +45,7 @@ const COVERED = {
 	},
 };
 
-for (const [part, faults] of Object.entries(COVERED)) {
+for (const [part, faults] of sweep(1, Object.entries(COVERED))) {
 	test(`a spare ${part} keeps the miner safe throughout, and the fault is one warning that names it`, async () => {
 		const spare = { ...complete('spare'), fullNodes: [1], receivers: [], config: OFTEN_PROVING };
 		using world = await startHealthy([ALONE, spare]);
@@ -77,7 +78,7 @@ test('a relay, which sees no storage paths, knows that a prover is cut off from 
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 });
 
-for (const fault of ['disk-unmounted', 'disk-unreadable', 'mount-hangs']) {
+for (const fault of sweep(1, ['disk-unmounted', 'disk-unreadable', 'mount-hangs'])) {
 	test(`one miner's ${fault} leaves the other miner of its storage node safe`, async () => {
 		const machines = [{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, storage('a', [1000, 1001])];
 		using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
@@ -102,7 +103,7 @@ const SHARED_DISK_FAULTS = {
 	unmounted: (world) => inject(world, 'disk-unmounted /a/all'),
 };
 
-for (const [name, breakDisk] of Object.entries(SHARED_DISK_FAULTS)) {
+for (const [name, breakDisk] of sweep(1, Object.entries(SHARED_DISK_FAULTS))) {
 	test(`no miner is safe when the disk that they share is ${name}`, async () => {
 		const ids = [1000, 1001, 1002];
 		const shared = { ...storage('a'), disks: { '/a/all': Object.fromEntries(ids.map((id) => [id, SECTORS])) } };

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { provider } from '../nodes/old-trouble.ts';
+import { sweep } from '../sweep.ts';
 import { LATER } from './old-trouble.ts';
 import { isFailure } from './oracle.ts';
 import { CHALLENGE, CLOSE, DUE, OLD_EPOCHS, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
@@ -35,14 +36,14 @@ test('a covered fault sends its warning', () => assertPasses('prover-killed', 'p
 test('a dead Curio is not resolved when the next deadline opens', () =>
 	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }));
 
-for (const [kind, place, caller, leftEpochs] of [
+for (const [kind, place, caller, leftEpochs] of sweep(2, [
 	['proofs-killed', 'prover-1', undefined, 9],
 	['proofs-killed', 'prover-1', 'curio', 9],
 	['spool-full', 'prover-1', 'curio', 9],
 	['mount-stale', '/mnt/d0', undefined, 22],
 	['storage-frozen', 'storage-1', 'lotus', 22],
 	['full-node-hangs', 'lotus-1', undefined, 12],
-] as const) {
+] as const)) {
 	test(`${kind} passes ${leftEpochs} epochs before the close, and ${caller ?? 'the mesh'} lands the proof`, () => {
 		const epoch = CHALLENGE - 1;
 		// A slot chooses its engine by a request's time, which assumes the epochs of mainnet.
