@@ -8,10 +8,13 @@ import type { ChainView, SoftwareView } from '../api.ts';
 import { manifestOf, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
+import { givenUp } from '../sectors/index.ts';
 import type { SubmissionContext } from './state.ts';
 
 /** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
 const UNKNOWN_SOFTWARE: SoftwareView = { partitionsPerMessage: 3, unreadable: Bitfield.empty };
+/** A cautious rate for one sender. Each message waits for the gas estimate and the push of the one before. */
+const MESSAGES_PER_EPOCH = 8;
 
 /** False if not even a message that is already signed may be pushed or replaced. */
 export function maySend({ mode }: ChainView): boolean {
@@ -32,17 +35,24 @@ export function whyModeHolds(state: SubmissionContext, partition: Partition, vie
 	if (mode?.mode !== 'standby') return null;
 
 	const { item } = partition;
-	const isReached = (turn: StandbyTurn): boolean =>
-		isEpochReached(state, standbySendEpoch(item, mode.beforeCloseEpochs, turn));
+	const isReached = (turn: StandbyTurn, earlierBy = 0): boolean =>
+		isEpochReached(state, standbySendEpoch(item, mode.beforeCloseEpochs, turn) - earlierBy);
 	const turn = standbyTurn(state, partition, view);
 	if (turn === 'first' && isReached('first')) return null;
 	if (!isReached('usual')) return 'standby';
 	const isPending = pendingPosts?.has(item.partition) === true;
-	if (!isReached(turn)) return isPending ? 'pending-elsewhere' : 'batch-incomplete';
+	if (turn === 'last' && !isReached('last', signingEpochs(state, partition)))
+		return isPending ? 'pending-elsewhere' : 'batch-incomplete';
 	// Near the close, the risk of a collision is better than a miss.
 	if (isEpochReached(state, item.close - limits.hurryEpochs)) return null;
 	if (pendingPosts === undefined) return 'no-pool';
 	return isPending ? 'pending-elsewhere' : null;
+}
+
+/** The further epochs that the deadline needs if many of its proofs have waited until the end. */
+function signingEpochs(state: SubmissionContext, { item }: Partition): number {
+	const waiting = partitionsIn(state, item.key).filter((other) => !other.posted && bestResult(state, other) !== null);
+	return Math.floor(waiting.length / MESSAGES_PER_EPOCH);
 }
 
 /**
@@ -71,6 +81,9 @@ function standbyTurn(state: SubmissionContext, partition: Partition, view: Chain
  * and a few sectors are not worth that risk to whole partitions.
  */
 function canReplace(state: SubmissionContext, partition: Partition, unreadable: Bitfield): boolean {
-	if (bestResult(state, partition) === null) return false;
-	return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
+	if (bestResult(state, partition) !== null)
+		return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
+	// A partition that the software cannot prove either needs no replacement.
+	const readable = manifestOf(state, partition)?.subtract(unreadable);
+	return readable?.isSubsetOf(givenUp(state, partition, readable)) ?? false;
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
-import { decisions, epochsOf, TIMING } from './deadline-steps.ts';
+import { epochsOf, metricOf, TIMING } from './deadline-steps.ts';
 import { complete } from './monitored.ts';
 
 const MINER = 1000;
@@ -45,7 +45,7 @@ for (const [caller, epochs, what, unread] of [
 		using world = await standBy(caller, 3, [...unread], epochs);
 		await world.runTo(close + 1);
 		assert.deepEqual(world.chain.faults(MINER), []);
-		assert.deepEqual(decisions(world, 'sign'), []);
+		assert.equal(await metricOf(world.machine('one'), 'poster_decisions_total', /decision="sign"/), 0);
 	});
 }
 
@@ -58,9 +58,21 @@ test('the mesh overtakes a slow batch if it can prove all of it, and leaves the 
 });
 
 test('beside a dead program, the mesh lands all that it can prove', async () => {
-	using world = await standBy('lotus', 6, [4, 5, 7], 10);
+	// One partition is unreadable and every fourth is half readable, so all 19 messages wait until the end.
+	const unread = [2, 3, 10, 18, 26, 34];
+	using world = await standBy('lotus', 20, unread, 10);
 	await world.runTo(challenge);
 	world.callers[0].kill();
 	await world.runTo(close + 1);
-	assert.deepEqual(world.chain.faults(MINER), [4, 5, 7]);
+	assert.deepEqual(world.chain.faults(MINER), unread);
+});
+
+test('giving up the sectors that the mesh cannot read ends the wait of their neighbours', async () => {
+	using world = await standBy('lotus', 3, [3, 4, 5], 99);
+	await world.runTo(close - 17);
+	assert.deepEqual(postedOf(world), []);
+	const { code, stderr } = await world.machine('one').cli('sectors', 'give-up', '--miner', 'f01000', '3-5');
+	assert.equal(code, 0, stderr);
+	await world.runTo(close - 6);
+	assert.deepEqual(postedOf(world), [0, 1]);
 });

@@ -137,8 +137,8 @@ test('a missing proof delays its neighbour only beside software that sends batch
 });
 
 test('standby mode sends first only if that saves sectors and voids no proof that it lacks', () => {
-	const all = Bitfield.ofBounds([0, 10_000]);
-	assert.deepEqual(submitter()(NOW, software(3, all)), [0]);
+	const one = Bitfield.of([1]);
+	assert.deepEqual(submitter()(NOW, software(3, one)), [0]);
 	assert.deepEqual(submitter()(NOW, software(3, Bitfield.of([10_000]))), []);
-	assert.deepEqual(submitter([0])(NOW, software(3, all)), []);
+	assert.deepEqual(submitter([0])(NOW, software(3, one)), []);
 });
