@@ -13,8 +13,9 @@ import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { connectControl } from '../control-client.ts';
 import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
+import { forecastWarnings } from '../forecast-warnings.ts';
 import { deliveryText, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
-import { printJson, printResult, printText } from '../output.ts';
+import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
 import { type Borrowing, borrowKeys, needsKey } from './roster-borrow.ts';
 
@@ -86,6 +87,8 @@ async function change(
 		const verb = senderless.length === 1 ? 'has' : 'have';
 		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
+	// A rescue must not wait, and its key is too new for the forecast.
+	const risks = borrowing === undefined ? await risksOf(options, rows, name) : [];
 	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
 		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
@@ -108,11 +111,12 @@ async function change(
 		return name === 'active' && earlier !== undefined ? [{ ...row, mode: earlier }] : [];
 	});
 	const back = taken.length > 0 ? wayBack(taken, (args) => signedCommand(options, args)) : undefined;
+	for (const risk of risks) printRemark(`Warning: ${risk}`);
 	if (options.json) {
+		const warnings = risks.length > 0 ? risks : borrowing?.warnings;
 		const result = isSeveral(options) ? { miners: changed } : changed[0];
 		// A command that fails prints only its error.
-		if (!borrowing?.failure)
-			printJson({ ...result, warnings: borrowing?.warnings, powers: borrowing?.powers, wayBack: back?.commands });
+		if (!borrowing?.failure) printJson({ ...result, warnings, powers: borrowing?.powers, wayBack: back?.commands });
 		return;
 	}
 	const unreached = [...new Set(changed.flatMap((row) => row.unreached))];
@@ -130,6 +134,15 @@ async function change(
 
 function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
 	return row.mode === 'active' ? row.rescuedFrom : row.mode;
+}
+
+async function risksOf(
+	options: ModeOptions,
+	rows: readonly ModeRow[],
+	name: MinerMode['mode'],
+): Promise<readonly string[]> {
+	const modes = Object.fromEntries(rows.map(({ miner }) => [miner, name]));
+	return forecastWarnings(await connectControl(options.home), { modes });
 }
 
 async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Promise<void> {

@@ -42,6 +42,7 @@ import {
 	rootCauseOf,
 	stopsAll,
 } from './threats.ts';
+import { makesSoftwareSkip } from './time-left.ts';
 import { canProveAlone, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
 
 /** What the snapshot does not show: the state of this node, and the result of the miner's plan. */
@@ -110,15 +111,16 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const stopping = incidents.filter(
 		(one) => (threats.includes(one) || one.component === 'deadline') && costsProofs(path, one, whole),
 	);
+	// During a split, our threats may not exist on the other side. Only a fault that the chain shows holds for both.
+	const mayBeLocal = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
+	const { rescue } = rescueOf(path, mayBeLocal ? [] : threats, stopping, standing.fitsWithReserve);
 	const epoch = estimatedEpoch(assessment, standing);
 	const stakesOfIds = (ids: readonly string[]): Stakes =>
-		stakesWith(assessment, epoch, withConsequences(assessment, ids));
+		stakesWith(assessment, epoch, withConsequences(assessment, ids), rescue !== undefined);
 
 	const roots = threats.filter((one) => rootCauseOf(one, byId) === one);
 	const leading = leadingFault(roots, stopping, ({ id }) => stakesOfIds([id]).epochsLeft);
 	const ordered = [...new Set(leading ? [leading, ...threats] : threats)];
-	// During a split, our threats may not exist on the other side. Only a fault that the chain shows holds for both.
-	const mayBeLocal = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
 	const causes = mayBeLocal ? [] : ordered;
 
 	const evidence = evidenceOf(assessment, standing);
@@ -130,8 +132,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		...(fallback && { fallback, reason: `${concluded.reason} ${FALLBACK_TEXTS[fallback]}` }),
 		// The time left is that of the fault which the verdict names. The power is that of all threats together.
 		...stakesOfIds(ordered.slice(0, 1).map(({ id }) => id)),
-		powerBytes: stakesWith(assessment, epoch, threats).powerBytes,
-		...rescueOf(path, causes, stopping, standing.fitsWithReserve),
+		powerBytes: stakesWith(assessment, epoch, threats, false).powerBytes,
+		...(rescue && { rescue }),
 		...senderRefusal(path),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
@@ -200,12 +202,19 @@ function withConsequences({ dangers, byId }: Assessment, ids: readonly string[])
 	return selected.every(outlastsCause) ? selected : selected.filter((one) => !outlastsCause(one));
 }
 
-function stakesWith({ path, whole }: Assessment, epoch: number, faults: readonly Incident[]): Stakes {
+function stakesWith(
+	{ path, whole }: Assessment,
+	epoch: number,
+	faults: readonly Incident[],
+	hasRescue: boolean,
+): Stakes {
 	const costly = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
 	if (costly.length === 0) return NO_STAKES;
-	if (costly.some((one) => stopsAll(path, one))) return stakesOf(path, epoch, costly, Infinity);
+	const stoppers = costly.filter((one) => stopsAll(path, one));
+	if (!stoppers.every(makesSoftwareSkip)) return stakesOf(path, epoch, costly, Infinity, hasRescue);
+	const skipped = stoppers.length > 0 ? path.situation.skippedSectors(path.miner).size : 0;
 	const breaksPath = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
-	return stakesOf(path, epoch, costly, breaksPath ? whole.sectors : 0);
+	return stakesOf(path, epoch, costly, Math.max(skipped, breaksPath ? whole.sectors : 0), hasRescue);
 }
 
 /** Decides between safe and unknown, for the case that no incident puts the miner at risk. */

@@ -21,7 +21,7 @@ export function stakesOf(
 	epoch: number,
 	causes: readonly Incident[],
 	lostSectors: number,
-	hasRescue = false,
+	hasRescue: boolean,
 ): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
 	const { summary, situation } = path;
 	const knowsDeadlines = summary !== undefined && epoch >= 0;

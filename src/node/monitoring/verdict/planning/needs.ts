@@ -6,6 +6,8 @@
  * before 990, it must be back by 1040. From 990 on, this deadline does not need it.
  */
 import { limits } from '../../../../domain/limits.ts';
+import { SOFTWARE } from '../../../../domain/path.ts';
+import { standbySendEpoch } from '../../../../domain/standby.ts';
 import { isSubmitting } from '../path/situation.ts';
 import type { Forecast, Step } from './forecast.ts';
 import { type Outlook, skippedSectors } from './outlook.ts';
@@ -101,13 +103,23 @@ export function stepWithoutSectors({ situation, miner, absence }: PlannedPath): 
 	return isSubmitting(situation, miner) ? 'reading' : 'software';
 }
 
-function doneEpoch({ situation, software, pathOf }: Forecast, { window, endMs }: Outlook, step: Step): number {
+function doneEpoch(forecast: Forecast, { window, endMs }: Outlook, step: Step): number {
+	const { situation } = forecast;
 	const { epoch, epochMs } = situation;
-	const { miner, open, close } = window;
-	const meshEnd = endMs === null ? close : epoch + Math.ceil(endMs / epochMs);
-	const sendsMeshProofs = situation.modeOf(miner) === 'active' || pathOf(miner).requesters().length > 0;
-	const sent = Math.max(open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));
+	const meshEnd = endMs === null ? window.close : epoch + Math.ceil(endMs / epochMs);
 	// A mesh that sends keeps its finished proofs. Of the miner software's, we know only when they have landed.
-	const endsWithProofs = isSubmitting(situation, miner) && (step === 'slots' || step === 'reading');
-	return Math.max(epoch + 1, Math.min(close, endsWithProofs ? meshEnd : sent + LANDING_EPOCHS));
+	const endsWithProofs = isSubmitting(situation, window.miner) && (step === 'slots' || step === 'reading');
+	const done = endsWithProofs ? meshEnd : sendEpoch(forecast, window, meshEnd) + LANDING_EPOCHS;
+	return Math.max(epoch + 1, Math.min(window.close, done));
+}
+
+/** When the window's last message is expected to be sent. */
+function sendEpoch({ situation, software, pathOf }: Forecast, window: Window, meshEnd: number): number {
+	const path = pathOf(window.miner);
+	const mode = situation.modeOf(window.miner);
+	const isSoftwareDown = SOFTWARE.some((part) => path.faults(part).length > 0);
+	if (mode === 'standby' && isSoftwareDown)
+		return Math.max(meshEnd, standbySendEpoch(window, limits.standbyEpochs, 'usual'));
+	const sendsMeshProofs = mode === 'active' || path.requesters().length > 0;
+	return Math.max(window.open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));
 }

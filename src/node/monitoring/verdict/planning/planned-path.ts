@@ -22,6 +22,7 @@ import type { Check } from '../path/checks.ts';
 import { MinerPath } from '../path/miner-path.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 
+import { signersOf } from '../signers.ts';
 import { type Absence, NOTHING } from './absence.ts';
 
 export class PlannedPath extends MinerPath {
@@ -88,7 +89,7 @@ export class PlannedPath extends MinerPath {
 
 	/** A second full node does not help a submitter whose key is only in the wallet of the first. */
 	#losesKey(member: Member): boolean {
-		const { fullNodes = [] } = member.profile ?? {};
+		const { fullNodes = [] } = signersOf(this).find((signer) => signer.member === member) ?? {};
 		return fullNodes.length > 0 && fullNodes.every((url) => this.absence.includes(url, member));
 	}
 
