@@ -81,6 +81,17 @@ test('a program that works again is not down, however often it has restarted', a
 	assert.equal(world.notifications.length, sent);
 });
 
+test('the verdict says that standby covers a dead program, but only while it can', async () => {
+	using world = await startHealthy([MAIN], besideLotus('standby'));
+	const reason = async (): Promise<string> => (await world.verdicts())[0].reason;
+	world.callers[0].kill();
+	assert.match((await expectNext(world, 'critical miner-software-down')).text, /Standby covers/);
+	assert.match(await reason(), /Standby covers/);
+	await inject(world, 'spool-full main');
+	await world.epochs(20);
+	assert.doesNotMatch(await reason(), /Standby covers/);
+});
+
 test('a parameter file that is found damaged after its slot has paged sends no second page', async () => {
 	const { challenge } = epochsOf(DUE);
 	using world = await startHealthy([complete('main')], { epochMs: 30_000, startEpoch: challenge - 8 });

@@ -21,7 +21,7 @@ import { minersText } from '../../../text/lists.ts';
 import { endingOf, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
+import { FALLBACK_TEXTS, jointRescueAdvice, STANDBY_TEXT, shownState, type Verdict } from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
 import { REMINDER_ID } from './loss-reminder.ts';
 
@@ -132,7 +132,7 @@ function stakeLines({ incident, cause, consequences = [], verdicts = [] }: Notif
 	// Next to a loss, "still safe" would read as a contradiction, so it is left out.
 	const reportsLoss = losses.length > 0 || group.some(isFaulty);
 	const shown = reportsLoss ? verdicts.filter(({ state }) => state !== 'safe') : verdicts;
-	return [...losses, ...causes, ...verdictLines(shown, group), ...fallbackLines(verdicts)];
+	return [...losses, ...causes, ...verdictLines(shown, group), ...fallbackLines(verdicts), ...standbyLines(verdicts)];
 }
 
 function lossLines(lead: Incident, group: readonly Incident[]): string[] {
@@ -244,6 +244,13 @@ function fallbackLines(verdicts: readonly Verdict[]): string[] {
 	return [...Map.groupBy(verdicts, ({ fallback }) => fallback)].flatMap(([fallback, group]) =>
 		fallback === undefined ? [] : `${minersText(group.map(({ miner }) => miner))}: ${FALLBACK_TEXTS[fallback]}`,
 	);
+}
+
+function standbyLines(verdicts: readonly Verdict[]): string[] {
+	const miners = verdicts
+		.filter(({ state, standbyCovers }) => standbyCovers && state !== 'safe')
+		.map(({ miner }) => miner);
+	return miners.length === 0 ? [] : [`${minersText(miners)}: ${STANDBY_TEXT}`];
 }
 
 /** One line for each verdict state, with all miners that are in it. Those at risk come first. */

@@ -12,6 +12,8 @@ export const FALLBACK_TEXTS = {
 	available: 'If this lasts, lotus-miner falls back to its own prover, which the mesh cannot test.',
 } as const;
 
+export const STANDBY_TEXT = 'Standby covers the proofs: the mesh sends those that your miner software misses.';
+
 /** The control API and `--json` return this as it is, so it must stay plain JSON and keep its keys. */
 export interface Verdict {
 	/** Such as `f01000`. */
@@ -43,6 +45,8 @@ export interface Verdict {
 	readonly senderRefused?: string;
 	/** Set on a verdict other than safe if lotus-miner now proves without the mesh, or will do so if the fault lasts. */
 	readonly fallback?: keyof typeof FALLBACK_TEXTS;
+	/** Set in standby mode while the miner software fails, and the mesh can send every proof in its place. */
+	readonly standbyCovers?: true;
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */

@@ -18,7 +18,7 @@ import { dependenciesOf } from '../alarms/causes.ts';
 import { brokenBy, outlastsCause } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { FALLBACK_TEXTS, type Verdict } from './api.ts';
+import { FALLBACK_TEXTS, STANDBY_TEXT, type Verdict } from './api.ts';
 import { deadSoftwareFaults } from './attached-checks.ts';
 import { fallbackOf, handBackDoubt } from './fallback.ts';
 import { hiddenSectorsDoubt, mayOnlyHideSectors } from './hidden-sectors.ts';
@@ -130,6 +130,10 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		miner: path.address,
 		...concluded,
 		...(fallback && { fallback, reason: `${concluded.reason} ${FALLBACK_TEXTS[fallback]}` }),
+		...(isCoveredByStandby(assessment, evidence) && {
+			standbyCovers: true,
+			reason: `${concluded.reason} ${STANDBY_TEXT}`,
+		}),
 		// The time left is that of the fault which the verdict names. The power is that of all threats together.
 		...stakesOfIds(ordered.slice(0, 1).map(({ id }) => id)),
 		powerBytes: stakesWith(assessment, epoch, threats, false).powerBytes,
@@ -224,6 +228,14 @@ function evidenceOf({ path, whole, threats, doubts, isSplit }: Assessment, { pla
 	const doubt = doubts[0] ?? (path.isIndependent() ? undefined : planDoubt);
 	if (doubt !== undefined) return doubt;
 	return whole.state === 'failed' ? UNCONFIRMED : whole;
+}
+
+/** True if the miner software is down or has left proofs to the mesh, and nothing endangers the mesh's own proofs. */
+function isCoveredByStandby({ path, threats }: Assessment, evidence: Evidence): boolean {
+	if (path.situation.modeOf(path.miner) !== 'standby' || evidence.state !== 'passed') return false;
+	const open = threats.filter((one) => !outlastsCause(one) && !risksNoPower(one));
+	if (open.length > 0) return open.every((one) => isCoveredOutage(path, one));
+	return path.incidents.some(({ code }) => code === 'standby-sending');
 }
 
 function doubtToReport(
