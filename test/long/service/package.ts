@@ -211,7 +211,7 @@ async function upgrade(): Promise<void> {
 		prover.sh(`for pid in ${await workers()}; do readlink /proc/$pid/exe; done | sort -u`);
 	const [frozen, before] = [await workers(), await programs()];
 	await prover.sh(`kill -STOP ${frozen}`);
-	await mineTo(epochsOf(UPGRADED).open + 1);
+	await mineTo(epochsOf(UPGRADED).open + 10);
 	for (const host of hosts) assert.match(await install(host, newerDeb), /sudo systemctl restart poster-node/);
 	// On a slow machine, the node has replaced them by now.
 	await prover.sh(`kill -KILL ${frozen} || true`);
