@@ -13,6 +13,7 @@ import {
 	homePaths,
 	lockHolder,
 	readSecretFile,
+	startCommandFor,
 } from '../node/entry/home.ts';
 import type { ControlEvent } from '../node/entry/reports.ts';
 import type { Routes } from '../node/entry/routes.ts';
@@ -218,7 +219,7 @@ function notRunning(home: string, cause?: unknown): PosterError {
 		cause,
 		advice: isEmpty
 			? emptyHomeAdvice(root)
-			: `Start it with \`poster-node start --home ${shellCommand([root])}\`, or pass another --home.`,
+			: `Start it with \`${startCommandFor(root)} --home ${shellCommand([root])}\`, or pass another --home.`,
 		meta: { home, silence: 'stopped' },
 	});
 }

@@ -15,7 +15,14 @@ import {
 	writeBackup,
 } from '../../node/entry/backup.ts';
 import { loadConfig } from '../../node/entry/config.ts';
-import { type Home, homePaths, openHome, programVersion, unlessMissing } from '../../node/entry/home.ts';
+import {
+	type Home,
+	homePaths,
+	openHome,
+	programVersion,
+	startCommandFor,
+	unlessMissing,
+} from '../../node/entry/home.ts';
 import { loadRoster, readSigningKey } from '../../node/entry/roster.ts';
 import { bytesText, countOf } from '../../text/format.ts';
 import { findControl } from '../control-client.ts';
@@ -88,7 +95,7 @@ export async function restore({ home, json }: CommonOptions, file: string): Prom
 			`Restored ${name} in ${root}, as of ${dateText(createdWallMs)} UTC.`,
 			...(configProblem === null ? [] : [`Its config does not work on this machine yet: ${configProblem}`]),
 			`Make sure that the original ${name} is off for good, because two nodes cannot share a key.`,
-			`Then run: poster-node start${homeFlag(root)}`,
+			`Then run: ${startCommandFor(root)}${homeFlag(root)}`,
 		].join('\n'),
 	);
 }

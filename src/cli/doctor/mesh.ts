@@ -2,7 +2,7 @@
 import type { TipSet } from '../../domain/chain.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
-import { programVersion } from '../../node/entry/home.ts';
+import { programVersion, startCommandFor } from '../../node/entry/home.ts';
 import {
 	bySeverity,
 	type Finding,
@@ -37,9 +37,12 @@ export function* checkOperatorKeys({ home, roster }: Pick<Member, 'home' | 'rost
 			);
 }
 
-export function checkProcess({ running, whySilent }: Member): Finding {
+export function checkProcess({ home, running, whySilent }: Member): Finding {
 	if (noAnswerOf(whySilent) === 'stopped')
-		return warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
+		return warn(
+			'not running, so peers and alarms are not checked',
+			`Run \`${startCommandFor(home.paths.root)}\`, then \`doctor\` again.`,
+		);
 	if (running === undefined)
 		return { ...failure(whySilent), status: noAnswerOf(whySilent) === 'busy' ? 'fail' : 'warn' };
 	const { pid, version } = running.status;

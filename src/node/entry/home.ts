@@ -35,6 +35,7 @@ export {
 	personalHome,
 	SERVICE_HOME,
 	SERVICE_USER,
+	startCommandFor,
 } from '../base/home/location.ts';
 export { lockHolder, lockHome, takeLock } from '../base/home/lock.ts';
 export { isCurrentKey, readKeyring, saveMeshKey } from '../base/home/mesh-key.ts';

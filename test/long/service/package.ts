@@ -1,6 +1,6 @@
 /**
  * Installs the Debian package on two hosts, and types the guides' commands there as a user with sudo. Prints the number
- * of landed proofs. main.ts starts it.
+ * of landed proofs. main.ts starts it. VERBOSE=1 shows the output of each command.
  *
  *     unshare --net node test/long/service/package.ts PACKAGE
  */
@@ -163,16 +163,19 @@ async function findHomes(): Promise<void> {
 	await first.sh('rm -r ~deploy/.poster-node');
 }
 
+/** Reads with the user and the mounts of the running service. */
+async function readAsService(path: string): Promise<string> {
+	const user = '--reuid poster-node --regid poster-node --init-groups';
+	return first.sh(`nsenter -t ${await first.pid()} -m setpriv ${user} cat ${path}`);
+}
+
 async function readSecrets(): Promise<void> {
-	const pid = await first.pid();
-	assert.match(await first.sh(`cat /proc/${pid}/status`), /^CapEff:\s+0+$/m);
-	const read = (path: string): Promise<string> =>
-		first.sh(`nsenter -t ${pid} -m setpriv --reuid poster-node --regid poster-node --init-groups cat ${path}`);
-	assert.match(await read(`${MINER_REPO}/config.toml`), /Proving/);
+	assert.match(await first.sh(`cat /proc/${await first.pid()}/status`), /^CapEff:\s+0+$/m);
+	assert.match(await readAsService(`${MINER_REPO}/config.toml`), /Proving/);
 	const secrets = [DAEMON_REPO, MINER_REPO].flatMap((repo) => [`${repo}/keystore/key`, `${repo}/token`]);
 	for (const path of [...secrets, '/etc/curio.env']) {
 		await first.sh(`test -s ${path}`);
-		await assert.rejects(read(path), { stderr: /^cat: .*(Permission denied|No such file)/ });
+		await assert.rejects(readAsService(path), { stderr: /^cat: .*(Permission denied|No such file)/ });
 	}
 }
 
@@ -258,11 +261,12 @@ async function addClosedDisks(): Promise<void> {
 		chown -R lotus: /srv/private; chmod -R go= /srv/private; chmod 700 /root
 		poster-node reload`);
 	const failures = async (): Promise<{ fix: string }[]> =>
-		(await json('doctor')).checks.filter(({ check, status }) => /service|storage/.test(check) && status === 'fail');
+		(await json('doctor')).checks.filter(({ check, status }) => /service|storage/.test(check) && status !== 'ok');
 	const fixes = (await failures()).flatMap(({ fix }) => fix.match(/(?<=`)sudo [^`]+/g) ?? []);
 	assert.notDeepEqual(fixes, []);
 	for (const fix of new Set(fixes)) if (!fix.endsWith('doctor')) await type(first, fix);
 	await wait('the node reads both disks', async () => (await failures()).length === 0);
+	for (const disk of ['/srv/private/disk', '/root/disk']) await readAsService(`${disk}/cache/s-t01000-0/p_aux`);
 	await readSecrets();
 }
 
@@ -279,8 +283,8 @@ async function purge(): Promise<void> {
 async function restore(): Promise<void> {
 	await first.sh(`rm -r ${HOME} ~deploy/*.deb`);
 	await install(first, deb);
-	await type(first, 'sudo poster-node restore node.backup');
-	await type(first, fromManual('guides/watch', 'start --service'));
+	const restored = await type(first, 'sudo poster-node restore node.backup');
+	await type(first, printed(restored, /sudo poster-node start.*/));
 	await waitUntilSafe();
 }
 

@@ -8,7 +8,7 @@ import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
 import { Ed25519Identity, publicKeyOf } from '../../../io/identity/ed25519.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
-import { commandFor, homeFlag, SERVICE_HOME } from './location.ts';
+import { commandFor, homeFlag, startCommandFor } from './location.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
 import { identityAdvice, sharedFileAdvice } from './repair-advice.ts';
 
@@ -77,7 +77,7 @@ export function emptyHomeAdvice(root: string): string {
 	}
 	const flag = homeFlag(root);
 	const command = commandFor(root);
-	const start = `${command} start${root === SERVICE_HOME ? ' --service' : ''}${flag}`;
+	const start = startCommandFor(root) + flag;
 	return [
 		`To create a mesh for your miner, run \`${command} init${flag}\`, then \`${start}\`.`,
 		`To join a mesh, run \`${start} --bootstrap ADDRESS\` with the address that its first node prints.`,

@@ -45,6 +45,11 @@ export function commandFor(root: string): string {
 	return root === SERVICE_HOME ? 'sudo poster-node' : 'poster-node';
 }
 
+/** In a terminal, the node of the service's home would run as root. */
+export function startCommandFor(root: string): string {
+	return root === SERVICE_HOME ? 'sudo poster-node start --service' : 'poster-node start';
+}
+
 /** The --home flag of a printed command, or nothing for the default home. */
 export function homeFlag(root: string): string {
 	return root === defaultHome() ? '' : ` --home ${shellCommand([root])}`;
