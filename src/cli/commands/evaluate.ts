@@ -13,9 +13,8 @@ import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roste
 import {
 	type Draft,
 	draftConfig,
-	lacksCurioLayer,
 	MAX_SLOTS,
-	SAVE_LAYER,
+	missingLayers,
 	type SurveyFlags,
 	surveyChain,
 	surveyMachine,
@@ -81,14 +80,18 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	const { findings } = survey;
 	await surveyMiner(survey);
 	// Without the layer, the steps would see only this machine's disks, and fail a healthy cluster.
-	const isCluster = findings.all('software').some(({ program, api = [] }) => program === 'curio' && api.length > 1);
+	const isCluster = findings.all('software').some(({ api = [] }) => api.length > 1);
 	const isNamed = (findings.get('miners') ?? options.storage ?? options.from?.[0]) !== undefined;
-	if (isCluster && !isNamed && lacksCurioLayer(survey))
-		throw usageError('evaluate found Curio, which keeps its miners and full nodes in its database', SAVE_LAYER);
+	const layers = isCluster && !isNamed ? missingLayers(survey) : undefined;
+	if (layers !== undefined)
+		throw usageError(
+			`evaluate found ${layers.name}, which keeps its miners and full nodes in its database`,
+			layers.advice,
+		);
 	if (findings.get('fullNodes') === undefined) {
 		throw usageError(
 			['evaluate found no full node', ...findings.notes].join('\n  '),
-			lacksCurioLayer(survey) ? SAVE_LAYER : FULL_NODE_ADVICE,
+			missingLayers(survey)?.advice ?? FULL_NODE_ADVICE,
 		);
 	}
 	await surveyChain(survey);

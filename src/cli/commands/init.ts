@@ -27,9 +27,8 @@ import {
 	type Draft,
 	draftConfig,
 	isBesideMiner,
-	lacksCurioLayer,
 	MAX_SLOTS,
-	SAVE_LAYER,
+	missingLayers,
 	type Survey,
 	surveyChain,
 	surveyMachine,
@@ -206,9 +205,8 @@ export function minersOf(survey: Survey, command = 'init'): RosterMiner[] {
 	if (miner.length === 0) {
 		throw usageError(
 			[`${command} found no miner`, ...findings.notes].join('\n  '),
-			lacksCurioLayer(survey)
-				? SAVE_LAYER
-				: `Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node ${command} --miner f01000`,
+			missingLayers(survey)?.advice ??
+				`Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node ${command} --miner f01000`,
 		);
 	}
 	if (miner.length !== sender.length && (sender.length > 0 || wallet !== undefined)) {

@@ -1,14 +1,13 @@
 /** Discovers a machine's setup, and joins a mesh. */
 
 export type { Facts, Findings } from '../programs/common/findings.ts';
-export { SAVE_LAYER } from '../programs/curio/cluster.ts';
 export { curioSenderSteps } from '../programs/curio/sender-steps.ts';
 export { attachmentFor } from '../setup/discovery/attach.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
 export { isBesideMiner } from '../setup/discovery/low-priority.ts';
 export { surveySoftware } from '../setup/discovery/software.ts';
 export {
-	lacksCurioLayer,
+	missingLayers,
 	type Survey,
 	type SurveyFlags,
 	surveyChain,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { sources } from './sources.ts';
 
 /** The parts of a running node that get paths from the config. */
-const WATCHED = /^(node\/(proving|programs|monitoring|base\/config)|compat|io\/(chain|params))\//;
+const WATCHED = /^(node\/(proving|programs(?!.*\/discovery\/)|monitoring|base\/config)|compat|io\/(chain|params))\//;
 
 /** The files that may use Node's shared I/O threads, and why. */
 const DIRECT: Readonly<Record<string, string>> = {
@@ -12,9 +12,7 @@ const DIRECT: Readonly<Record<string, string>> = {
 	'io/params/source.ts': 'downloads, before the node starts',
 	'node/monitoring/observations/rehearsal/home.ts': 'the home',
 	'node/programs/common/processes.ts': 'discovery, before the node starts',
-	'node/programs/damocles/manager-config.ts': 'discovery, before the node starts',
-	'node/programs/damocles/processors.ts': 'discovery, before the node starts',
-	'node/programs/lotus-miner/repo.ts': 'discovery, before the node starts',
+	'node/programs/common/repos.ts': 'discovery, before the node starts',
 	'node/proving/gather/spool-folder.ts': 'empties a folder at startup',
 	'node/proving/params/params.ts': 'downloads, before the node starts',
 	'node/proving/params/required.ts': 'before the node starts',

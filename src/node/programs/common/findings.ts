@@ -1,5 +1,6 @@
 /** What one source, such as a Lotus repo or an environment variable, says about this machine. */
 
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
@@ -30,6 +31,8 @@ export interface Software {
 	readonly repo?: string;
 	readonly configFile?: string;
 	readonly isRunning?: boolean;
+	/** Further keys of its [[miner_software]] entry. */
+	readonly settings?: Table | undefined;
 }
 
 export interface Facts {
@@ -47,10 +50,12 @@ export interface Facts {
 	readonly maxFee: string;
 	/** The repos of lotus-miner. */
 	readonly repos: readonly string[];
-	/** The fees and addresses that the config copies from Curio's layers. */
-	readonly curio: Table;
-	/** Curio's StorageRPCSecret. It only signs tokens, and is never saved. */
-	readonly curioSecret: Uint8Array;
+	/** The fees and addresses that the config copies from a program's saved layers. */
+	readonly layerSettings: Table;
+	/** The secret of a cluster. It only signs tokens, and is never saved. */
+	readonly clusterSecret: Uint8Array;
+	/** One machine of that cluster, with an admin token. */
+	readonly clusterAdmin: RpcTarget;
 	readonly software: Software;
 	/** The [[miner_software]] entries. */
 	readonly records: readonly Table[];
@@ -65,7 +70,6 @@ export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
 	readonly origin: string;
 	/** A saved copy of a program's settings, or a repo that nobody has named. It may be out of date. */
 	readonly isSaved?: boolean;
-	readonly kind?: 'lotus-miner' | 'curio' | undefined;
 };
 
 /** Sources in order of precedence. */

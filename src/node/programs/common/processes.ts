@@ -1,13 +1,8 @@
-/** Finds the running processes of lotus-miner, lotus-worker, Curio and Damocles, and how they were started. */
+/** Finds the running processes of the miner software, and how they were started. */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { existingPaths } from '../../../io/native/storage/probe-storage.ts';
 import type { Source } from './findings.ts';
-
-/** Linux keeps 15 characters of a program's name. */
-const PROGRAMS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manage)/;
-
-export type ProcessName = 'lotus-miner' | 'lotus-worker' | 'curio' | 'damocles-manage';
 
 /** Its arguments and variables can hold secrets, such as the password of Curio's database. Never print them. */
 export interface MinerProcess {
@@ -34,6 +29,7 @@ export function procFolder(env: NodeJS.ProcessEnv): string {
 /** `proc` is the proc filesystem, which may hide the processes of other users. `known` adds program names by pid. */
 export async function minerProcesses(
 	proc: string,
+	names: readonly string[],
 	known: ReadonlyMap<number, string> = new Map(),
 	{ withDaemons = false } = {},
 ): Promise<MinerProcess[]> {
@@ -44,7 +40,7 @@ export async function minerProcesses(
 		const read = (name: string): Promise<string | undefined> =>
 			readFile(join(folder, name), 'utf8').catch(() => undefined);
 		const program = [known.get(pid), (await read('comm'))?.trim()].find(
-			(name) => PROGRAMS.test(name ?? '') || (withDaemons && name === 'lotus'),
+			(name) => names.some((start) => name?.startsWith(start)) || (withDaemons && name === 'lotus'),
 		);
 		if (program === undefined) continue;
 		const args = (await read('cmdline'))?.split('\0').slice(1) ?? [];
@@ -60,7 +56,7 @@ function parseEnviron(text: string): NodeJS.ProcessEnv {
 }
 
 /** Each of these programs serves with its `run` command. Other processes of the same name are clients or helpers. */
-export function serversOf(processes: readonly MinerProcess[], name: ProcessName): MinerProcess[] {
+export function serversOf(processes: readonly MinerProcess[], name: string): MinerProcess[] {
 	return processes.filter(({ program, args }) => program.startsWith(name) && args.includes('run'));
 }
 

@@ -11,6 +11,7 @@ import type { PathList } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Http } from '../../../ports/http.ts';
 import type { ProgramAdapter } from './adapter.ts';
+import type { Discovery } from './discovery.ts';
 import type { ProbeApi, Problem } from './probe-api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
@@ -89,6 +90,7 @@ export interface Recovery {
 
 /** A program that a record can name. */
 export interface KnownProgram extends Program {
+	readonly discovery: Discovery;
 	readonly adapter: ProgramAdapter;
 	readonly probe: ProbeApi;
 	/** The `api` line of an example for [[miner_software]]. */

@@ -18,8 +18,9 @@ import { funding, lowBalance, lowLimit, warnIfSettingsUnknown } from '../common/
 import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-address.ts';
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.ts';
-import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { adapter } from './adapter/open.ts';
+import { discovery } from './discovery/index.ts';
+import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { probeCurio } from './probe.ts';
 import { readStores } from './stores.ts';
 
@@ -28,6 +29,7 @@ const DEFAULT_MAX_FEE = parseFil('5');
 
 export const curio: KnownProgram = {
 	name: 'Curio',
+	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt, or stores sectors',
 	probe: probeCurio,

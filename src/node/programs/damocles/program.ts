@@ -24,6 +24,7 @@ import {
 import type { Account, KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { hasConfig } from '../common/setup.ts';
 import { adapter } from './adapter/open.ts';
+import { discovery } from './discovery/index.ts';
 import { probeDamocles } from './probe.ts';
 import { DEFAULT_FEE_CAP, DEFAULT_START_EPOCHS, shareDamoclesSetups } from './setup.ts';
 
@@ -33,6 +34,7 @@ const RESTART = 'If it has given up, a restart of damocles-manager makes it star
 
 export const damocles: KnownProgram = {
 	name: 'Damocles',
+	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:1789"]',
 	ownPathList: 'damocles_config',

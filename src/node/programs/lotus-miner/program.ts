@@ -13,6 +13,7 @@ import { funding, lowBalance, lowLimit, proofCost, warnIfSettingsUnknown } from 
 import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-address.ts';
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { adapter } from './adapter/open.ts';
+import { discovery } from './discovery/index.ts';
 import { probeLotus } from './probe.ts';
 import { shareLotusSetups } from './setup.ts';
 import { missingWorker, unwatchedWorkers } from './workers.ts';
@@ -22,6 +23,7 @@ const DEFAULT_MAX_FEE = parseFil('5');
 
 export const lotus: KnownProgram = {
 	name: 'lotus-miner',
+	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:2345"]  # Write one entry for each lotus-miner.',
 	probe: probeLotus,

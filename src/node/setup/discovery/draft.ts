@@ -9,6 +9,7 @@ import { minersText } from '../../../text/lists.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
 import { RESERVE_SLOT } from '../../base/config/gpus.ts';
 import { overlay } from '../../base/config/layers.ts';
+import { minerSoftwareOf } from '../../base/config/miner-software.ts';
 import { compact, isTable, type Table } from '../../base/config/normalize.ts';
 import { procFolder } from '../../programs/common/processes.ts';
 import { hasRoomForReserve } from '../../proving/workers/reserve-memory.ts';
@@ -104,14 +105,11 @@ export async function draftConfig(
 }
 
 /** Where the new config does less than the operator may expect from the other system's. */
-function limitNotes(
-	{ findings }: Survey,
-	{ prover, submitter, curio, lotusWorker, minerSoftware }: Config,
-	miners: readonly RosterMiner[],
-): string[] {
+function limitNotes({ findings }: Survey, config: Config, miners: readonly RosterMiner[]): string[] {
 	const notes: string[] = [];
+	const { prover, submitter } = config;
 	const fee = findings.get('maxFee');
-	if (fee !== undefined && (submitter ?? curio ?? lotusWorker ?? minerSoftware) === undefined) {
+	if (fee !== undefined && submitter === undefined && minerSoftwareOf(config).length === 0) {
 		notes.push(
 			`MaxWindowPoStGasFee (${fee}) is not taken, because this node sends nothing. A submitter has submitter.max_fee_fil instead.`,
 		);
@@ -151,8 +149,7 @@ async function foundLayer(
 	}
 	const { slots = [], external: wanted = [] } = findings.get('prover') ?? {};
 	const external = local === undefined || roles?.includes('storage') === false ? [] : wanted;
-	if (external.length < wanted.length)
-		notes.push('A Damocles ext-prover needs --storage, so a built-in slot replaces it.');
+	if (external.length < wanted.length) notes.push('An ext-prover needs --storage, so a built-in slot replaces it.');
 	const submits = chain !== undefined && miners.some(hasSender);
 	const proves =
 		roles ??

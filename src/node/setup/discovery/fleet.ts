@@ -6,11 +6,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { parseFil } from '../../../input/values.ts';
 import { compact } from '../../base/config/normalize.ts';
+import type { PathContent } from '../../programs/common/discovery.ts';
 import type { Facts, Findings, Source } from '../../programs/common/findings.ts';
-import type { ForeignFile } from '../../programs/common/foreign-file.ts';
-import { readCurioLayers } from '../../programs/curio/layers.ts';
-import { GET_BASE_LAYER } from '../../programs/curio/login.ts';
-import { askMiner, listSectorMiners } from './probes.ts';
+import { listSectorMiners } from '../../programs/common/sector-files.ts';
+import { DISCOVERIES, PROGRAMS } from '../../programs/index.ts';
 import { readPath, STDIN } from './read-path.ts';
 
 /** The facts that do not add up. */
@@ -36,7 +35,7 @@ export async function addFleet(
 	{ env, needsMiners }: FleetOptions,
 ): Promise<readonly Source[]> {
 	const sources: Source[] = [];
-	const layers: ForeignFile[] = [];
+	const layers: NonNullable<PathContent['layer']>[] = [];
 	for (const path of new Set(paths.map((typed) => (typed === STDIN ? typed : resolve(typed))))) {
 		const { sources: found, layer } = await readPath(path, findings, env);
 		if (found.length === 0 && layer === undefined) throw unknownPath(path);
@@ -47,7 +46,10 @@ export async function addFleet(
 	}
 	// The order of the paths must not decide. Only the miners keep it, because --sender follows them.
 	const ranked = sources.toSorted(byOrigin);
-	if (layers.length > 0) sources.push(readCurioLayers(layers, findings));
+	for (const [program, files] of Map.groupBy(layers, (layer) => layer.program)) {
+		const stacked = PROGRAMS[program].discovery.layers?.read(files, findings);
+		if (stacked !== undefined) sources.push(stacked);
+	}
 	if (needsMiners) await completeMiners(sources, findings);
 	ranked.push(...sources.slice(ranked.length));
 	findings.add(...combined(ranked, sources), ...ranked);
@@ -61,32 +63,10 @@ export async function addFleet(
 	return sources;
 }
 
-/** A lotus-miner's files do not name its miner. Other sector files count only if no source names a miner. */
+/** Sector files count only if no source names a miner. */
 async function completeMiners(sources: Source[], findings: Findings): Promise<void> {
-	const isNamed = (): boolean => sources.some(({ miners = [] }) => miners.length > 0);
-	const asksAll = !isNamed() && !sources.some(({ kind }) => kind === 'lotus-miner');
-	const repos = sources.filter(({ kind, minerApis }) => kind === 'lotus-miner' || (asksAll && minerApis !== undefined));
-	const answers = await Promise.all(
-		repos.map(async ({ origin, kind, storage, minerApis: [api] = [] }) => {
-			const ask = api && (() => askMiner(api, findings, storage === undefined));
-			const answer = ask && (await findings.optional(`lotus-miner (${origin})`, ask));
-			return answer ?? (kind === undefined ? undefined : listSectorMiners(storage?.paths ?? [], findings));
-		}),
-	);
-	const unknown = repos.filter(({ kind }, i) => kind !== undefined && !answers[i]?.miners?.length);
-	// A single repo leaves the search to the other sources of `init`.
-	if (unknown.length > 0 && sources.length > 1) {
-		throw new PosterError(
-			'config-miner',
-			`cannot find the miner of ${unknown.map(({ origin }) => origin).join(', ')}`,
-			{
-				advice:
-					'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.',
-			},
-		);
-	}
-	sources.push(...answers.filter((answer) => answer !== undefined));
-	if (isNamed()) return;
+	for (const { findMiners } of DISCOVERIES) sources.push(...((await findMiners?.(sources, findings)) ?? []));
+	if (sources.some(({ miners = [] }) => miners.length > 0)) return;
 	sources.push(await listSectorMiners([...new Set(sources.flatMap(({ storage }) => storage?.paths ?? []))], findings));
 }
 
@@ -101,7 +81,7 @@ function combined(sources: readonly Source[], asTyped: readonly Source[]): Sourc
 		const origin = [...new Set(having.map((source) => source.origin))].join(', ');
 		return having.length === 0 ? [] : [{ origin, [key]: merge(having.map((source) => source[key] as Facts[K])) }];
 	};
-	const repos = sources.filter(({ kind }) => kind === 'lotus-miner');
+	const repos = sources.filter((source) => source.repos !== undefined);
 	return [
 		...combine('miners', union, asTyped),
 		...combine('sectorSizes', union),
@@ -139,12 +119,15 @@ function unknownPath(path: string): PosterError {
 	const stats = existsSync(path) ? statSync(path) : undefined;
 	if (stats?.isFile() && stats.size === 0) {
 		return new PosterError('config-missing', `${path} is empty`, {
-			advice: `The command that wrote it may have failed. Curio needs its database login, as in \`${GET_BASE_LAYER}\`.`,
+			advice: [
+				'The command that wrote it may have failed.',
+				...DISCOVERIES.flatMap(({ layers }) => layers?.advice ?? []),
+			].join(' '),
 		});
 	}
-	const problem = path === STDIN || existsSync(path) ? 'is not a config of Lotus, Curio or Damocles' : 'does not exist';
+	const problem = path === STDIN || existsSync(path) ? 'is not a config of known miner software' : 'does not exist';
 	return new PosterError('config-missing', `${path === STDIN ? 'standard input' : path} ${problem}`, {
 		advice:
-			'Give a Lotus repo, a saved Curio layer, a Damocles home or worker config, a storage.json, a storage path, or a file that lists miners.',
+			'Give the repo, a config file or a saved layer of your miner software, a storage.json, a storage path, or a file that lists miners.',
 	});
 }

@@ -9,6 +9,7 @@ import type { Card } from '../../../io/native/gpu/cards.ts';
 import { isVisible } from '../../base/config/gpus.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { minerProcesses } from '../../programs/common/processes.ts';
+import { PROCESS_NAMES, PROGRAMS } from '../../programs/index.ts';
 
 /** Only a SupraSeal build contains this log line (bellperson `groth16/prover/supraseal.rs`). */
 const SUPRASEAL = 'with SupraSeal is being used';
@@ -38,7 +39,7 @@ export async function shareLocks(
 	if (used.length === 0) return result;
 	const sealers = await findSealers(used, proc);
 	if (sealers.length === 0)
-		notes.push(`No Lotus, Curio or Damocles was seen running here. If one will use the same GPU, see ${MANUAL}.`);
+		notes.push(`No miner software was seen running here. If it will use the same GPU, see ${MANUAL}.`);
 	for (const card of used) {
 		const at = slots.findIndex(({ device }) => device === card.index);
 		const users = usersOf(card, sealers);
@@ -69,14 +70,16 @@ function usersOf(card: Card, sealers: readonly Sealer[]): Sealer[] {
 async function findSealers(cards: readonly Card[], proc: string): Promise<Sealer[]> {
 	const programs = new Map(cards.flatMap(({ users }) => users.map(({ pid, program }) => [pid, program] as const)));
 	const sealers: Sealer[] = [];
-	for (const { pid, program, env } of await minerProcesses(proc, programs))
+	for (const { pid, program, env } of await minerProcesses(proc, PROCESS_NAMES, programs))
 		sealers.push({ pid, program, env: env ?? {}, ...(await lockOf(program, join(proc, String(pid)), env)) });
 	return sealers;
 }
 
 async function lockOf(program: string, folder: string, env: NodeJS.ProcessEnv | undefined): Promise<Lock> {
-	// Curio gives each call a new TMPDIR (`lib/ffiselect/ffiselect.go`).
-	if (program.startsWith('curio')) return { obstacle: `Curio shares no lock. ${SEPARATE}` };
+	const owner = Object.values(PROGRAMS).find(({ discovery }) =>
+		discovery.processNames.some((start) => program.startsWith(start)),
+	);
+	if (owner?.discovery.sharesGpuLock === false) return { obstacle: `${owner.name} shares no lock. ${SEPARATE}` };
 	if (env === undefined)
 		return { obstacle: `This user cannot read its TMPDIR. Set the slot's lock_dir to that folder, by default /tmp` };
 	if (env['BELLPERSON_GPUS_PER_LOCK'])

@@ -73,9 +73,7 @@ function configNotes(findings: Findings, config: Config | undefined): string[] {
 	const apis = (findings.get('minerApis') ?? []).map(({ url }) => parseApiInfo(url, 'v0'));
 	const others = apis.filter(({ href }) => !hrefs.includes(href)).map(({ label }) => label);
 	if (registered !== undefined && others.length > 0)
-		notes.push(
-			`To prove for the lotus-miner at ${some(others)}, add it to lotus_worker.api_info and restart this node.`,
-		);
+		notes.push(`To prove for the miner at ${some(others)}, add it to lotus_worker.api_info and restart this node.`);
 	const settings = { prover: 'the provers', maxFee: 'MaxWindowPoStGasFee', params: 'the parameter directory' } as const;
 	for (const key of Object.keys(settings) as (keyof typeof settings)[]) {
 		if (findings.get(key) !== undefined)

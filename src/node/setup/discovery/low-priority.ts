@@ -1,10 +1,12 @@
 /** The low-priority profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
 
+import { existsSync } from 'node:fs';
 import { isLoopback } from '../../../compat/listen.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { toml } from '../../base/config/template.ts';
-import { hasMinerRepo } from './repos.ts';
+import { repoPath } from '../../programs/common/repos.ts';
+import { DISCOVERIES } from '../../programs/index.ts';
 import type { Survey } from './survey.ts';
 
 const LOWEST_PRIORITY = 19;
@@ -29,4 +31,8 @@ export function lowPriorityNote({ flags: { gpus = [] }, findings }: Survey): str
 	const unused = [...slots.map(toml), ...external.map(({ bin }) => String(bin))].join(', ');
 	const cards = gpus.length === 0 ? 'no GPU unless you pass --gpus' : 'only the GPUs of --gpus';
 	return `Beside the miner's own programs, the prover uses the low memory mode, the lowest priority and ${cards}. To give a node more, edit prover.memory_mode, native.nice and prover.slots in its config.toml (docs/proving.md#beside-a-miner).${unused && ` Left out from ${findings.origin('prover')}: ${unused}`}`;
+}
+
+function hasMinerRepo(env: NodeJS.ProcessEnv): boolean {
+	return DISCOVERIES.some(({ repos }) => repos.some((repo) => existsSync(repoPath(repo, env))));
 }

@@ -1,46 +1,31 @@
-/** Finds the programs that store sectors where this machine cannot read them, as on a lotus-worker or another Curio machine. */
-import { z } from 'zod';
-import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
+import { RpcClient } from '../../../compat/rpc-client.ts';
 import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
-import { minerStores } from '../../../compat/storage/store-paths.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { parseMiner } from '../../../input/values.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { existingPaths, probeStorage } from '../../../io/native/storage/probe-storage.ts';
-import { readToken } from '../../base/config/token-file.ts';
+import { INDEX_SEARCH } from '../../programs/common/discovery.ts';
 import type { Findings } from '../../programs/common/findings.ts';
+import { PROGRAMS } from '../../programs/index.ts';
 
-const SEARCH = 'the search for sectors on other machines';
-
-/** Adds the `proxies` fact. Both programs show their index only to an admin token, so a weaker one gets a note. */
-export async function findRemoteStores(findings: Findings, curio: RpcTarget | undefined): Promise<void> {
-	const apis = findings.get('minerApis') ?? [];
-	if (apis.length === 0 && curio === undefined) return;
-	const { signal } = new AbortController();
+/** Adds the `proxies` fact. A program shows its index only to an admin token, so a weaker one gets a note. */
+export async function findRemoteStores(findings: Findings): Promise<void> {
+	if ((findings.get('minerApis') ?? findings.get('clusterAdmin')) === undefined) return;
 	const miners = findings.get('miners') ?? [];
 	const paths = await existingPaths(findings.get('storage')?.paths ?? []);
 	// Another machine's store may be mounted here under any path.
 	const mounted = (await probeStorage('storeIds', [paths])).filter((id) => id !== null);
 	const proxies: string[] = [];
 	const programs = new Set<string>();
-	const search = async (program: string, target: RpcTarget, local: readonly string[]): Promise<void> => {
-		if (!(await hasRemoteStore(new RpcClient(target), miners, local))) return;
-		proxies.push(`${target.token}:${target.href}`);
-		programs.add(program);
-	};
-	// One at a time, because an index can take 100 MB.
-	for (const { url, tokenFile } of apis) {
-		await findings.optional(SEARCH, async () => {
-			const target = { ...parseApiInfo(url, 'v0'), ...(tokenFile && { token: await readToken(tokenFile) }) };
-			const rpc = new RpcClient(target);
-			if (!miners.includes(parseMiner(await rpc.call('ActorAddress', [], z.string(), signal)))) return;
-			const own = Object.entries(await minerStores(rpc, signal)).filter(([, path]) => paths.includes(path));
-			await search('lotus-miner', target, [...mounted, ...own.map(([id]) => id)]);
-		});
+	for (const { name, discovery } of Object.values(PROGRAMS)) {
+		// One at a time, because an index can take 100 MB.
+		for (const { target, localStores } of (await discovery.findIndexes?.(findings, paths)) ?? []) {
+			const search = (): Promise<boolean> =>
+				hasRemoteStore(new RpcClient(target), miners, [...mounted, ...localStores]);
+			if (!(await findings.optional(INDEX_SEARCH, search))) continue;
+			proxies.push(`${target.token}:${target.href}`);
+			programs.add(name);
+		}
 	}
-	// Every machine of Curio has the index of the whole cluster.
-	if (curio !== undefined) await findings.optional(SEARCH, () => search('Curio', curio, mounted));
 	findings.add({ origin: [...programs].join(' and '), proxies });
 }
 

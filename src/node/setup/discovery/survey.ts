@@ -1,25 +1,19 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';
-import { endpointsFromEnv } from '../../base/config/environment.ts';
 import { gpuSlots, listGpus } from '../../base/config/gpus.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
+import type { Search } from '../../programs/common/discovery.ts';
 import { Findings, type Source } from '../../programs/common/findings.ts';
-import {
-	type MinerProcess,
-	minerProcesses,
-	parameterSources,
-	procFolder,
-	serversOf,
-} from '../../programs/common/processes.ts';
-import { addCurioPaths, curioAddresses, findCurioCluster } from '../../programs/curio/cluster.ts';
+import { type MinerProcess, minerProcesses, parameterSources, procFolder } from '../../programs/common/processes.ts';
+import { listSectorMiners, readSectorFiles, SECTOR_FILES } from '../../programs/common/sector-files.ts';
+import { DISCOVERIES, PROCESS_NAMES, PROGRAMS } from '../../programs/index.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
-import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
+import { askFullNode } from './probes.ts';
 import { findRemoteStores } from './remote-stores.ts';
 import { addSources, type SourceFlags } from './sources.ts';
 
@@ -74,7 +68,7 @@ export async function surveyMachine(
 	const { table: shared } = await withBases({ extends: given['extends'] }, file);
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
-	const processes = await minerProcesses(proc);
+	const processes = await minerProcesses(proc, PROCESS_NAMES);
 	await addSources(findings, flags, env, processes);
 	findings.add(...(await parameterSources(processes)));
 	if (findings.get('prover') !== undefined) return { flags, env, findings, shared, processes };
@@ -104,78 +98,30 @@ function sharedSource(shared: Table, origin: string): Source {
 	};
 }
 
-/** Asks lotus-miner and Curio for their miners and storage. */
+/** What each program's discovery needs of a survey. */
+export function searchOf({ findings, flags, env, shared, processes = [] }: Survey): Search {
+	const isFirstNode = (flags.join ?? flags.invite ?? flags.bootstrap) === undefined;
+	const hasGivenMiners = Boolean(flags.miner?.length) || sharedSource(shared, '').miners !== undefined;
+	return { findings, env, processes, attach: flags.attach, isFirstNode, hasGivenMiners };
+}
+
+/** Asks the running miner software for its miners and storage. */
 export async function surveyMiner(survey: Survey): Promise<void> {
 	const { findings, flags, shared } = survey;
-	await completeFromMiner(findings);
+	if (flags.discover === false) return;
+	const search = searchOf(survey);
+	for (const discovery of DISCOVERIES) await discovery.askApi?.(search);
 	// One proxy serves the whole mesh, and each further one would list the whole index once a minute.
-	const isFirstNode = (flags.join ?? flags.invite ?? flags.bootstrap) === undefined;
-	const curio = isFirstNode || findings.get('storage') === undefined ? await completeFromCurio(survey) : undefined;
-	if (isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
-		await findRemoteStores(findings, curio);
+	if (search.isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
+		await findRemoteStores(findings);
 }
 
-/** True if Curio is in use, but --from names none of its layers. Its miners and full nodes are only in its database. */
-export function lacksCurioLayer({ findings, flags, env, processes = [] }: Survey): boolean {
-	return findings.get('curio') === undefined && (flags.attach === 'curio' || curioAddresses(env, processes).length > 0);
-}
-
-/** Returns a machine of Curio with an admin token, if one answers and the layers have the secret. */
-async function completeFromCurio(survey: Survey): Promise<RpcTarget | undefined> {
-	const { findings, flags, env, processes = [] } = survey;
-	if (flags.discover === false || (flags.attach ?? 'curio') !== 'curio') return undefined;
-	const layers = findings.all('software').find(({ program }) => program === 'curio');
-	const addresses = curioAddresses(env, processes);
-	if (layers === undefined && addresses.length === 0) return undefined;
-	const cluster = await findCurioCluster(addresses, findings);
-	if (cluster === undefined) return undefined;
-	const { api, miners, admin } = cluster;
-	// Curio prefers this variable to its layers (`resolveChainAPIInfo` in its deps package).
-	const variables = serversOf(processes, 'curio')[0]?.env ?? {};
-	const named = await findings.optional("Curio's full node", async () =>
-		endpointsFromEnv(variables, 'FULLNODE_API_INFO'),
-	);
-	const fullNodes = named ?? layers?.fullNodes;
-	// A Curio without miners, such as one that serves only PDP, proves nothing.
-	if (miners.length > 0)
-		findings.add({ origin: 'Curio', software: { program: 'curio', api, miners, fullNodes, isRunning: true } });
-	if (layers !== undefined) {
-		findings.addRunning({ origin: 'Curio', fullNodes: named });
-		replaceSavedMiners(survey, 'Curio', layers.miners ?? [], miners);
+/** A program in use whose miners and full nodes are only in its database, because --from names none of its layers. */
+export function missingLayers(survey: Survey): { readonly name: string; readonly advice: string } | undefined {
+	for (const { name, discovery } of Object.values(PROGRAMS)) {
+		if (discovery.layers?.areMissing(searchOf(survey))) return { name, advice: discovery.layers.advice };
 	}
-	if (admin !== undefined && findings.get('storage') === undefined)
-		await findings.optional("Curio's storage paths", () => addCurioPaths(admin, findings));
-	return admin;
-}
-
-/** The miners of all paths in --from add up, so the running program replaces only those of its own saved settings. */
-function replaceSavedMiners(
-	{ findings, flags, shared }: Survey,
-	program: string,
-	saved: readonly ActorId[],
-	running: readonly ActorId[],
-): void {
-	const given = flags.miner?.length ? flags.miner : sharedSource(shared, '').miners;
-	if (given !== undefined || running.length === 0) return;
-	const before = findings.get('miners') ?? [];
-	const gone = saved.filter((miner) => !running.includes(miner));
-	const added = running.filter((miner) => !before.includes(miner));
-	if (gone.length + added.length === 0) return;
-	findings.override({ origin: program, miners: [...before.filter((miner) => !gone.includes(miner)), ...added] });
-	if (gone.length > 0) {
-		findings.notes.push(
-			`Skipped ${minersText(gone.map(minerAddress))}, which the saved settings name, but no running machine of ${program} does. To choose the miners yourself, pass --miner.`,
-		);
-	}
-}
-
-async function completeFromMiner(findings: Findings): Promise<void> {
-	const [api] = findings.get('minerApis') ?? [];
-	const needsPaths = findings.get('storage') === undefined;
-	if (api === undefined || (findings.get('miners') !== undefined && !needsPaths)) return;
-	const ask = (): Promise<Source> => askMiner(api, findings, needsPaths);
-	const source = await findings.optional(`lotus-miner (${findings.origin('minerApis')})`, ask);
-	if (source !== undefined) findings.add(source);
+	return undefined;
 }
 
 /** Completes the miners, their sector sizes and the network. */

@@ -8,7 +8,7 @@ import { readString } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
 import { CONTROL_COMMANDS, FULL_NODE_COMMANDS, type FullNodeProgram, type Tool } from '../../../domain/setup.ts';
-import type { Call } from '../discovery/probes.ts';
+import type { Call } from '../../programs/common/connect.ts';
 
 /** Both are from builtin-actors. */
 const MAX_CONTROL_ADDRESSES = 10;

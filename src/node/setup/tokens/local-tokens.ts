@@ -6,6 +6,7 @@ import { isSameServer } from '../../../io/chain/same-server.ts';
 import { callersFolder } from '../../base/home/location.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { minerProcesses, procFolder } from '../../programs/common/processes.ts';
+import { PROCESS_NAMES } from '../../programs/index.ts';
 import { daemonsOf, localFullNodes } from '../discovery/sources.ts';
 import { claimedPermissions, mintToken, tokenOf } from './mint.ts';
 
@@ -42,7 +43,7 @@ async function weakestToken(endpoint: Endpoint, permission: Permission): Promise
 
 /** Under sudo, the shell's variables and home are gone. The running programs still name their repos and tokens. */
 async function endpointsInReach(env: NodeJS.ProcessEnv): Promise<Endpoint[]> {
-	const processes = await minerProcesses(procFolder(env), undefined, { withDaemons: true });
+	const processes = await minerProcesses(procFolder(env), PROCESS_NAMES, undefined, { withDaemons: true });
 	const caller = callersFolder();
 	const lists = [
 		localFullNodes(env),

@@ -1,6 +1,6 @@
 /** Lists the machines of a Curio cluster (`prometheusServiceDiscovery` in curio `cmd/curio/rpc/rpc.go`). */
 import { z } from 'zod';
-import { limits } from '../../../domain/limits.ts';
+import { limits } from '../../../../domain/limits.ts';
 
 const Services = z.array(z.object({ targets: z.array(z.string()) }));
 

@@ -3,10 +3,39 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { lotusPaths } from '../../../compat/storage/store-paths.ts';
-import { apiInfo } from '../../base/config/fields.ts';
-import { type Findings, feeLimit, type Source } from '../common/findings.ts';
-import { decodeAsGo, type ForeignFile, keysOf, notTaken, readText } from '../common/foreign-file.ts';
+import { apiInfo } from '../../../base/config/fields.ts';
+import type { PathContent, Search } from '../../common/discovery.ts';
+import { type Findings, feeLimit, type Source } from '../../common/findings.ts';
+import {
+	decodeAsGo,
+	type ForeignFile,
+	keysOf,
+	notTaken,
+	readForeignToml,
+	readText,
+} from '../../common/foreign-file.ts';
+import type { Repo } from '../../common/repos.ts';
+import { readStorageFile } from '../../common/storage-file.ts';
+
+// The flags and variables are those of lotus `cli/`.
+export const DAEMON_REPO: Repo = {
+	namedBy: 'lotus-miner',
+	usual: '~/.lotus',
+	flags: ['repo'],
+	variables: ['LOTUS_PATH'],
+};
+export const LOTUS_MINER_REPO: Repo = {
+	namedBy: 'lotus-miner',
+	usual: '~/.lotusminer',
+	flags: ['miner-repo', 'storagerepo'],
+	variables: ['LOTUS_MINER_PATH', 'LOTUS_STORAGE_PATH'],
+};
+export const LOTUS_WORKER_REPO: Repo = {
+	namedBy: 'lotus-worker',
+	usual: '~/.lotusworker',
+	flags: ['worker-repo', 'workerrepo'],
+	variables: ['LOTUS_WORKER_PATH', 'WORKER_PATH'],
+};
 
 const LotusConfig = z.object({
 	api: z.object({ listenaddress: apiInfo.optional() }).optional(),
@@ -20,12 +49,21 @@ const LotusConfig = z.object({
 /** The running node reads `DisableBuiltin…` from the repo. */
 const NOT_TAKEN = /^(proving\.(?!disablebuiltin)|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
 
+export async function readFolder(folder: string, findings: Findings): Promise<PathContent | undefined> {
+	return readToml(await readForeignToml(join(folder, 'config.toml')), folder, { findings });
+}
+
+export async function readToml(
+	file: ForeignFile,
+	folder: string | undefined,
+	{ findings }: Pick<Search, 'findings'>,
+): Promise<PathContent | undefined> {
+	const source = await readLotusRepo(folder ?? '.', findings, file);
+	return source && { sources: [source] };
+}
+
 /** Returns undefined if the directory is not a repo. */
-export async function readLotusRepo(
-	repo: string,
-	findings: Findings,
-	foreign: ForeignFile,
-): Promise<Source | undefined> {
+async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignFile): Promise<Source | undefined> {
 	const config = decodeAsGo(foreign, LotusConfig);
 	const tokenFile = join(repo, 'token');
 	const storageFile = join(repo, 'storage.json');
@@ -37,7 +75,7 @@ export async function readLotusRepo(
 	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
 	if (config.proving?.disablebuiltinwindowpost === true)
 		findings.notes.push(
-			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker.`,
+			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker. Its workers are not watched unless miner_software.api or storage.proxy has its admin token.`,
 		);
 	if (config.subsystems?.disablewindowpost === true)
 		findings.notes.push(
@@ -53,7 +91,6 @@ export async function readLotusRepo(
 		return {
 			...(hasStorage && (await readStorageFile(storageFile, findings))),
 			origin: repo,
-			kind: isMiner ? 'lotus-miner' : undefined,
 			repos: isMiner ? [repo] : undefined,
 			software: isMiner ? { program: 'lotus', repo, api: endpoint && [endpoint] } : undefined,
 			minerApis: endpoint && [endpoint],
@@ -64,10 +101,4 @@ export async function readLotusRepo(
 	if (config.api === undefined && config.chainstore === undefined) return undefined;
 	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or pass --full-node.`);
 	return { origin: repo };
-}
-
-/** Lotus and Curio have the same storage.json. */
-export async function readStorageFile(file: string, findings: Findings): Promise<Source> {
-	const paths = await findings.storageFile('the storage paths', () => lotusPaths(file));
-	return { origin: file, storage: paths && { section: { lotus_storage: [file] }, paths } };
 }

@@ -2,13 +2,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/chain/address.ts';
-import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { minersText } from '../../../text/lists.ts';
-import { apiInfo, miner } from '../../base/config/fields.ts';
-import type { Endpoint, Findings, Source } from '../common/findings.ts';
-import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../common/foreign-file.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { damoclesPaths } from '../../../../compat/storage/store-paths.ts';
+import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { minersText } from '../../../../text/lists.ts';
+import { apiInfo, miner } from '../../../base/config/fields.ts';
+import type { Endpoint, Findings, Source } from '../../common/findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../../common/foreign-file.ts';
 import { keysLostInSlot, paramsOf, proverOf } from './processors.ts';
 
 const ExtProver = z

@@ -1,9 +1,9 @@
 /** Turns the WindowPoSt processors of Damocles into slots and external provers. */
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { parseList } from '../../../input/values.ts';
-import type { Table } from '../../base/config/normalize.ts';
-import type { Source } from '../common/findings.ts';
+import { parseList } from '../../../../input/values.ts';
+import type { Table } from '../../../base/config/normalize.ts';
+import type { Source } from '../../common/findings.ts';
 
 export interface Processor {
 	readonly bin?: string | undefined;

@@ -1,14 +1,14 @@
 /** Reads Curio's config layers, as `curio config get NAME` prints them (curio `deps/config/`). */
 import { parse } from 'node:path';
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/chain/address.ts';
-import { minersText } from '../../../text/lists.ts';
-import { registerSecret } from '../../../text/safe-text.ts';
-import { apiInfo, miner } from '../../base/config/fields.ts';
-import type { Table } from '../../base/config/normalize.ts';
-import { compact } from '../../base/config/normalize.ts';
-import { type Findings, feeLimit, type Source } from '../common/findings.ts';
-import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../common/foreign-file.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { minersText } from '../../../../text/lists.ts';
+import { registerSecret } from '../../../../text/safe-text.ts';
+import { apiInfo, miner } from '../../../base/config/fields.ts';
+import type { Table } from '../../../base/config/normalize.ts';
+import { compact } from '../../../base/config/normalize.ts';
+import { type Findings, feeLimit, type Source } from '../../common/findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../../common/foreign-file.ts';
 
 /** `MaxWindowPoStGasFee` in deps/config/types.go:40. */
 const DEFAULT_MAX_FEE = '5 FIL';
@@ -71,14 +71,13 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 	const fullNodes = last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url }));
 	return {
 		origin: ordered.map(({ file }) => file).join(', '),
-		kind: 'curio',
 		isSaved: true,
 		miners: [...miners],
 		fullNodes,
 		software: { program: 'curio', miners: [...miners], fullNodes },
-		curioSecret: decodeSecret(last(({ apis }) => apis?.storagerpcsecret)),
+		clusterSecret: decodeSecret(last(({ apis }) => apis?.storagerpcsecret)),
 		maxFee,
-		curio: compact({
+		layerSettings: compact({
 			// Layers that name no miner lack the base layer, which may set another limit.
 			max_fee_fil: maxFee ?? (miners.size > 0 ? DEFAULT_MAX_FEE : undefined),
 			maximize_fee_cap: last(({ fees }) => fees?.maximizefeecap),

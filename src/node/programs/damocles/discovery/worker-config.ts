@@ -1,14 +1,14 @@
 /** Reads the config of a damocles-worker (damocles `damocles-worker/src/config.rs`, `sealing/config.rs`). */
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/chain/address.ts';
-import { scanStores } from '../../../compat/storage/store-paths.ts';
-import { parseSectorSize } from '../../../input/values.ts';
-import { miner, parsed } from '../../base/config/fields.ts';
-import { findGpus } from '../../base/config/gpus.ts';
-import { compact } from '../../base/config/normalize.ts';
-import type { Findings, Source } from '../common/findings.ts';
-import { decodeAsRust, type ForeignFile, keysOf, notTaken, readForeignToml } from '../common/foreign-file.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { scanStores } from '../../../../compat/storage/store-paths.ts';
+import { parseSectorSize } from '../../../../input/values.ts';
+import { miner, parsed } from '../../../base/config/fields.ts';
+import { findGpus } from '../../../base/config/gpus.ts';
+import { compact } from '../../../base/config/normalize.ts';
+import type { Findings, Source } from '../../common/findings.ts';
+import { decodeAsRust, type ForeignFile, keysOf, notTaken, readForeignToml } from '../../common/foreign-file.ts';
 import { keysLostInSlot, paramsOf, proverOf } from './processors.ts';
 
 const Sealing = z.object({ allowed_miners: z.array(miner), allowed_sizes: z.array(parsed(parseSectorSize)) }).partial();

@@ -1,21 +1,23 @@
 /** Finds a running Curio, and through it the machines and storage paths of its cluster (curio `cmd/curio/rpc/rpc.go`). */
 import { networkInterfaces } from 'node:os';
-import { curioToken } from '../../../compat/auth.ts';
-import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
-import { minerStores } from '../../../compat/storage/store-paths.ts';
-import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
-import type { ActorId } from '../../../domain/ids.ts';
-import { parseMiner } from '../../../input/values.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
-import { listText } from '../../../text/lists.ts';
-import { fromEnv } from '../../base/config/environment.ts';
-import { apiInfo } from '../../base/config/fields.ts';
-import type { Endpoint, Findings } from '../common/findings.ts';
-import { type MinerProcess, serversOf, settingOf } from '../common/processes.ts';
+import { curioToken } from '../../../../compat/auth.ts';
+import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
+import { minerStores } from '../../../../compat/storage/store-paths.ts';
+import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { parseMiner } from '../../../../input/values.ts';
+import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { post } from '../../../../io/chain/json-rpc.ts';
+import { probeStorage } from '../../../../io/native/storage/probe-storage.ts';
+import { listText } from '../../../../text/lists.ts';
+import { fromEnv } from '../../../base/config/environment.ts';
+import { apiInfo } from '../../../base/config/fields.ts';
+import type { Endpoint, Findings } from '../../common/findings.ts';
+import { type MinerProcess, serversOf, settingOf } from '../../common/processes.ts';
+import { CurioInfo } from '../info.ts';
+import { GET_BASE_LAYER } from '../login.ts';
+import { readStores } from '../stores.ts';
 import { listCurioHosts } from './hosts.ts';
-import { CurioInfo } from './info.ts';
-import { GET_BASE_LAYER } from './login.ts';
 
 export const SAVE_LAYER = `Save Curio's settings with \`${GET_BASE_LAYER}\`, and add --from base.toml.`;
 const NAME_ADDRESS =
@@ -72,7 +74,7 @@ export async function findCurioCluster(
 	addresses: readonly string[],
 	findings: Findings,
 ): Promise<CurioCluster | undefined> {
-	const secret = findings.get('curioSecret');
+	const secret = findings.get('clusterSecret');
 	const token = secret && curioToken(secret, 'read');
 	const first = await firstMachine(addresses, token).catch(expected);
 	if (isPosterError(first)) {
@@ -85,11 +87,25 @@ export async function findCurioCluster(
 		findings.notes.push(`Sectors on other Curio machines cannot be read without StorageRPCSecret. ${SAVE_LAYER}`);
 	const others = await otherMachines(first, findings);
 	const machines = [first, ...others].sort((a, b) => Number(b.proves) - Number(a.proves));
+	await noteUnknownStores(machines, findings);
 	return {
 		api: machines.slice(0, MAX_MACHINES).map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
 		miners: [...new Set(machines.flatMap(({ miners }) => miners))],
 		admin: secret && { ...first.target, token: curioToken(secret, 'admin') },
 	};
+}
+
+/** A node pages for a dead machine that alone serves sectors only if the machines tell which stores they have. */
+async function noteUnknownStores(machines: readonly Machine[], findings: Findings): Promise<void> {
+	if (machines.length === 1) return;
+	const { signal } = new AbortController();
+	for (const { target } of machines) {
+		const stores = await readStores(target, { post }, signal).catch(expected);
+		if (Array.isArray(stores) && stores.length > 0) return;
+	}
+	findings.notes.push(
+		"Curio's storage is not watched, because no machine names its stores at /debug/metrics. A dead storage machine will only be a warning.",
+	);
 }
 
 async function firstMachine(addresses: readonly string[], token: string | undefined): Promise<Machine> {
@@ -119,7 +135,9 @@ async function askMachine(address: string, token: string | undefined): Promise<M
 async function otherMachines(first: Machine, findings: Findings): Promise<Machine[]> {
 	const listed = await listCurioHosts(first.target.href);
 	if (listed === undefined) {
-		findings.notes.push('Curio did not list its machines. Add the others to miner_software.api in config.toml.');
+		findings.notes.push(
+			'Curio did not list its machines, so the others are not watched. Add them to miner_software.api in config.toml.',
+		);
 		return [];
 	}
 	const hosts = listed.filter((host) => host !== first.hostPort);
@@ -127,7 +145,7 @@ async function otherMachines(first: Machine, findings: Findings): Promise<Machin
 	const silent = hosts.filter((_, index) => isPosterError(answers[index]));
 	if (silent.length > 0) {
 		findings.notes.push(
-			`Curio does not answer at ${listText(silent, 'addresses')}. If WindowPoSt runs there, add the address to miner_software.api in config.toml.`,
+			`Curio does not answer at ${listText(silent, 'addresses')}. It is not watched there. If it runs WindowPoSt or stores sectors there, add the address to miner_software.api in config.toml.`,
 		);
 	}
 	return answers.flatMap((answer) => (isPosterError(answer) ? [] : answer));

@@ -1,0 +1,23 @@
+/** Calls a full node or a miner before a node runs. */
+
+import { limits } from '../../../domain/limits.ts';
+import { BulkDecoder } from '../../../io/chain/bulk-decoder.ts';
+import { SOCKETS } from '../../../io/chain/lotus-chain.ts';
+import { RpcEndpoint } from '../../../io/chain/rpc-endpoint.ts';
+import { createClock } from '../../../io/observe/clock.ts';
+import { createMetrics } from '../../../io/observe/metrics.ts';
+import { readToken } from '../../base/config/token-file.ts';
+import type { Endpoint } from './findings.ts';
+
+export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
+
+export async function open({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<RpcEndpoint> {
+	const token = tokenFile && (await readToken(tokenFile));
+	const components = { clock: createClock(), metrics: createMetrics(), http: SOCKETS, reader: new BulkDecoder() };
+	return new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
+}
+
+export async function connect(to: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
+	const endpoint = await open(to, version);
+	return (method, params, read) => endpoint.call({ method, params, read }, new AbortController().signal);
+}

@@ -1,0 +1,102 @@
+/** How `init` and `evaluate` find one program. src/node/setup/discovery takes these steps in the order below. */
+
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
+import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import type { Table } from '../../base/config/normalize.ts';
+import type { Endpoint, Findings, Software, Source } from './findings.ts';
+import type { ForeignFile } from './foreign-file.ts';
+import type { MinerProcess } from './processes.ts';
+import type { Repo } from './repos.ts';
+
+export interface Discovery {
+	// Its processes.
+	/** The beginnings of their names. Linux keeps 15 characters of a name. */
+	readonly processNames: readonly string[];
+	/** Whether they take the GPU lock of bellperson in their TMPDIR. */
+	readonly sharesGpuLock: boolean;
+
+	// Its files.
+	readonly repos: readonly Repo[];
+	/** Each of these files stands for its whole repo. */
+	readonly repoFiles: readonly string[];
+	/** Other programs use the same file names and sections, so they get to read a path first. */
+	readonly readsLast?: boolean;
+	/** Undefined if the folder is not one of its own. */
+	readFolder(folder: string, findings: Findings): Promise<PathContent | undefined>;
+	/** Undefined if the file is not one of its own. `folder` is undefined for standard input. */
+	readToml(
+		file: ForeignFile,
+		folder: string | undefined,
+		context: Pick<Search, 'findings' | 'env'>,
+	): Promise<PathContent | undefined>;
+	/** Set if its settings are in a database, from which the operator must save them as layers. */
+	readonly layers?: Layers;
+	/** Finds the miners of those among `sources` that are its own and name none. */
+	findMiners?(sources: readonly Source[], findings: Findings): Promise<Source[]>;
+	/** Whether --from has told enough to skip its usual repos. By default, a miner or an API is enough. */
+	isDescribedBy?(findings: Findings): boolean;
+	readVariables?(env: NodeJS.ProcessEnv): Source[];
+	/** Set if it comes with a full node, which the mesh can also use beside other programs. */
+	readonly fullNode?: OwnFullNode;
+
+	// The running program.
+	/** Adds what the flags and variables of its processes say. */
+	readProcesses?(search: Search): Promise<void>;
+	/** Adds what its API says. */
+	askApi?(search: Search): Promise<void>;
+	/** The sector indexes that we have an admin token for. `paths` are those that this machine reads. */
+	findIndexes?(findings: Findings, paths: readonly string[]): Promise<SectorIndex[]>;
+	/** Completes what the sources have found of it, and adds running instances that they lack. */
+	findInstances(found: readonly Software[], search: Search): Promise<Software[]>;
+
+	/** What `init --attach` does. `home` is the node's home. */
+	attach(findings: Findings, home: string): Attachment | Promise<Attachment>;
+}
+
+export interface Search {
+	readonly findings: Findings;
+	readonly env: NodeJS.ProcessEnv;
+	readonly processes: readonly MinerProcess[];
+	/** The program that --attach names. */
+	readonly attach?: ProgramKind | undefined;
+	/** This node begins a new mesh. */
+	readonly isFirstNode?: boolean;
+	/** The operator has named the miners, so a running program must not replace them. */
+	readonly hasGivenMiners?: boolean;
+}
+
+interface Layers {
+	/** How to save them. */
+	readonly advice: string;
+	read(files: readonly ForeignFile[], findings: Findings): Source;
+	/** True if the program is in use, and --from names none of its layers. */
+	areMissing(search: Search): boolean;
+}
+
+interface OwnFullNode {
+	readonly repo: Repo;
+	/** The full nodes that a command in this environment would use. */
+	ofShell(env: NodeJS.ProcessEnv): Promise<readonly Endpoint[]>;
+	ofProcess(server: MinerProcess): Promise<readonly Endpoint[]>;
+}
+
+export interface SectorIndex {
+	readonly target: RpcTarget;
+	/** The ids of its stores that are among this machine's paths. */
+	readonly localStores: readonly string[];
+}
+
+/** Names the step in the note about an index that cannot be read. */
+export const INDEX_SEARCH = 'the search for sectors on other machines';
+
+export interface PathContent {
+	readonly sources: readonly Source[];
+	/** A saved layer, which has its meaning only together with the program's other layers. */
+	readonly layer?: ForeignFile & { readonly program: ProgramKind };
+}
+
+export interface Attachment {
+	readonly sections: Table;
+	/** To be done once the node is running. Further lines of a step are text to paste. */
+	readonly steps: readonly string[];
+}

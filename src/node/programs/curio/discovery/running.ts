@@ -1,0 +1,56 @@
+/** Adds what a running Curio says, which overrules its saved layers. */
+
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { minersText } from '../../../../text/lists.ts';
+import { endpointsFromEnv } from '../../../base/config/environment.ts';
+import type { Search } from '../../common/discovery.ts';
+import { serversOf } from '../../common/processes.ts';
+import { addCurioPaths, curioAddresses, findCurioCluster } from './cluster.ts';
+
+export async function askApi(search: Search): Promise<void> {
+	const { findings, attach = 'curio', env, processes, isFirstNode } = search;
+	// A further node needs only its storage paths from Curio.
+	if (attach !== 'curio' || (!isFirstNode && findings.get('storage') !== undefined)) return;
+	const layers = findings.all('software').find(({ program }) => program === 'curio');
+	const addresses = curioAddresses(env, processes);
+	if (layers === undefined && addresses.length === 0) return;
+	const cluster = await findCurioCluster(addresses, findings);
+	if (cluster === undefined) return;
+	const { api, miners, admin } = cluster;
+	// Curio prefers this variable to its layers (`resolveChainAPIInfo` in its deps package).
+	const variables = serversOf(processes, 'curio')[0]?.env ?? {};
+	const named = await findings.optional("Curio's full node", async () =>
+		endpointsFromEnv(variables, 'FULLNODE_API_INFO'),
+	);
+	const fullNodes = named ?? layers?.fullNodes;
+	// A Curio without miners, such as one that serves only PDP, proves nothing.
+	if (miners.length > 0)
+		findings.add({ origin: 'Curio', software: { program: 'curio', api, miners, fullNodes, isRunning: true } });
+	if (layers !== undefined) {
+		findings.addRunning({ origin: 'Curio', fullNodes: named });
+		replaceSavedMiners(search, layers.miners ?? [], miners);
+	}
+	if (admin !== undefined && findings.get('storage') === undefined)
+		await findings.optional("Curio's storage paths", () => addCurioPaths(admin, findings));
+	findings.add({ origin: 'Curio', clusterAdmin: admin });
+}
+
+/** The miners of all paths in --from add up, so the running program replaces only those of its own saved settings. */
+function replaceSavedMiners(
+	{ findings, hasGivenMiners }: Search,
+	saved: readonly ActorId[],
+	running: readonly ActorId[],
+): void {
+	if (hasGivenMiners || running.length === 0) return;
+	const before = findings.get('miners') ?? [];
+	const gone = saved.filter((miner) => !running.includes(miner));
+	const added = running.filter((miner) => !before.includes(miner));
+	if (gone.length + added.length === 0) return;
+	findings.override({ origin: 'Curio', miners: [...before.filter((miner) => !gone.includes(miner)), ...added] });
+	if (gone.length > 0) {
+		findings.notes.push(
+			`Skipped ${minersText(gone.map(minerAddress))}, which the saved settings name, but no running machine of Curio does. To choose the miners yourself, pass --miner.`,
+		);
+	}
+}

@@ -1,0 +1,90 @@
+/** How `init` finds damocles-manager and its workers. */
+
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expected, isPosterError } from '../../../../domain/errors.ts';
+import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { apiInfo } from '../../../base/config/fields.ts';
+import type { Discovery, PathContent, Search } from '../../common/discovery.ts';
+import { Findings, type Software, type Source } from '../../common/findings.ts';
+import { type ForeignFile, readForeignToml } from '../../common/foreign-file.ts';
+import { type MinerProcess, serversOf, settingOf } from '../../common/processes.ts';
+import { type Repo, repoOf, reposInUse } from '../../common/repos.ts';
+import { attach } from './attach.ts';
+import { readDamoclesManager } from './manager-config.ts';
+import { isWorkerConfig, readDamoclesWorker } from './worker-config.ts';
+
+/** internal/global.go */
+const DAMOCLES_REPO: Repo = {
+	namedBy: 'damocles-manage',
+	usual: '~/.damocles-manager',
+	flags: ['home'],
+	configFlags: ['conf-dir'],
+	variables: ['DAMOCLES_PATH', 'VENUS_SECTOR_MANAGER_PATH', 'VSM_PATH'],
+};
+const FILES = ['sector-manager.cfg', 'ext-prover.cfg'];
+const DAMOCLES_LISTEN = { flags: ['listen'], variables: [] };
+
+export const discovery: Discovery = {
+	processNames: ['damocles-manage', 'damocles-worker'],
+	sharesGpuLock: true,
+	repos: [DAMOCLES_REPO],
+	repoFiles: FILES,
+	readFolder,
+	readToml,
+	findInstances,
+	attach,
+};
+
+async function readFolder(folder: string, findings: Findings): Promise<PathContent | undefined> {
+	const sources: Source[] = [];
+	for (const file of FILES.map((name) => join(folder, name)).filter((path) => existsSync(path))) {
+		const source = await readDamoclesManager(await readForeignToml(file), findings);
+		if (source !== undefined) sources.push(source);
+	}
+	return sources.length > 0 ? { sources } : undefined;
+}
+
+async function readToml(
+	file: ForeignFile,
+	_folder: string | undefined,
+	{ findings, env }: Pick<Search, 'findings' | 'env'>,
+): Promise<PathContent | undefined> {
+	const source = await (isWorkerConfig(file)
+		? readDamoclesWorker(file, findings, env)
+		: readDamoclesManager(file, findings));
+	return source && { sources: [source] };
+}
+
+async function findInstances(found: readonly Software[], search: Search): Promise<Software[]> {
+	return [...(await runningPosters(search)), ...found].map((software) => withAddress(software, search));
+}
+
+/** Several managers can serve one miner, and only one that runs with --poster proves. */
+function isPoster({ args }: MinerProcess): boolean {
+	return args.some((arg) => /^--?poster(=(true|t|1))?$/i.test(arg));
+}
+
+/** The proving manager often has a home of its own, so its config may not be among the sources. */
+async function runningPosters({ processes }: Search): Promise<Software[]> {
+	const posters: Software[] = [];
+	for (const home of reposInUse(DAMOCLES_REPO, processes.filter(isPoster))) {
+		const read = await readFolder(home, new Findings()).catch(expected);
+		if (read !== undefined && !isPosterError(read))
+			posters.push(...read.sources.flatMap(({ software }) => software ?? []));
+	}
+	return posters;
+}
+
+/** Only the manager's command line has its address. The config file may be a copy from another machine. */
+function withAddress(software: Software, { processes }: Search): Software {
+	const home = dirname(software.configFile ?? '');
+	const servers = serversOf(processes, 'damocles-manage');
+	// The home of another user's manager may be unknown.
+	const possible = [home, undefined].flatMap((path) => servers.filter((one) => repoOf(one, DAMOCLES_REPO) === path));
+	const server = possible.find(isPoster) ?? possible[0];
+	if (server === undefined) return software;
+	const listen = (settingOf(server, DAMOCLES_LISTEN) ?? ':1789').replace(/^:/, '127.0.0.1:');
+	const api = apiInfo.safeParse(listen).success ? [{ url: parseApiInfo(listen, 'v0').href }] : [];
+	return { ...software, api, isRunning: true };
+}

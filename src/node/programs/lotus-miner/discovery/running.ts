@@ -1,0 +1,105 @@
+/** Completes the repos of lotus-miner from its processes and its API. */
+
+import { z } from 'zod';
+import { RpcClient } from '../../../../compat/rpc-client.ts';
+import { minerStores } from '../../../../compat/storage/store-paths.ts';
+import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { parseMiner } from '../../../../input/values.ts';
+import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { endpointsFromEnv } from '../../../base/config/environment.ts';
+import { readToken } from '../../../base/config/token-file.ts';
+import { INDEX_SEARCH, type Search, type SectorIndex } from '../../common/discovery.ts';
+import type { Endpoint, Findings, Software, Source } from '../../common/findings.ts';
+import { reposInUse, serverWith } from '../../common/repos.ts';
+import { listSectorMiners } from '../../common/sector-files.ts';
+import { askMiner, askMinerId } from './api.ts';
+import { daemonsOf, localFullNodes } from './daemon.ts';
+import { LOTUS_MINER_REPO } from './repo.ts';
+
+/** A lotus-miner's files do not name its miner. The API in a worker's repo counts only if nothing else tells. */
+export async function findMiners(sources: readonly Source[], findings: Findings): Promise<Source[]> {
+	const isMinerRepo = ({ software }: Source): boolean => software?.program === 'lotus';
+	const asksAll = !sources.some((source) => isMinerRepo(source) || source.miners?.length);
+	const repos = sources.filter((source) => isMinerRepo(source) || (asksAll && source.minerApis !== undefined));
+	const answers = await Promise.all(
+		repos.map(async (repo) => {
+			const { origin, storage, minerApis: [api] = [] } = repo;
+			const ask = api && (() => askMiner(api, findings, storage === undefined));
+			const answer = ask && (await findings.optional(`lotus-miner (${origin})`, ask));
+			return answer ?? (isMinerRepo(repo) ? listSectorMiners(storage?.paths ?? [], findings) : undefined);
+		}),
+	);
+	const unknown = repos.filter((repo, i) => isMinerRepo(repo) && !answers[i]?.miners?.length);
+	// A single repo leaves the search to the other sources of `init`.
+	if (unknown.length > 0 && sources.length > 1) {
+		throw new PosterError(
+			'config-miner',
+			`cannot find the miner of ${unknown.map(({ origin }) => origin).join(', ')}`,
+			{
+				advice:
+					'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.',
+			},
+		);
+	}
+	return answers.filter((answer) => answer !== undefined);
+}
+
+/** A lotus-miner whose daemon is on another machine names it only in its own environment. */
+export async function readProcesses({ findings, processes }: Search): Promise<void> {
+	const taken = findings.get('repos') ?? [];
+	const origin = 'the running lotus-miner';
+	const [server] = taken.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
+	if (server !== undefined)
+		findings.addRunning({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server)) });
+	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !taken.includes(repo));
+	if (others.length > 0)
+		findings.notes.push(
+			`Skipped the lotus-miner that runs in ${others.join(', ')}. To include it, name every repo with --from.`,
+		);
+}
+
+export async function askApi({ findings }: Search): Promise<void> {
+	const [api] = findings.get('minerApis') ?? [];
+	const needsPaths = findings.get('storage') === undefined;
+	if (api === undefined || (findings.get('miners') !== undefined && !needsPaths)) return;
+	const ask = (): Promise<Source> => askMiner(api, findings, needsPaths);
+	const source = await findings.optional(`lotus-miner (${findings.origin('minerApis')})`, ask);
+	if (source !== undefined) findings.add(source);
+}
+
+export async function findIndexes(findings: Findings, paths: readonly string[]): Promise<SectorIndex[]> {
+	const { signal } = new AbortController();
+	const indexes: SectorIndex[] = [];
+	for (const { url, tokenFile } of findings.get('minerApis') ?? []) {
+		await findings.optional(INDEX_SEARCH, async () => {
+			const target = { ...parseApiInfo(url, 'v0'), ...(tokenFile && { token: await readToken(tokenFile) }) };
+			const rpc = new RpcClient(target);
+			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));
+			if (!findings.get('miners')?.includes(miner)) return;
+			const own = Object.entries(await minerStores(rpc, signal)).filter(([, path]) => paths.includes(path));
+			indexes.push({ target, localStores: own.map(([id]) => id) });
+		});
+	}
+	return indexes;
+}
+
+export async function completeInstance(software: Software, { env, findings, processes }: Search): Promise<Software> {
+	const { repo, api: [api] = [] } = software;
+	const answer = api && (await askMinerId(api).catch(expected));
+	const miner = isPosterError(answer) ? undefined : answer;
+	const server = repo === undefined ? undefined : serverWith(LOTUS_MINER_REPO, repo, processes);
+	const findDaemons = async (): Promise<readonly Endpoint[]> => {
+		if (server?.env !== undefined) return daemonsOf(server);
+		if (repo === undefined) return [];
+		// Without its process, assume that a lotus-miner on this machine finds its daemon as this shell would.
+		return endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? localFullNodes(env, processes);
+	};
+	return {
+		...software,
+		// Lotus grants read permission to a caller without a token (`api/permissioned.go`).
+		api: api && [{ url: parseApiInfo(api.url, 'v0').href }],
+		miners: miner === undefined ? undefined : [miner],
+		isRunning: miner !== undefined,
+		fullNodes: await findings.optional("lotus-miner's full node", findDaemons),
+	};
+}
