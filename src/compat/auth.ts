@@ -62,7 +62,7 @@ export function secretVerifier(secret: Uint8Array): VerifyToken {
 }
 
 /** Signs a token as `StorageAuth` in Curio's deps package does. No permission includes another. */
-export function curioToken(secret: Uint8Array, permission: 'read' | 'admin' = 'admin'): string {
+export function clusterToken(secret: Uint8Array, permission: 'read' | 'admin' = 'admin'): string {
 	const parts = [{ alg: 'HS256', typ: 'JWT' }, { Allow: [permission] }];
 	return signed(parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.'), secret);
 }

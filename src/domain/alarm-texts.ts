@@ -34,7 +34,6 @@ type Text<C extends Code> = {
 export const ACCEPT_LOSS = `${LAST_RESORT} if the sectors are lost for good, accept that with \`poster-node alerts ack sectors-faulty\`.`;
 
 const WORK_ID_CHARS = 8;
-const SOFTWARE = { 'lotus-miner': 'lotus-miner', sptool: 'Curio', 'damocles-manager': 'Damocles' };
 
 const run = (...words: readonly (string | number | undefined)[]): string =>
 	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
@@ -81,16 +80,9 @@ function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): stri
 	return `Start the poster-node service on ${subject}, or run \`poster-node start\` there if it has no service. If the node hangs, restart it. If it runs, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
-/** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */
 function miningFix({ miner, setup }: Facts<'blocks-missing'> & Names): string {
-	const checks = {
-		'lotus-miner':
-			'Check that `lotus-miner info` answers, and that its log has the line "completed mineOne" in every epoch. Fix the error of "mining block failed", or restart lotus-miner if the lines have stopped.',
-		sptool: `Check that a running Curio node has EnableWinningPost and the address ${miner} in its layers. \`grep curio/winning /var/log/curio/curio.log\` shows the wins and errors of the packaged service.`,
-		'damocles-manager': `\`sophon-miner address state ${miner}\` shows whether it mines, and its errors. \`sophon-miner address start ${miner}\` starts it.`,
-	};
 	const unknown = `Check that the program that mines for ${miner} runs, and read its log. ${UNKNOWN_SOFTWARE}`;
-	return `${setup.tool ? checks[setup.tool] : unknown} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
+	return `${setup.software?.miningAdvice(miner) ?? unknown} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
 }
 
 // biome-ignore format: one row per alarm
@@ -190,6 +182,6 @@ export function textsOf<C extends Code>(
 	const alarm = { ...facts, ...names, setup, ...(advice && { advice }) };
 	// Few raisers know which software runs the miner.
 	const named = (text: string): string =>
-		setup.tool ? text.replace(/your miner software/gi, SOFTWARE[setup.tool]) : text;
+		setup.software ? text.replace(/your miner software/gi, setup.software.name) : text;
 	return { cause: named(cause?.(alarm) ?? reason), fix: named(fix?.(alarm) ?? advice) };
 }

@@ -12,33 +12,30 @@ export const FULL_NODE_COMMANDS = {
 	forest: { cli: 'forest-cli', wallet: 'forest-wallet --remote-wallet', list: 'list', send: 'forest-wallet --remote-wallet send', peers: 'net peers', message: 'chain message -c' },
 } as const;
 
-/** Each replaces the whole list (lotus `cli/spcli/actor.go`, curio `cmd/sptool`, damocles `internal/util_sealer_actor.go`). */
-export const CONTROL_COMMANDS = {
-	'lotus-miner': (miner: string, addresses: string) =>
-		`lotus-miner --actor ${miner} actor control set --really-do-it ${addresses}`,
-	sptool: (miner: string, addresses: string) => `sptool --actor ${miner} actor control set --really-do-it ${addresses}`,
-	'damocles-manager': (miner: string, addresses: string) =>
-		`damocles-manager util sealer actor --miner ${miner} control set --really-do-it ${addresses}`,
-};
-export type Tool = keyof typeof CONTROL_COMMANDS;
+/** How a fix names one miner program. Each program's folder supplies this. */
+export interface SoftwareTexts {
+	readonly name: string;
+	/** The command that replaces the miner's control addresses with these. */
+	controlCommand(miner: string, addresses: string): string;
+	/** How to give it back a storage path. `path` is quoted for the shell. */
+	attachAdvice(path: string): string;
+	/** How to check that it mines. */
+	miningAdvice(miner: string): string;
+	/** `storage.proxy` can read sectors through it. */
+	readonly canProxy: boolean;
+	/** What can go wrong if the mesh borrows its key. Absent if it leaves its nonces to the full node. */
+	readonly nonceRisk?: string;
+}
 
 /** Takes the place of a command that depends on the miner software. */
 export const UNKNOWN_SOFTWARE =
 	'The mesh does not know which miner software you run, so it cannot print its commands. `poster-node doctor` says how to record it.';
 
-const ATTACH_STEPS: Record<Tool, (path: string) => string> = {
-	'lotus-miner': (path) =>
-		`\`lotus-miner storage attach ${path}\` does that. If lotus-miner still has the path, restore it in storage.json.`,
-	sptool: (path) => `Restore ${path} in Curio's storage.json, and restart Curio if it has started since.`,
-	'damocles-manager': (path) =>
-		`Restore ${path} in sector-manager.cfg, and restart the manager if it has started since.`,
-};
-
 /** The options of [storage] that lead to sectors, and where each has its list. */
 export const PATH_LISTS = {
 	paths: 'storage.paths',
 	lotus_storage: 'the storage.json that the setting storage.lotus_storage names',
-	lotus_miner: 'the lotus-miner that the setting storage.lotus_miner names',
+	lotus_miner: 'the miner that the setting storage.lotus_miner names',
 	damocles_config: 'the sector-manager.cfg that the setting storage.damocles_config names',
 	proxy: 'the miner that the setting storage.proxy names',
 } as const;
@@ -47,8 +44,7 @@ export type PathList = keyof typeof PATH_LISTS;
 /** A missing field is unknown. A full node then gets the commands of Lotus, and the miner software gets none. */
 export interface Setup {
 	readonly fullNode?: FullNodeProgram | undefined;
-	/** The program that manages the miner's addresses. */
-	readonly tool?: Tool | undefined;
+	readonly software?: SoftwareTexts | undefined;
 	readonly pathLists?: readonly PathList[] | undefined;
 }
 
@@ -62,7 +58,7 @@ export type Step = {
 
 type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number; readonly next?: number };
 
-function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] }: Setup) {
+function stepTexts(facts: StepFacts, { fullNode = 'lotus', software, pathLists = [] }: Setup) {
 	const { target, amountFil, miner = '', nonce, next } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
 	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
@@ -76,7 +72,7 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] 
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
 	const paths = `The paths are listed in ${lists || 'the [storage] section'}.`;
 	const proxy =
-		tool === 'damocles-manager' || pathLists.includes('proxy')
+		software?.canProxy === false || pathLists.includes('proxy')
 			? ''
 			: ' Or read them through your miner software: set storage.proxy and restart the node (docs/adapters.md#sectors).';
 	return {
@@ -91,10 +87,10 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] 
 		keys: `\`${wallet} ${list}\` lists the full node's keys.`,
 		export: `\`${wallet} export ${target}\` prints the private key, on the machine that has it.`,
 		import: `\`${wallet} export ${target}\` prints the private key on the machine that has it, and \`${wallet} import\` adds it. Keep it out of chats and logs.`,
-		control: tool
-			? `\`${CONTROL_COMMANDS[tool](miner, target ?? '')}\` adds it. It needs the owner's key and replaces the whole list, so it names the present control addresses too.`
+		control: software
+			? `\`${software.controlCommand(miner, target ?? '')}\` adds it. It needs the owner's key and replaces the whole list, so it names the present control addresses too.`
 			: `Set the control addresses of ${miner} to ${target}, which keeps the others. ${UNKNOWN_SOFTWARE}`,
-		attach: tool ? ATTACH_STEPS[tool](shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
+		attach: software ? software.attachAdvice(shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
 		paths,
 		unseen: `${paths} If the sectors are on another machine, your miner software may still prove them. To check them, run a storage node there.${proxy}`,
 	};

@@ -111,7 +111,14 @@ export function checkOn(holders, numbers: readonly number[]) {
 
 /** One `LocalMiners`. `deadlines` has the miner's partitions, and `holders` its storage members. */
 export function localMiners(deadlines: Record<number, readonly PartitionState[]>, holders = [], cursors?) {
-	const inputs = { height: 0, mode: 'active', lotusPaths: [], partitionCalls: 0, replicaEpochs: {}, terminations: {} };
+	const inputs = {
+		height: 0,
+		mode: 'active',
+		softwarePaths: [],
+		partitionCalls: 0,
+		replicaEpochs: {},
+		terminations: {},
+	};
 	const head = () => ({ key: [`${inputs.height}`], height: inputs.height, timestamp: inputs.height * 30 });
 	const chain = {
 		provingDeadline: async () => ({
@@ -135,7 +142,7 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 		// `Inventory` compares each member with that of the last poll.
 		storage: () => holders.map((one) => ({ ...one })),
 		machines: () => machines,
-		lotusPaths: () => inputs.lotusPaths,
+		softwarePaths: () => inputs.softwarePaths,
 		unindexed: () => ({ sectors: Bitfield.empty, paths: [] }),
 		mode: () => inputs.mode,
 		epochMs: () => EPOCH_MS,

@@ -9,6 +9,7 @@ import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { checkNetwork } from '../../node/entry/config.ts';
 import { STEPS, type StepResult } from '../../node/entry/evaluation.ts';
 import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
+import { LAYER_ADVICE } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	type Draft,
@@ -45,7 +46,7 @@ interface Setup extends Draft {
 /** The temporary node does not use these choices of `init`. */
 const UNUSED = ['senders', 'roles', 'wallet', 'listen'];
 const FULL_NODE_ADVICE =
-	'Run it as the user of your miner software, or name its repo with --from. For Curio, run `(set -a; . /etc/curio.env; curio config get base) > base.toml` and add --from base.toml. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
+	'Run it as the user of your miner software, or name its repo with --from. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
 
 export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const signal = interruption();
@@ -91,7 +92,7 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	if (findings.get('fullNodes') === undefined) {
 		throw usageError(
 			['evaluate found no full node', ...findings.notes].join('\n  '),
-			missingLayers(survey)?.advice ?? FULL_NODE_ADVICE,
+			missingLayers(survey)?.advice ?? [FULL_NODE_ADVICE, ...LAYER_ADVICE].join(' '),
 		);
 	}
 	await surveyChain(survey);

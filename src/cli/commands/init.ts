@@ -21,6 +21,7 @@ import {
 	verifies,
 } from '../../node/entry/config.ts';
 import { commandFor, createHome, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
+import { PROGRAMS } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	attachmentFor,
@@ -108,7 +109,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	}
 	if (!discover && config !== undefined) {
 		notes.push(
-			'With --miner and --sender, init leaves the config to you. To take it from Lotus or Damocles, delete this new home and repeat the command with --discover.',
+			'With --miner and --sender, init leaves the config to you. To take it from your miner software, delete this new home and repeat the command with --discover.',
 		);
 	}
 	if (survey.findings.get('network') === undefined) {
@@ -159,8 +160,8 @@ function blindSpots(attach: ProgramKind, roles: readonly Role[], { storage }: Co
 	const hasChain = roles.includes('chain');
 	const hasStorage = roles.includes('storage');
 	const noSectors =
-		attach === 'damocles'
-			? 'The mesh has no sectors yet, and Damocles does not supply them. To add them before you change the manager'
+		PROGRAMS[attach].suppliesVanilla === 'never'
+			? `The mesh has no sectors yet, and ${PROGRAMS[attach].name} does not supply them. To add them before you change its settings`
 			: 'The mesh has no sectors, so it cannot check them. To add them';
 	return [
 		hasChain

@@ -7,8 +7,9 @@ import { join, resolve } from 'node:path';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Tool } from '../../domain/program-kinds.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
-import type { FullNodeProgram, Tool } from '../../domain/setup.ts';
+import type { FullNodeProgram } from '../../domain/setup.ts';
 import { programOf } from '../../io/chain/rpc-endpoint.ts';
 import { type Config, loadConfig } from '../../node/entry/config.ts';
 import {

@@ -1,5 +1,6 @@
 /** Commands that initialize and start a node. */
 import { type Command, Option } from 'commander';
+import { PROGRAM_KINDS } from '../../domain/program-kinds.ts';
 import { badValue, parseList, unquote } from '../../input/values.ts';
 import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
 import { parseWallet } from '../../node/entry/home.ts';
@@ -57,7 +58,7 @@ export function addHomeCommands(root: Command): void {
 		.option('--site <name>', 'site or data center of this machine', nameText, 'main')
 		.addOption(
 			new Option('--attach <system>', 'prove for this system, which keeps sending the proofs')
-				.choices(['lotus', 'curio', 'damocles'])
+				.choices(PROGRAM_KINDS)
 				.conflicts(['sender', 'wallet', 'join']),
 		)
 		.option('--weak-tokens', 'save only the weakest tokens that the roles need (always on for the packaged service)')

@@ -1,6 +1,7 @@
 /** Commands for the roster, which lists the mesh's members and miners. */
 import { Argument, type Command, Option } from 'commander';
 import { MODES } from '../../domain/mode.ts';
+import { TOOLS } from '../../domain/program-kinds.ts';
 import { ROLES } from '../../domain/roster.ts';
 import {
 	command,
@@ -142,11 +143,9 @@ function addFleetCommands(miner: Command): void {
 		.addOption(minersOption('miners, or "all"').makeOptionMandatory())
 		.option('--keys <dir>', "directory of the key files (default: the submitter's, or keys/ in the home)", pathText)
 		.addOption(
-			new Option('--tool <name>', "program in the owners' commands (default: that of each miner's software)").choices([
-				'lotus-miner',
-				'sptool',
-				'damocles-manager',
-			]),
+			new Option('--tool <name>', "program in the owners' commands (default: that of each miner's software)").choices(
+				Object.values(TOOLS),
+			),
 		)
 		.addOption(
 			new Option('--borrow', "in an emergency, use control or worker keys of the full node's wallet").conflicts([

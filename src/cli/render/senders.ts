@@ -1,10 +1,11 @@
 /** The output of `roster miner senders`. */
 
 import { dirname } from 'node:path';
-import type { Tool } from '../../domain/setup.ts';
+import type { Tool } from '../../domain/program-kinds.ts';
+import { PROGRAM_KINDS, TOOLS } from '../../domain/program-kinds.ts';
 import { commandFor } from '../../node/entry/home.ts';
 import { firstFundsFil, type OwnerSteps } from '../../node/entry/miners.ts';
-import { curioSenderSteps } from '../../node/entry/setup.ts';
+import { PROGRAMS } from '../../node/entry/programs.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 
@@ -56,11 +57,14 @@ function ownerLines(rows: readonly SenderRow[], posterNode: string): string[] {
 	const notes = [...Map.groupBy(rows, ({ warning }) => warning)].flatMap(([warning, group]) =>
 		warning ? `Note on ${minersText(group.map(({ miner }) => miner))}: ${warning}` : [],
 	);
-	const besideCurio = rows.filter(({ tool, control }) => tool === 'sptool' && control);
+	const programSteps = PROGRAM_KINDS.flatMap((kind) => {
+		const senders = rows.filter(({ tool, control }) => tool === TOOLS[kind] && control);
+		return PROGRAMS[kind].senderSteps?.(senders, posterNode) ?? [];
+	});
 	const totalFil = rows.reduce((sum, { fund, tool }) => sum + (fund ? firstFundsFil(tool) : 0), 0);
 	return [
 		...block(`Send ${totalFil} FIL in all, from any wallet, and wait until it has arrived:`, funds),
-		...curioSenderSteps(besideCurio, posterNode).flatMap(({ title, lines }) => block(title, lines)),
+		...programSteps.flatMap(({ title, lines }) => block(title, lines)),
 		...(controls.length > 0 ? ['', SENDER_POWER] : []),
 		...block('Let each owner add its senders as control addresses. The commands keep the current ones:', controls),
 		...notes,

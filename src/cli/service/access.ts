@@ -7,8 +7,9 @@
  */
 import { dirname, extname, join, relative } from 'node:path';
 import { probeStorage } from '../../io/native/storage/probe-storage.ts';
-import { type Config, secretFiles } from '../../node/entry/config.ts';
+import type { Config } from '../../node/entry/config.ts';
 import { isWithin, SERVICE_USER, walletsOf } from '../../node/entry/home.ts';
+import { secretFiles } from '../../node/entry/programs.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { type Account, succeedsAs } from './account.ts';
 import type { FileView, WritableFolder } from './unit.ts';

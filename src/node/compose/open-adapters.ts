@@ -12,7 +12,7 @@ import { vanillaRoute } from '../../compat/storage/vanilla-route.ts';
 import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { minerTargets } from '../base/config/compat-targets.ts';
-import { followCurioSecret, liveTargets } from '../base/config/live-targets.ts';
+import { followClusterSecret, liveTargets } from '../base/config/live-targets.ts';
 import { PROGRAMS } from '../programs/index.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
@@ -36,7 +36,7 @@ export async function openAdapters(
 		adapters,
 	};
 	followProxy(settings, workers.source);
-	const curioSecret = await followCurioSecret(settings);
+	const clusterSecret = await followClusterSecret(settings);
 	const openCheck = (folder: string): Promise<CheckVanilla> => {
 		assert(workers.checker !== undefined, 'an adapter that fetches vanilla proofs has a check worker');
 		return vanillaCheck(workers.checker, join(home.paths.root, 'workers', folder));
@@ -46,11 +46,13 @@ export async function openAdapters(
 		const miners = liveTargets(settings, 'remote_vanilla.api_info', (config) =>
 			minerTargets(
 				'remote_vanilla.api_info',
-				config.remoteVanilla?.apiInfo ?? (curioSecret ? [] : ['$MINER_API_INFO']),
+				config.remoteVanilla?.apiInfo ?? (clusterSecret ? [] : ['$MINER_API_INFO']),
 			),
 		);
 		const verifiers: VerifyToken[] = [
-			...(curioSecret ? [(token: string, signal: AbortSignal) => secretVerifier(curioSecret())(token, signal)] : []),
+			...(clusterSecret
+				? [(token: string, signal: AbortSignal) => secretVerifier(clusterSecret())(token, signal)]
+				: []),
 			...miners.map((miner) => minerVerifier(new RpcClient(miner, http))),
 		];
 		const route = vanillaRoute({

@@ -1,13 +1,13 @@
 /** Adds `storage.proxy` to the local storage. */
 import { join } from 'node:path';
-import { curioToken } from '../../compat/auth.ts';
+import { clusterToken } from '../../compat/auth.ts';
 import type { RpcTarget } from '../../compat/rpc-client.ts';
 import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
 import { ProxySource } from '../../compat/storage/proxy-source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
-import { minerTargets, readCurioSecret } from '../base/config/compat-targets.ts';
+import { minerTargets, readClusterSecret } from '../base/config/compat-targets.ts';
 import type { Config } from '../base/config/config.ts';
 import type { LiveConfig } from '../base/config/live-config.ts';
 import { followTokens } from '../base/config/live-targets.ts';
@@ -38,6 +38,6 @@ export function followProxy(settings: LiveConfig, source: VanillaSource | undefi
 }
 
 async function proxyTargets({ storage }: Pick<Config, 'storage'>): Promise<RpcTarget[]> {
-	const secret = await readCurioSecret(storage?.curioSecretFile);
-	return minerTargets('storage.proxy', storage?.proxy ?? [], secret && curioToken(secret));
+	const secret = await readClusterSecret(storage?.curioSecretFile);
+	return minerTargets('storage.proxy', storage?.proxy ?? [], secret && clusterToken(secret));
 }

@@ -30,7 +30,6 @@ export { listSettings, type Setting, type SettingsReport } from '../base/config/
 export type { ConfigSource, RunningNode, StartOptions } from '../base/config/start-options.ts';
 export { optionLine } from '../base/config/template.ts';
 export { addressFile, readAddresses } from '../base/home/address-file.ts';
-export { secretFiles } from '../programs/common/secret-files.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';
 export { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 export { BUILD_MESSAGE, gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';

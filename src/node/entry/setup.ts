@@ -1,7 +1,6 @@
 /** Discovers a machine's setup, and joins a mesh. */
 
 export type { Facts, Findings } from '../programs/common/findings.ts';
-export { curioSenderSteps } from '../programs/curio/sender-steps.ts';
 export { attachmentFor } from '../setup/discovery/attach.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
 export { isBesideMiner } from '../setup/discovery/low-priority.ts';

@@ -1,5 +1,6 @@
 /** The miner software that the mesh knows. Code outside a program's folder reaches that program only through this table. */
 import type { ProgramKind } from '../../domain/program-kinds.ts';
+import { PROGRAM_KINDS, TOOLS, type Tool } from '../../domain/program-kinds.ts';
 import type { Config } from '../base/config/config.ts';
 import type { Discovery } from './common/discovery.ts';
 import type { KnownProgram } from './common/program.ts';
@@ -15,4 +16,18 @@ export function attachedPrograms(config: Config): KnownProgram[] {
 }
 
 export const DISCOVERIES: readonly Discovery[] = Object.values(PROGRAMS).map(({ discovery }) => discovery);
+/** For an operator whose program we have not found, and which may keep its settings in a database. */
+export const LAYER_ADVICE: readonly string[] = Object.values(PROGRAMS).flatMap(({ name, discovery: { layers } }) =>
+	layers === undefined ? [] : `If you run ${name}: ${layers.advice}`,
+);
 export const PROCESS_NAMES: readonly string[] = DISCOVERIES.flatMap(({ processNames }) => processNames);
+
+export function secretFiles(repos: readonly string[]): string[] {
+	return Object.values(PROGRAMS).flatMap((program) => program.secretFiles?.(repos) ?? []);
+}
+
+/** Undefined for no tool, or for one of a later release. */
+export function programWithTool(tool: Tool | undefined): KnownProgram | undefined {
+	const kind = PROGRAM_KINDS.find((one) => TOOLS[one] === tool);
+	return kind && PROGRAMS[kind];
+}

@@ -1,10 +1,10 @@
 /** What the Lotus and Damocles adapters cost at full size. The proofs are instant, and the times include the caller. */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { proveBatch } from '../../../src/compat/partitions.ts';
 import { RemoteIndex } from '../../../src/compat/storage/remote-index.ts';
 import { encodeSector } from '../../../src/compat/storage/wire.ts';
 import { serveExtProver } from '../../../src/node/programs/damocles/adapter/ext-prover.ts';
+import { proveBatch } from '../../../src/node/programs/damocles/adapter/partitions.ts';
 import { startLotusWorker } from '../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { extProverTask } from '../../support/fakes/damocles-manager.ts';

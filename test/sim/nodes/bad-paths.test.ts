@@ -79,6 +79,6 @@ test("the alarm and `check` name a path that lotus-miner has, but that the node'
 	const [lotus] = world.callers as LotusMiner[];
 	Object.assign(lotus.server.methods, { StorageLocal: () => ({ a: '/mnt/a', b: '/mnt/b' }) });
 	await node.start();
-	await raised(world, node, 'sectors-at-risk', /lotus-miner also has \/mnt\/b/);
-	assert.match(await run(node, 'check --deadline 9'), /lotus-miner also has \/mnt\/b/);
+	await raised(world, node, 'sectors-at-risk', / also has \/mnt\/b/);
+	assert.match(await run(node, 'check --deadline 9'), / also has \/mnt\/b/);
 });

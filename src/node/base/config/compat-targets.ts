@@ -54,7 +54,7 @@ export async function localMinerPaths(miner: {
 }
 
 /** Accepts the bare base64 value or the line from Curio's config. Rejects `config-path`, `key-mode`. */
-export async function readCurioSecret(file: string | undefined): Promise<Uint8Array | undefined> {
+export async function readClusterSecret(file: string | undefined): Promise<Uint8Array | undefined> {
 	if (file === undefined) return undefined;
 	const bytes = await readSecretFile(file, limits.keyFileBytes, mounts);
 	const secret =

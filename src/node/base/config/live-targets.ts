@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
-import { minerTargets, readCurioSecret } from './compat-targets.ts';
+import { minerTargets, readClusterSecret } from './compat-targets.ts';
 import type { Config } from './config.ts';
 import type { LiveConfig } from './live-config.ts';
 import type { ReloadableKey } from './reloadable.ts';
@@ -40,11 +40,11 @@ export function lotusWorkerMiners(settings: LiveConfig): readonly RpcTarget[] {
 	return liveTargets(settings, key, ({ lotusWorker }) => minerTargets(key, lotusWorker?.apiInfo ?? []));
 }
 
-/** Returns the secret in force, or undefined if the node uses none. Rejects like `readCurioSecret`. */
-export async function followCurioSecret(settings: LiveConfig): Promise<(() => Uint8Array) | undefined> {
+/** Returns the secret in force, or undefined if the node uses none. Rejects like `readClusterSecret`. */
+export async function followClusterSecret(settings: LiveConfig): Promise<(() => Uint8Array) | undefined> {
 	const key = 'storage.curio_secret_file';
 	const read = async ({ storage, remoteVanilla }: Config): Promise<Uint8Array | undefined> =>
-		(storage?.proxy ?? remoteVanilla) && readCurioSecret(storage?.curioSecretFile);
+		(storage?.proxy ?? remoteVanilla) && readClusterSecret(storage?.curioSecretFile);
 	const first = await read(settings.current);
 	let secret = first;
 	settings.follow([key], async (next) => {

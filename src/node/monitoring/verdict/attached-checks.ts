@@ -16,8 +16,8 @@ import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 export function adapterChecks(path: MinerPath): readonly Check[] {
 	const { situation } = path;
-	const callers = path.attached();
-	const checks = callers.flatMap((caller) => attachedCheck(caller) ?? []);
+	const attached = path.attached();
+	const checks = attached.flatMap((software) => attachedCheck(software) ?? []);
 	// A member of release 0.6 raises only a warning if lotus-miner requests nothing. That miner must not be called
 	// safe.
 	const silent = path.incidents.find((incident) => incident.component === 'caller');
@@ -27,14 +27,14 @@ export function adapterChecks(path: MinerPath): readonly Check[] {
 	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
 	const faults = unlisted.flatMap((member) => path.faults('adapter', member));
 	if (faults.length > 0) checks.push(failedBy(faults) as Check);
-	const lacksAdapter = provesOnRequest(path) && !callers.some(({ needsWindow }) => needsWindow);
+	const lacksAdapter = provesOnRequest(path) && !attached.some(({ needsWindow }) => needsWindow);
 	if (lacksAdapter) checks.push(noAdapterDoubt(path, unlisted[0]));
 	return checks;
 }
 
-/** Undefined if the caller's problem does not count against the miner's power. */
-function attachedCheck(caller: AttachedSoftware): Check | undefined {
-	const { program, setup, provesItself, isSilent, needsWindow, adapters, verifierFaults } = caller;
+/** Undefined if the software's problem does not count against the miner's power. */
+function attachedCheck(software: AttachedSoftware): Check | undefined {
+	const { program, setup, provesItself, isSilent, needsWindow, adapters, verifierFaults } = software;
 	if (verifierFaults.length > 0) return failedBy(verifierFaults);
 	const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
 	// A dead program that only asks for WinningPoSt costs no deadline. `deadSoftwareFaults` keeps its alarm critical.
@@ -64,11 +64,7 @@ function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
 		? ` If your miner software proves by itself, run \`poster-node mode ${address} shadow\`.`
 		: '';
 	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
-	return unknown(
-		'no-adapter',
-		reason,
-		`Connect lotus-miner, Curio or Damocles as docs/guides/attach.md describes.${shadow}`,
-	);
+	return unknown('no-adapter', reason, `Connect your miner software as docs/guides/attach.md describes.${shadow}`);
 }
 
 /**

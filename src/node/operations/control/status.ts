@@ -2,6 +2,7 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { limits } from '../../../domain/limits.ts';
+import { TOOLS } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { monitorLoop } from '../../../io/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../io/observe/metrics.ts';
@@ -12,7 +13,6 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
-import { TOOLS } from '../../monitoring/observations/members/setup.ts';
 import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import { setupsIn } from '../../programs/common/setup.ts';

@@ -22,6 +22,7 @@ import { minerPower, signingPower } from '../../base/config/powers.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import { programWithTool } from '../../programs/index.ts';
 import { type FullNodeAccess, LoanFile } from '../../proving/chain/loan-file.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
@@ -158,7 +159,7 @@ export class ChainChecks implements AsyncDisposable {
 			if (fault !== null)
 				return findingOf(
 					{ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } },
-					{ ...this.#setup, tool: toolOf(this.#node.config, id) },
+					{ ...this.#setup, software: programWithTool(toolOf(this.#node.config, id)) },
 				);
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };

@@ -7,9 +7,10 @@ import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { PathList } from '../../../domain/setup.ts';
+import type { PathList, SoftwareTexts } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Http } from '../../../ports/http.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { ProgramAdapter } from './adapter.ts';
 import type { Discovery } from './discovery.ts';
 import type { ProbeApi, Problem } from './probe-api.ts';
@@ -89,7 +90,7 @@ export interface Recovery {
 }
 
 /** A program that a record can name. */
-export interface KnownProgram extends Program {
+export interface KnownProgram extends Program, SoftwareTexts {
 	readonly discovery: Discovery;
 	readonly adapter: ProgramAdapter;
 	readonly probe: ProbeApi;
@@ -101,6 +102,14 @@ export interface KnownProgram extends Program {
 	readonly usesFirstFullNode?: boolean;
 	/** Starts to publish its `ProgramSetup` for each miner of this node's records. */
 	shareSetups(node: SetupPorts): void;
+	/** The storage paths that the members have read from it. */
+	storagePaths?(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[];
+	/** What a new sender of the mesh must hold, if that is more than usual. */
+	readonly firstFundsFil?: number;
+	/** What it needs before the owner adds these senders. `posterNode` is how the operator calls our own command. */
+	senderSteps?(senders: readonly NewSender[], posterNode: string): SenderStep[];
+	/** Its files that a service with its own user must not read, whatever their permissions. */
+	secretFiles?(repos: readonly string[]): string[];
 }
 
 export interface Account {
@@ -138,4 +147,15 @@ export interface PaymentFault extends Diagnosis {
 	readonly severity?: 'warning';
 	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
+}
+
+export interface SenderStep {
+	readonly title: string;
+	/** Each is typed exactly as it is printed. */
+	readonly lines: readonly string[];
+}
+
+export interface NewSender {
+	readonly sender: string;
+	readonly keyFile: string | null;
 }

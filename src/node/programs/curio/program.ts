@@ -22,18 +22,25 @@ import { adapter } from './adapter/open.ts';
 import { discovery } from './discovery/index.ts';
 import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { probeCurio } from './probe.ts';
+import { senderSteps } from './sender-steps.ts';
 import { readStores } from './stores.ts';
+import { texts } from './texts.ts';
 
 /** deps/config/types.go:40. Line 43 turns `MaximizeFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
 
 export const curio: KnownProgram = {
-	name: 'Curio',
+	...texts,
 	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt, or stores sectors',
 	probe: probeCurio,
 	readStores,
+	// By default, it alerts for a control address with 5 FIL or less (`balanceCheck` in alertmanager/alerts.go).
+	firstFundsFil: 6,
+	senderSteps,
+	// Its package creates this file readable by everyone, and it holds the database login (apt/DEBIAN/postinst).
+	secretFiles: () => ['/etc/curio.env'],
 	shareSetups,
 	servesMany: true,
 	// It adds tasks only for the open deadline (compute_task.go:496).

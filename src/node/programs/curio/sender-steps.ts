@@ -12,21 +12,11 @@
  */
 import { shellCommand } from '../../../text/shell.ts';
 import { isWithin, SERVICE_HOME } from '../../base/home/location.ts';
+import type { NewSender, SenderStep } from '../common/program.ts';
 import { GET_BASE_LAYER, withLogin } from './login.ts';
 
-export interface SenderStep {
-	readonly title: string;
-	/** Each is typed exactly as it is printed. */
-	readonly lines: readonly string[];
-}
-
-interface NewSender {
-	readonly sender: string;
-	readonly keyFile: string | null;
-}
-
 /** `posterNode` is how the operator calls our own command. */
-export function curioSenderSteps(senders: readonly NewSender[], posterNode: string): SenderStep[] {
+export function senderSteps(senders: readonly NewSender[], posterNode: string): SenderStep[] {
 	if (senders.length === 0) return [];
 	// One [[Addresses]] block can have several miners, and another miner's address in the list changes nothing.
 	const addresses = senders.map(({ sender }) => `"${sender}"`).join(', ');

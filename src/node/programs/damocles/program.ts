@@ -27,13 +27,14 @@ import { adapter } from './adapter/open.ts';
 import { discovery } from './discovery/index.ts';
 import { probeDamocles } from './probe.ts';
 import { DEFAULT_FEE_CAP, DEFAULT_START_EPOCHS, shareDamoclesSetups } from './setup.ts';
+import { texts } from './texts.ts';
 
 /** The default of sophon-messager's own limit (service/shared_params_service.go:15). The mesh cannot read it. */
 const MESSAGER_MAX_FEE = parseFil('0.07');
 const RESTART = 'If it has given up, a restart of damocles-manager makes it start the open deadline again.';
 
 export const damocles: KnownProgram = {
-	name: 'Damocles',
+	...texts,
 	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:1789"]',

@@ -7,6 +7,8 @@
  * Example: with the default settings, Lotus needs its whole fee limit of 5 FIL on one address. The worker has 3 FIL
  * and a control address has 4. `paymentFault` advises sending 10 FIL to the control address.
  */
+
+import { join } from 'node:path';
 import { filText, min } from '../../../domain/fees.ts';
 import { parseFil } from '../../../input/values.ts';
 import { funding, lowBalance, lowLimit, proofCost, warnIfSettingsUnknown } from '../common/payment.ts';
@@ -15,14 +17,15 @@ import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { adapter } from './adapter/open.ts';
 import { discovery } from './discovery/index.ts';
 import { probeLotus } from './probe.ts';
-import { shareLotusSetups } from './setup.ts';
+import { lotusPathsOf, shareLotusSetups } from './setup.ts';
+import { texts } from './texts.ts';
 import { missingWorker, unwatchedWorkers } from './workers.ts';
 
 /** node/config/def.go:199. Line 203 turns `MaximizeWindowPoStFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
 
 export const lotus: KnownProgram = {
-	name: 'lotus-miner',
+	...texts,
 	discovery,
 	adapter,
 	exampleApi: 'api = ["http://HOST:2345"]  # Write one entry for each lotus-miner.',
@@ -36,6 +39,8 @@ export const lotus: KnownProgram = {
 	askEpochs: 10,
 	// It repeats a failed proof or message at the next head (wdpost_changehandler.go:238,497).
 	givesUpOn: [],
+	secretFiles: (repos) => repos.flatMap((repo) => [join(repo, 'keystore'), join(repo, 'token')]),
+	storagePaths: lotusPathsOf,
 	missingWorker,
 	unwatchedWorkers,
 	callsOneAddress: false,

@@ -11,6 +11,7 @@ import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { StartOptions } from '../../base/config/start-options.ts';
 import { readToken } from '../../base/config/token-file.ts';
+import { attachedPrograms } from '../../programs/index.ts';
 import { LoanFile } from './loan-file.ts';
 import { NO_WALLETS, Wallets } from './wallets.ts';
 
@@ -42,7 +43,7 @@ export async function openFullNode(
 	if (config.chain === undefined)
 		return { loanFile, chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
 	const entries = loanFile.accessOf(config);
-	const mustStart = servesCallers(config, roster);
+	const mustStart = servesSoftware(config, roster);
 	const open = (entry: FullNodeEntry): Promise<EndpointOptions> =>
 		endpointOptions(entry).catch((error: unknown) => {
 			const { url, tokenFile } = entry;
@@ -67,8 +68,8 @@ export async function openFullNode(
 }
 
 /** Another system's proofs may depend on this node, and they need no full node. */
-function servesCallers({ lotusWorker, damoclesWorker, curio }: Config, { miners }: Roster): boolean {
-	return (lotusWorker ?? damoclesWorker ?? curio) !== undefined || !miners.every(hasSender);
+function servesSoftware(config: Config, { miners }: Roster): boolean {
+	return attachedPrograms(config).length > 0 || !miners.every(hasSender);
 }
 
 /**

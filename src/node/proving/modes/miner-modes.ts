@@ -4,8 +4,8 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
+import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
-import type { Tool } from '../../../domain/setup.ts';
 import { grantedPeers } from '../../base/config/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 

@@ -1,12 +1,12 @@
 /** The control API's routes for requested proofs. The mesh submits none of them. A client disconnect cancels one. */
 import { z } from 'zod';
 import { minerField, sectorField } from '../../../compat/input.ts';
-import { proveBatch } from '../../../compat/partitions.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { badRequest, serve, withBody } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
+import { proveBatch } from '../../programs/damocles/adapter/partitions.ts';
 import type { RequestService } from './request-service.ts';
 
 const hash = z

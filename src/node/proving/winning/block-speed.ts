@@ -12,7 +12,7 @@ export const WINNING_MEASURE_MS = 60_000;
 export const WINNING_MEASURE_MAX_MS = 3_600_000;
 
 const ADVICE =
-	'lotus-miner uses another prover if it has one. Otherwise it may miss blocks, as may Curio or Damocles. Free its CPU, add a faster prover with [winning], or see docs/proving.md#choosing-the-engine.';
+	'Unless your miner software has another prover, it may miss blocks. Free its CPU, add a faster prover with [winning], or see docs/proving.md#choosing-the-engine.';
 
 export class BlockSpeed {
 	readonly #ports: Needs<'clock' | 'alarms'>;

@@ -9,7 +9,7 @@ import { compact } from '../../base/config/normalize.ts';
 import type { PathContent } from '../../programs/common/discovery.ts';
 import type { Facts, Findings, Source } from '../../programs/common/findings.ts';
 import { listSectorMiners } from '../../programs/common/sector-files.ts';
-import { DISCOVERIES, PROGRAMS } from '../../programs/index.ts';
+import { DISCOVERIES, LAYER_ADVICE, PROGRAMS } from '../../programs/index.ts';
 import { readPath, STDIN } from './read-path.ts';
 
 /** The facts that do not add up. */
@@ -119,10 +119,7 @@ function unknownPath(path: string): PosterError {
 	const stats = existsSync(path) ? statSync(path) : undefined;
 	if (stats?.isFile() && stats.size === 0) {
 		return new PosterError('config-missing', `${path} is empty`, {
-			advice: [
-				'The command that wrote it may have failed.',
-				...DISCOVERIES.flatMap(({ layers }) => layers?.advice ?? []),
-			].join(' '),
+			advice: ['The command that wrote it may have failed.', ...LAYER_ADVICE].join(' '),
 		});
 	}
 	const problem = path === STDIN || existsSync(path) ? 'is not a config of known miner software' : 'does not exist';

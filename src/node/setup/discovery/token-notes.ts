@@ -12,7 +12,7 @@ import { askToken } from './probes.ts';
 
 const UNKNOWN = 'A full node did not say what its token permits. `poster-node doctor` shows whether it can sign.';
 const READ_ONLY =
-	"The token in miner-read-token can only read Curio's status. Curio's secret is not saved. The node does not need base.toml, which contains it, so delete that file.";
+	"The token in miner-read-token can only read the cluster's status. Its secret is not saved. The node does not need base.toml, which contains it, so delete that file.";
 
 /** `config` is the draft, whose URLs still contain the tokens. */
 export async function tokenNotes(config: Config): Promise<string[]> {

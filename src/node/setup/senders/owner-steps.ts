@@ -6,17 +6,17 @@ import { actorFromJson, minerInfoFromJson } from '../../../codec/chain/lotus-jso
 import { toHex } from '../../../codec/hex.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
+import type { Tool } from '../../../domain/program-kinds.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
-import { CONTROL_COMMANDS, FULL_NODE_COMMANDS, type FullNodeProgram, type Tool } from '../../../domain/setup.ts';
+import { FULL_NODE_COMMANDS, type FullNodeProgram } from '../../../domain/setup.ts';
 import type { Call } from '../../programs/common/connect.ts';
+import { programWithTool } from '../../programs/index.ts';
 
 /** Both are from builtin-actors. */
 const MAX_CONTROL_ADDRESSES = 10;
 const CHANGE_WORKER_ADDRESS = 3;
 /** The amount that the `sender-refused` alarm suggests too. */
 const FIRST_FUNDS_FIL = 1;
-/** By default, Curio alerts for a control address with 5 FIL or less (curio `alertmanager/alerts.go`, `balanceCheck`). */
-const CURIO_FIRST_FUNDS_FIL = 6;
 
 /** The limit is from glif `cmd/agent_miners_change_worker.go`. */
 const CONTRACT_NOTE =
@@ -26,7 +26,7 @@ const UNKNOWN_PROGRAM_NOTE =
 	"The miner software is unknown, so the command calls the miner actor directly. Add --tool to get your program's command, and any further steps that it needs.";
 
 export function firstFundsFil(tool: Tool | undefined): number {
-	return tool === 'sptool' ? CURIO_FIRST_FUNDS_FIL : FIRST_FUNDS_FIL;
+	return programWithTool(tool)?.firstFundsFil ?? FIRST_FUNDS_FIL;
 }
 
 export interface OwnerSteps {
@@ -66,8 +66,9 @@ export async function ownerSteps(
 		const command = `glif agent miners change-worker ${address} ${worker} ${control.join(' ')}`;
 		return { owner, fund, control: command, warning: warning ?? CONTRACT_NOTE };
 	}
-	if (key !== undefined && tool !== undefined)
-		return { owner, fund, control: CONTROL_COMMANDS[tool](address, control.join(' ')), warning };
+	const software = programWithTool(tool);
+	if (key !== undefined && software !== undefined)
+		return { owner, fund, control: software.controlCommand(address, control.join(' ')), warning };
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
 	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
 	if (key !== undefined) {

@@ -75,6 +75,6 @@ function factsOf(miner: string): Facts<'role-missing'> {
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,
-		advice: `Add or restore the adapter for lotus-miner, Curio or Damocles in the config (docs/guides/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. ${LAST_RESORT} only if your miner software proves by itself, run \`poster-node mode ${miner} watch\`. That ends this alarm, and sends no proof.`,
+		advice: `Add or restore the adapter for your miner software in the config (docs/guides/attach.md), or add a sender (docs/miners.md). If it uses the ext-prover, restart the manager. ${LAST_RESORT} only if your miner software proves by itself, run \`poster-node mode ${miner} watch\`. That ends this alarm, and sends no proof.`,
 	};
 }

@@ -10,11 +10,13 @@
 
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
-import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup, type Tool } from '../../../../domain/setup.ts';
+import { TOOLS, type Tool } from '../../../../domain/program-kinds.ts';
+import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { programIn } from '../../../base/config/miner-software.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { type Setups, setupsIn } from '../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import { impliedClaims, programOf } from '../miner-software/find-software.ts';
 import type { Part } from '../miner-software/software-faults.ts';
 import { PROFILE, type Profile } from './profile.ts';
@@ -23,8 +25,6 @@ import { PROFILE, type Profile } from './profile.ts';
  * `names` are the members that the fix concerns. If they lack a part, such as a full node, another member's is used.
  */
 export type SetupOf = (names: readonly string[], miner?: string) => Setup;
-
-export const TOOLS: Record<ProgramKind, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
 
 /** Reads the profiles once, at the first call. */
 export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
@@ -40,7 +40,7 @@ export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
 		const fullNodeProgram = all.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
 		return {
 			fullNode: FULL_NODE_PROGRAMS.find((known) => known === fullNodeProgram),
-			tool: minerProgram && TOOLS[minerProgram],
+			software: minerProgram && PROGRAMS[minerProgram],
 			pathLists: (Object.keys(PATH_LISTS) as PathList[]).filter((known) => listed.includes(known)),
 		};
 	};

@@ -1,9 +1,9 @@
 /**
- * Follows the open deadline of each miner that is not active, through the steps of its miner software (the caller):
+ * Follows the open deadline of each miner that is not active, through the steps of its miner software:
  * request, proof, message in the mpool, proof on chain. `deadline-at-risk` uses the result to say which step is
  * missing.
  *
- * Invariant: a missing request counts against the caller only if it had no other prover since the challenge.
+ * Invariant: a missing request counts against the program only if it had no other prover since the challenge.
  * Otherwise only the lateness of its proof can raise an alarm.
  *
  * Example: a deadline opens at epoch 1000, and the mesh answers Curio's only request at 1008. No message follows.
@@ -41,9 +41,9 @@ export interface SoftwareSources extends Needs<'core' | 'values' | 'alarms'> {
 /** Why an open deadline lacks a proof on chain, and when that becomes an alarm. */
 export interface Explanation {
 	readonly finding: Finding;
-	/** The alarm begins this many epochs before the close, or earlier if the finding says that the caller has stopped. */
+	/** The alarm begins this many epochs before the close, or earlier if the finding says that the program has stopped. */
 	readonly atRiskEpochs: number;
-	/** True once `standby-sending` reports that the mesh proves in the caller's place. */
+	/** True once `standby-sending` reports that the mesh proves in the program's place. */
 	readonly isKnownOutage: boolean;
 }
 
@@ -68,7 +68,7 @@ export class DeadlineWatch {
 	/** By miner. An entry is replaced when a later deadline is open and lacks a proof. */
 	readonly #deadlines = new Map<ActorId, OpenDeadline>();
 	/**
-	 * The last epoch in which the miner's caller could have used another prover than the mesh. It starts at the epoch in
+	 * The last epoch in which the miner's program could have used another prover than the mesh. It starts at the epoch in
 	 * which we first watch the miner, because we know nothing about the time before.
 	 */
 	readonly #bypassEpochs = new Map<ActorId, number>();
@@ -132,10 +132,10 @@ export class DeadlineWatch {
 	}
 
 	/**
-	 * Updates the explanation of the open deadline. Returns true if the caller is overdue and has made no step for it.
+	 * Updates the explanation of the open deadline. Returns true if the program is overdue and has made no step for it.
 	 */
 	#check(watched: Watched): boolean {
-		const { view, program: caller, setup, offers } = watched;
+		const { view, program, setup, offers } = watched;
 		const { miner, epoch, baseFee } = view;
 		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
 		const areAdaptersDown = offers.length > 0 && offers.every(({ member }) => member.state !== 'up');
@@ -164,14 +164,14 @@ export class DeadlineWatch {
 		];
 		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
 		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
-		const mayBypass = offers.length === 0 || (caller.choosesWorker && hadOtherProver);
+		const mayBypass = offers.length === 0 || (program.choosesWorker && hadOtherProver);
 		const lateEpochs = this.#lateEpochsLeft(view, open);
 		const isLate = challenge.close - epoch <= lateEpochs;
 		const busyEpoch = lastBusyEpoch(this.#requests, watched);
 		const unreadable = this.#unreadableSectors(challenge, setup);
 		const mayHaveLostCall = this.#mayHaveLostCall(watched, challenge);
 		const finding = diagnose({
-			caller,
+			program,
 			challenge,
 			epoch,
 			baseFee,
@@ -184,7 +184,7 @@ export class DeadlineWatch {
 			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
 			epochMs: this.#sources.core.longEpochMs(),
 		});
-		// A caller that has made no step at all will not make one for its next deadline either. `requests-missing` reports
+		// A program that has made no step at all will not make one for its next deadline either. `requests-missing` reports
 		// that and outlasts the deadline, so the finding does not also raise an early `deadline-at-risk`.
 		const hasMadeNoStep = !mayHaveLostCall && stepEpoch === undefined;
 		const isSilent = finding.isStopped && hasMadeNoStep && lastActiveClose(this.#requests, view) < challenge.close;
@@ -200,7 +200,7 @@ export class DeadlineWatch {
 
 	/**
 	 * Curio gives a partition up when its calls fail. If the adapter was down at that time, the lack of a request says
-	 * nothing about Curio, which will ask for its next deadline as usual. A caller that was silent before stays so.
+	 * nothing about Curio, which will ask for its next deadline as usual. A program that was silent before stays so.
 	 */
 	#mayHaveLostCall({ program }: Watched, { miner, challenge }: ChallengeView['challenge']): boolean {
 		if (!program.givesUpOn.includes('call') || this.#silent.has(miner)) return false;
@@ -210,7 +210,7 @@ export class DeadlineWatch {
 
 	/**
 	 * How many epochs before the close a missing proof counts as late. A standby mesh sends at its own time, so the
-	 * caller's usual time does not matter there. The history is read once per epoch.
+	 * program's usual time does not matter there. The history is read once per epoch.
 	 */
 	#lateEpochsLeft({ miner, epoch, mode }: ChainView, open: ChallengeView): number {
 		const { health, history } = this.#sources;
@@ -225,7 +225,7 @@ export class DeadlineWatch {
 	}
 
 	/**
-	 * The due sectors that lack a usable copy or an entry in the caller's index. One sector may lack both, so this takes
+	 * The due sectors that lack a usable copy or an entry in the program's index. One sector may lack both, so this takes
 	 * the larger count, and not the sum.
 	 */
 	#unreadableSectors({ miner, deadline }: ChallengeView['challenge'], { unindexed }: ProgramSetup): number {

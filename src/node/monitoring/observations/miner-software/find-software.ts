@@ -1,7 +1,6 @@
 /**
- * Finds the program that proves a miner. In this folder, that program is also named the caller, because it may call
- * the mesh's adapters. A record is a member's description of it: either written in [[miner_software]], or implied by
- * another section of the config, such as an adapter's.
+ * Finds the program that proves a miner. A record is a member's description of it: either written in
+ * [[miner_software]], or implied by another section of the config, such as an adapter's.
  *
  * Invariant: the answer depends only on what the members publish, so a member without a record applies the same
  * program's rules as one that has it.

@@ -90,7 +90,7 @@ function failedServer(host: string, error: PosterError, outage: Omit<Problem, 'r
 	const problem = {
 		title: 'The mesh cannot check your miner software',
 		reason: `${host} refuses the token of the probe.`,
-		advice: `Give ${host} a token with read permission in [[miner_software]], and run \`poster-node reload\`. Lotus and Curio need none.`,
+		advice: `Give ${host} a token with read permission in [[miner_software]], and run \`poster-node reload\`. Most servers need none.`,
 	};
 	return { host, problem, isRefusing: true };
 }

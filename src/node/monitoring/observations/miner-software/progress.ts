@@ -17,11 +17,11 @@ import { coarseDuration } from '../../../../text/format.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import type { Request } from './request-log.ts';
 
-/** A caller that makes no step for this long has stopped. Lotus checks a partition's sectors and sends within that time. */
+/** A program that makes no step for this long has stopped. Lotus checks a partition's sectors and sends within that time. */
 export const STALL_EPOCHS = 10;
 /** A message whose cap is below the base fee gets this long, because the base fee may fall again. */
 const UNDERPRICED_EPOCHS = 3;
-/** A caller that is busy with other deadlines does not count as stopped, until only this many epochs are left. */
+/** A program that is busy with other deadlines does not count as stopped, until only this many epochs are left. */
 const LATE_EPOCHS = 35;
 
 /** A partition without a proof on chain. */
@@ -34,22 +34,22 @@ export interface Unproven {
 }
 
 export interface Progress {
-	readonly caller: Program;
+	readonly program: Program;
 	readonly challenge: Challenge;
 	readonly epoch: number;
 	readonly baseFee: bigint;
 	readonly unproven: readonly Unproven[];
-	/** The deadline's sectors that have no usable copy, or that the caller's index lacks. */
+	/** The deadline's sectors that have no usable copy, or that the program's index lacks. */
 	readonly unreadable: number;
 	/** The last epoch with a request, a message or a landed proof for this deadline. Undefined without any. */
 	readonly stepEpoch: number | undefined;
-	/** The last epoch in which the caller had an open request for any deadline. */
+	/** The last epoch in which the program had an open request for any deadline. */
 	readonly busyEpoch: number;
-	/** The caller may get the proof elsewhere: from its own prover, or from another worker. */
+	/** The program may get the proof elsewhere: from its own prover, or from another worker. */
 	readonly mayBypass: boolean;
 	/** A call may have failed unseen, because the adapter's node or this node was down. */
 	readonly mayHaveLostCall: boolean;
-	/** The caller's recent deadlines had landed well before this time. */
+	/** The program's recent deadlines had landed well before this time. */
 	readonly isUnusuallyLate: boolean;
 	readonly epochMs: number;
 }
@@ -59,21 +59,21 @@ export interface Finding extends Diagnosis {
 	readonly title?: string;
 	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
-	/** Set if unreadable sectors are at fault, and not the caller. */
+	/** Set if unreadable sectors are at fault, and not the program. */
 	readonly component?: 'proof';
-	/** False if the caller may still be at work. */
+	/** False if the program may still be at work. */
 	readonly isStopped: boolean;
 }
 
 /** `unproven` must not be empty. */
 export function diagnose(progress: Progress): Finding {
-	const { unproven, unreadable, caller } = progress;
+	const { unproven, unreadable, program } = progress;
 	const lacking = [...partitionsIn(progress, 'failed'), ...partitionsIn(progress, undefined)];
 	const lackingSectors = lacking.reduce((sum, { sectorCount }) => sum + sectorCount, 0);
-	// A caller gets no proof for a partition without a readable sector. If enough sectors are unreadable to explain
+	// A program gets no proof for a partition without a readable sector. If enough sectors are unreadable to explain
 	// all the failed and missing requests, we blame the storage.
 	if (lacking.length > 0 && lackingSectors <= unreadable) {
-		const reason = `${caller.name} probably cannot read any sector of ${partitionsText(lacking)}.`;
+		const reason = `${program.name} probably cannot read any sector of ${partitionsText(lacking)}.`;
 		const advice = withRetry(progress, lacking, 'Restore the sectors that `poster-node alerts` names.');
 		const rest = unproven.filter((one) => !lacking.includes(one));
 		const other = rest.length === 0 ? undefined : diagnose({ ...progress, unproven: rest });
@@ -95,19 +95,19 @@ function partitionsText(all: readonly Unproven[]): string {
 	return `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
 }
 
-/** Appends how to make a caller that has given up try these partitions again. */
+/** Appends how to make a program that has given up try these partitions again. */
 function withRetry(
-	{ caller, challenge }: Progress,
+	{ program, challenge }: Progress,
 	all: readonly Unproven[],
 	advice: string,
 	retry: 'requestAgain' | 'sendAgain' = 'requestAgain',
 ): string {
 	const partitions = all.map(({ partition }) => partition);
-	return [advice, caller[retry]?.(challenge, partitions)].filter(Boolean).join(' ');
+	return [advice, program[retry]?.(challenge, partitions)].filter(Boolean).join(' ');
 }
 
 /**
- * A healthy caller can make a partition wait: Lotus and Damocles request one batch after another, and Curio limits
+ * A healthy program can make a partition wait: Lotus and Damocles request one batch after another, and Curio limits
  * its tasks across all miners. So it has stalled only if it has no other request either, or if time is running out.
  */
 function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch }: Progress): boolean {
@@ -118,7 +118,7 @@ function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch }: Progress): b
 }
 
 function inMpool(
-	{ caller, epoch, baseFee }: Progress,
+	{ program, epoch, baseFee }: Progress,
 	{ message, ...seen }: NonNullable<Unproven['pending']>,
 ): Finding {
 	const { from, nonce, gasFeeCap, gasLimit } = message;
@@ -127,27 +127,27 @@ function inMpool(
 	const lookEqual = priceText(gasFeeCap) === priceText(baseFee);
 	const text = (price: bigint): string => (lookEqual ? `${price} attoFIL` : priceText(price));
 	const prices = `a fee cap of ${text(gasFeeCap)}, and the base fee is ${text(baseFee)}`;
-	const reason = `${caller.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
-	if (caller.replaceAdvice !== undefined) return { reason, isStopped, advice: caller.replaceAdvice };
+	const reason = `${program.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
+	if (program.replaceAdvice !== undefined) return { reason, isStopped, advice: program.replaceAdvice };
 	if (!isUnderpriced) {
 		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
 		return { reason, isStopped, advice, step: 'pending', target: from };
 	}
 	const amountFil = filText(roundUp(2n * BigInt(gasLimit) * marketPrice({ baseFee })));
-	const advice = `Replace the message. For later proofs, raise ${caller.feeSetting}.`;
+	const advice = `Replace the message. For later proofs, raise ${program.feeSetting}.`;
 	return { reason, isStopped, advice, step: 'replace', target: from, nonce, amountFil };
 }
 
 function failedRequest(progress: Progress): Finding | undefined {
-	const { caller, challenge, epoch, mayBypass } = progress;
+	const { program, challenge, epoch, mayBypass } = progress;
 	const all = partitionsIn(progress, 'failed');
 	if (all.length === 0) return undefined;
 	// An adapter before release 0.7 can answer a request without telling the mesh, so it only seems to have failed.
-	// The caller's message would then follow soon after the opening, and we wait for that.
+	// The program's message would then follow soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open) >= STALL_EPOCHS;
 	return {
-		reason: `${caller.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
+		reason: `${program.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
 		advice: withRetry(
 			progress,
 			all,
@@ -157,63 +157,63 @@ function failedRequest(progress: Progress): Finding | undefined {
 	};
 }
 
-/** The caller is waiting for us, so it has not stopped. A slow or broken prover has its own alarm. */
+/** The program is waiting for us, so it has not stopped. A slow or broken prover has its own alarm. */
 function unfinishedProof(progress: Progress): Finding | undefined {
 	if (partitionsIn(progress, 'open').length === 0) return undefined;
 	return {
-		reason: `The mesh has not finished a proof that ${progress.caller.name} requested.`,
+		reason: `The mesh has not finished a proof that ${progress.program.name} requested.`,
 		advice: 'Run `poster-node claims --detail` on a prover to see what the request waits for.',
 		isStopped: false,
 	};
 }
 
 function missingRequest(progress: Progress): Finding | undefined {
-	const { caller, challenge, epoch, mayBypass, isUnusuallyLate } = progress;
+	const { program, challenge, epoch, mayBypass, isUnusuallyLate } = progress;
 	const all = partitionsIn(progress, undefined);
 	if (all.length === 0) return undefined;
 	if (mayBypass) return provenElsewhere(progress, all);
-	const shouldHaveAsked = epoch >= challenge.open + caller.askEpochs;
+	const shouldHaveAsked = epoch >= challenge.open + program.askEpochs;
 	const isStopped = isUnusuallyLate || (shouldHaveAsked && hasStalled(progress));
 	if (progress.mayHaveLostCall) {
 		return {
-			reason: `${caller.name} has no open request for ${partitionsText(all)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
-			advice: withRetry(progress, all, `Check that ${caller.name} and the adapter's node are running.`),
+			reason: `${program.name} has no open request for ${partitionsText(all)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
+			advice: withRetry(progress, all, `Check that ${program.name} and the adapter's node are running.`),
 			isStopped,
 		};
 	}
 	return {
-		reason: `${caller.name} has not requested ${partitionsText(all)}.`,
-		advice: withRetry(progress, all, caller.noRequestAdvice(minerAddress(challenge.miner))),
+		reason: `${program.name} has not requested ${partitionsText(all)}.`,
+		advice: withRetry(progress, all, program.noRequestAdvice(minerAddress(challenge.miner))),
 		isStopped,
 	};
 }
 
-/** The caller proves without the mesh, so nothing shows whether its proof or its message has failed. */
+/** The program proves without the mesh, so nothing shows whether its proof or its message has failed. */
 function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding {
-	const { caller, challenge, epoch, epochMs, isUnusuallyLate } = progress;
+	const { program, challenge, epoch, epochMs, isUnusuallyLate } = progress;
 	const proofs = all.length === 1 ? 'the proof' : `${all.length} proofs`;
 	const deadline = `deadline ${challenge.deadline} of ${minerAddress(challenge.miner)}`;
 	const timeLeft = coarseDuration((challenge.close - epoch) * epochMs);
 	const comparison = isUnusuallyLate ? ' Its recent proofs had landed well before this time.' : '';
 	const check = 'Check that it runs and that its full node is in sync, and fix any error in its log.';
 	return {
-		title: `${caller.name} is late with a proof`,
-		reason: `${caller.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
+		title: `${program.name} is late with a proof`,
+		reason: `${program.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
 		// A program that gives up must be made to try again after the repair.
-		advice: caller.sendAgain ? withRetry(progress, all, check, 'sendAgain') : caller.noMessageAdvice,
+		advice: program.sendAgain ? withRetry(progress, all, check, 'sendAgain') : program.noMessageAdvice,
 		isStopped: false,
 	};
 }
 
 /** Lotus sends its proofs only when it has them all. So a message is overdue only once every request is answered. */
 function unsentProof(progress: Progress): Finding | undefined {
-	const { caller, unproven } = progress;
+	const { program, unproven } = progress;
 	const all = partitionsIn(progress, 'answered');
 	if (all.length === 0) return undefined;
 	const isComplete = unproven.every(({ request, pending }) => pending !== undefined || request?.state === 'answered');
 	return {
-		reason: `The mesh has proven ${partitionsText(all)} for ${caller.name}, which has not sent the proof.`,
-		advice: withRetry(progress, all, caller.noMessageAdvice, 'sendAgain'),
+		reason: `The mesh has proven ${partitionsText(all)} for ${program.name}, which has not sent the proof.`,
+		advice: withRetry(progress, all, program.noMessageAdvice, 'sendAgain'),
 		isStopped: isComplete && hasStalled(progress),
 	};
 }

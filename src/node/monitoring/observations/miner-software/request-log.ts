@@ -82,7 +82,7 @@ export class RequestLog {
 	}
 
 	/**
-	 * Finds the request for a partition. Its sectors need only overlap the partition's `live` ones, because a caller
+	 * Finds the request for a partition. Its sectors need only overlap the partition's `live` ones, because a program
 	 * leaves out those that it cannot read, and Lotus and Damocles then fill the gap from the next partition.
 	 */
 	find(

@@ -147,7 +147,7 @@ export class LocalMiners {
 		const found = await this.#ports.chain.sectors(miner, sectors, state.head.key);
 		return {
 			proofType: summary.proofType,
-			unseen: explainUnseen({ summary, copies, lotusPaths: this.#ports.members.lotusPaths(miner) }),
+			unseen: explainUnseen({ summary, copies, softwarePaths: this.#ports.members.softwarePaths(miner) }),
 			sectors: found.map(({ number, commR }) => ({ number, commR, lastSeen: copies.lastSeen(number) })),
 		};
 	}

@@ -41,7 +41,7 @@ export interface MinerMembers {
 	/** Whether the roster has a chain node for the miner, reachable or not. */
 	hasChain(miner: ActorId): boolean;
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
-	lotusPaths(miner: ActorId): readonly string[];
+	softwarePaths(miner: ActorId): readonly string[];
 	unindexed(miner: ActorId): Unindexed;
 	/** The miner's mode at this node's last view of the chain, or `unknown`. */
 	mode(miner: ActorId): string;

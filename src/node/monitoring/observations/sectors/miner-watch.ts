@@ -236,7 +236,7 @@ export class MinerWatch {
 		const situation = {
 			summary,
 			copies: this.copies,
-			lotusPaths: members.lotusPaths(state.miner),
+			softwarePaths: members.softwarePaths(state.miner),
 			mode: members.mode(state.miner),
 			epochMs: members.epochMs(),
 		};

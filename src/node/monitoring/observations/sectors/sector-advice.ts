@@ -21,7 +21,7 @@ export interface SectorLocations {
 	readonly summary: MinerSummary;
 	readonly copies: Copies;
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
-	readonly lotusPaths: readonly string[];
+	readonly softwarePaths: readonly string[];
 }
 
 /**
@@ -117,7 +117,7 @@ export function explainSector(
 export function explainUnseen({
 	summary,
 	copies: { inventories },
-	lotusPaths,
+	softwarePaths,
 }: SectorLocations): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
 	const node = inventories.find(({ isListing }) => isListing)?.member.name;
 	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
@@ -133,10 +133,10 @@ export function explainUnseen({
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
 	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
-	const unread = new Set<string | null>(lotusPaths);
+	const unread = new Set<string | null>(softwarePaths);
 	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
 	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
-	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no storage node reads`);
+	if (unread.size > 0) hints.push(`your miner software also has ${named}, which no storage node reads`);
 	const names = (key: keyof Place): string | null =>
 		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
 	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };

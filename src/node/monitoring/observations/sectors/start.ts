@@ -17,7 +17,7 @@ import type { Holdings } from '../../../../ports/vanilla.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { overloadPauseMs } from '../../../base/runtime/pace.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
-import { lotusPathsOf } from '../../../programs/lotus-miner/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
@@ -200,7 +200,7 @@ function minerMembers(
 			return versions.includes(undefined) ? undefined : [...new Set(versions)].join();
 		},
 		hasChain: (miner) => core.members('chain', miner).length > 0,
-		lotusPaths: (miner) => lotusPathsOf(values, miner),
+		softwarePaths: (miner) => Object.values(PROGRAMS).flatMap((program) => program.storagePaths?.(values, miner) ?? []),
 		unindexed: (miner) => ({
 			...indexFaults(miner),
 			paths: values

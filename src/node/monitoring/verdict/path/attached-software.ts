@@ -1,11 +1,11 @@
 /**
- * Finds a miner's callers. A caller is miner software that requests one kind of proof through the mesh's adapters, so
- * a program that requests both WindowPoSt and WinningPoSt appears twice.
+ * Finds the software that requests a miner's proofs through the mesh's adapters. Each entry is for one kind of proof,
+ * so a program that requests both WindowPoSt and WinningPoSt appears twice.
  *
  * Invariant: an adapter counts as a spare only if the program may use it. Curio calls one configured address, so once
  * an adapter has had a request, those that have had none do not count.
  *
- * Example: node-1 and node-2 both run a Curio adapter. At first the caller has both, and `isUntested` is set. After
+ * Example: node-1 and node-2 both run a Curio adapter. At first the entry has both, and `isUntested` is set. After
  * Curio's first request to node-1, it has only that adapter.
  */
 

@@ -1,6 +1,6 @@
 /** Finds a running Curio, and through it the machines and storage paths of its cluster (curio `cmd/curio/rpc/rpc.go`). */
 import { networkInterfaces } from 'node:os';
-import { curioToken } from '../../../../compat/auth.ts';
+import { clusterToken } from '../../../../compat/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { minerStores } from '../../../../compat/storage/store-paths.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
@@ -75,7 +75,7 @@ export async function findCurioCluster(
 	findings: Findings,
 ): Promise<CurioCluster | undefined> {
 	const secret = findings.get('clusterSecret');
-	const token = secret && curioToken(secret, 'read');
+	const token = secret && clusterToken(secret, 'read');
 	const first = await firstMachine(addresses, token).catch(expected);
 	if (isPosterError(first)) {
 		const advice =
@@ -91,7 +91,7 @@ export async function findCurioCluster(
 	return {
 		api: machines.slice(0, MAX_MACHINES).map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
 		miners: [...new Set(machines.flatMap(({ miners }) => miners))],
-		admin: secret && { ...first.target, token: curioToken(secret, 'admin') },
+		admin: secret && { ...first.target, token: clusterToken(secret, 'admin') },
 	};
 }
 

@@ -5,12 +5,12 @@
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
 import { invalidRequest, minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
-import type { WindowBatch } from '../../../../compat/partitions.ts';
 import { errorText } from '../../../../compat/ports.ts';
 import { isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { WindowProof } from '../../../../ports/proof-service.ts';
+import type { WindowBatch } from './partitions.ts';
 import { BUDGET_MS, bytes32, windowType, winningType } from './task.ts';
 
 export type Stage = 'window_post' | 'winning_post';

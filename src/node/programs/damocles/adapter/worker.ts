@@ -3,12 +3,12 @@ import { z } from 'zod';
 import type { Adapter } from '../../../../compat/adapter-list.ts';
 import { minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
 import { OpenCalls } from '../../../../compat/open-calls.ts';
-import { proveBatch, splitPartitions } from '../../../../compat/partitions.ts';
 import { type CompatPorts, errorText, poll } from '../../../../compat/ports.ts';
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { proveBatch, splitPartitions } from './partitions.ts';
 import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
 
 /** Interval between heartbeats of a Damocles job. The manager gives up after 15 s by default. */

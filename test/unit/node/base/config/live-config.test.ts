@@ -7,7 +7,7 @@ import { RpcClient } from '../../../../../src/compat/rpc-client.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
-import { followCurioSecret, lotusWorkerMiners } from '../../../../../src/node/base/config/live-targets.ts';
+import { followClusterSecret, lotusWorkerMiners } from '../../../../../src/node/base/config/live-targets.ts';
 import { ADMIN_TOKEN, READ_TOKEN } from '../../../../support/fakes/lotus-miner.ts';
 
 const config = (text: string) => parseConfig(text, '/home/config.toml');
@@ -67,7 +67,7 @@ test("Curio's secret is read again although the config is the same", async (t) =
 	await save(1);
 	const same = config(`[storage]\npaths = "/a"\ncurio_secret_file = "${file}"\n[remote_vanilla]`);
 	const settings = new LiveConfig(same);
-	const secret = await followCurioSecret(settings);
+	const secret = await followClusterSecret(settings);
 	assert.deepEqual((await settings.apply(same)).applied, []);
 	await save(2);
 	assert.deepEqual([(await settings.apply(same)).applied, secret()[0]], [['storage.curio_secret_file'], 2]);

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { program } from '../../../../../src/cli/program.ts';
 import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
+import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 
 const repository = join(import.meta.dirname, '../../../../..');
 const partition = { miner: 'f01000', deadline: 7, partition: 0 };
@@ -76,7 +77,7 @@ test('the commands in the advice of alarms have no placeholders', () => {
 test('no fix names Lotus or storage.paths in a setup that has neither', () => {
 	const steps = [undefined, 'sync', 'peers', 'pending', 'replace', 'send', 'keys', 'import', 'control', 'paths'];
 	for (const fullNode of ['venus', 'forest']) {
-		const setupOf = () => ({ fullNode, tool: 'damocles-manager', pathLists: ['damocles_config'] });
+		const setupOf = () => ({ fullNode, software: PROGRAMS.damocles, pathLists: ['damocles_config'] });
 		for (const code of Object.keys(ALARMS)) {
 			for (const step of steps) {
 				const facts = { ...FACTS, step, target: 'f1a', amountFil: '1', nonce: 2 };

@@ -6,6 +6,7 @@ import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
+import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';
@@ -68,7 +69,10 @@ test('a sender that the miner drops is a fault at the next head, and the fix kee
 	assert.equal((await senders.read(ask(worker))).fault, null);
 	world.info = { owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] };
 	const { fault } = await senders.read(ask(worker));
-	assert.match(adviceOf(fault, { tool: 'lotus-miner' }), new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
+	assert.match(
+		adviceOf(fault, { software: PROGRAMS.lotus }),
+		new RegExp(`control set --really-do-it f08 f09 ${worker}\``),
+	);
 	assert.doesNotMatch(adviceOf(fault, {}), /lotus-miner/);
 });
 

@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { PROGRAMS } from '../../../../../src/node/programs/index.ts';
 import { risksOfLoan } from '../../../../../src/node/setup/borrow/risks.ts';
 
 const member = (name: string, version = '0.8.0', fullNodes = ['ws://a']) => ({ name, profile: { version, fullNodes } });
 const risks = ({ lender = member('one'), others = [], ...setup }) =>
-	risksOfLoan(lender, others, { tool: 'lotus-miner', fullNode: 'lotus', ...setup }, '0.8.1');
+	risksOfLoan(lender, others, { software: PROGRAMS.lotus, fullNode: 'lotus', ...setup }, '0.8.1');
 
 test('beside lotus-miner, the only condition is the same full node', () => {
 	for (const fullNode of ['lotus', 'venus']) assert.match(risks({ fullNode }).join('\n'), /^.*ws:\/\/a of one\.$/);
 });
 
 for (const [what, setup, expected] of [
-	['Damocles', { tool: 'damocles-manager' }, /sophon-messager ignores/],
-	['unknown miner software', { tool: undefined }, /Curio and sophon-messager/],
+	['Damocles', { software: PROGRAMS.damocles }, /sophon-messager ignores/],
+	['unknown miner software', { software: undefined }, /is unknown.*nonces/],
 	['Forest', { fullNode: 'forest' }, /Forest/],
 	['a fallback', { lender: member('one', '0.8.0', ['ws://a', 'ws://b']) }, /fallback/],
 	['an older chain node', { lender: member('one', '0.7.0') }, /one \(0\.7\.0\).*Upgrade/],

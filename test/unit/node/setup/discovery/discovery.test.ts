@@ -186,7 +186,7 @@ test('a contradiction or an unusable source stops init instead of being guessed'
 	await assert.rejects(discover({ fullNode, miner: [5], sectorSize: ['32GiB'] }), /2KiB on chain/);
 	await assert.rejects(discover({ fullNode, miner: [9] }), /does not know f09: \\u001b\[2J\[hidden\] not found/);
 	await assert.rejects(discover({ fullNode: [DOWN] }), { code: 'chain-unreachable' });
-	await assert.rejects(discover({ from: [at('bin')] }), /bin is not a config of Lotus, Curio or Damocles/);
+	await assert.rejects(discover({ from: [at('bin')] }), /bin is not a config of known miner software/);
 	await assert.rejects(discover({}, { FULLNODE_API_INFO: TOKEN }), /FULLNODE_API_INFO: expected a URL/);
 });
 

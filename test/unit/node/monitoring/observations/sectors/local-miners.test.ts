@@ -18,9 +18,9 @@ const layout = () => ({ 2: [partition([1, 2])], 5: [partition([3])], 9: [partiti
 test('the alarm for sectors that were never seen names a path that only lotus-miner reads', async () => {
 	const store = holder('s1', a);
 	const miners = localMiners(layout(), [store]);
-	miners.inputs.lotusPaths = ['/a', '/b'];
+	miners.inputs.softwarePaths = ['/a', '/b'];
 	const [{ facts }] = await miners.pass(4);
-	assert.match(facts.reason, /lotus-miner also has \/b, which no storage node reads/);
+	assert.match(facts.reason, / also has \/b, which no storage node reads/);
 });
 
 test('a deleted sector is reported with its last place', async () => {

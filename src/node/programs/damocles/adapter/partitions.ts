@@ -1,9 +1,9 @@
 /** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
-import type { ManifestSector } from '../codec/mesh/manifest.ts';
-import type { SectorChallenge } from '../codec/mesh/vanilla.ts';
-import { proofShape } from '../domain/proof.ts';
-import type { ProofService, WindowProof } from '../ports/proof-service.ts';
-import { invalidRequest } from './input.ts';
+import type { ManifestSector } from '../../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../../codec/mesh/vanilla.ts';
+import { invalidRequest } from '../../../../compat/input.ts';
+import { proofShape } from '../../../../domain/proof.ts';
+import type { ProofService, WindowProof } from '../../../../ports/proof-service.ts';
 
 /**
  * Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21.
