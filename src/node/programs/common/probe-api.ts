@@ -9,6 +9,8 @@ export interface Problem {
 	readonly advice: string;
 	/** The machine can still mine blocks. */
 	readonly sparesBlocks?: boolean;
+	/** It may still send proofs, which skip some sectors. */
+	readonly skipsSectors?: boolean;
 }
 
 export interface ApiAnswer {

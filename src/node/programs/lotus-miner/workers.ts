@@ -22,7 +22,7 @@ const WorkerStats = z.record(
 	z.object({ Info: z.object({ Hostname: z.string() }), Tasks: z.array(z.string()).nullable(), Enabled: z.boolean() }),
 );
 
-export const UNWATCHED_POST_WORKERS =
+const UNWATCHED_POST_WORKERS =
 	'The PoSt workers of lotus-miner are not watched, because only an admin token in miner_software.api lists them.';
 
 /** Needs an admin token. */
@@ -50,6 +50,7 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 		reason: `lotus-miner needs a ${proof} worker, because ${need}. None is connected${where}.`,
 		advice: `Start the lotus-worker for ${proof}${where}, and check that \`lotus-miner proving workers\` shows it.`,
 		sparesBlocks: kind === 'window',
+		skipsSectors: setup.hasRemoteSectors === true,
 	};
 }
 

@@ -152,11 +152,20 @@ export class CurioMachine {
 		if (request.url === '/rpc/v0') return this.#call(await json(request), allow);
 		this.requests.push({ name: request.url, allow });
 		if (request.url === '/debug/service-discovery') return this.#listMachines();
+		if (request.url === '/debug/metrics') return this.#metrics();
 		if (request.url.startsWith('/remote') && !allow?.includes('admin')) {
 			return { status: 401, json: { Error: 'unauthorized: missing admin permission' } };
 		}
 		if (request.url === '/remote/vanilla/single') return this.#serveVanilla(await json(request));
 		return { status: 404, body: '404 page not found\n' };
+	}
+
+	/** lib/paths/db_index.go:365 */
+	#metrics(): Reply {
+		const lines = Object.keys(this.#pathsById).map(
+			(id) => `curio_stor_capacity_bytes{can_seal="false",can_store="true",id="${id}"} 1.8e+13\n`,
+		);
+		return { status: 200, body: lines.join('') };
 	}
 
 	/** Returns the token's permissions, or undefined if the cluster's secret did not sign it. */

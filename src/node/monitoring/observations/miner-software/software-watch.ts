@@ -25,7 +25,6 @@ import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import { findSoftware, offersFor } from './find-software.ts';
 import { MachineWatch } from './machine-watch.ts';
-import { probedMachines, type SharedMachine, storeKey } from './machines.ts';
 import { publishOutages } from './outages.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
@@ -37,6 +36,8 @@ import { type SectorSources, UnservedSectors } from './unserved-sectors.ts';
 const STALL_MIN_MS = 60_000;
 /** The key among the shared passes for the miners that have a machine which mines blocks. */
 const MINING = 'mining';
+/** Stands for sectors that we cannot name. */
+const ANY_SECTOR = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 
 type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
@@ -86,7 +87,7 @@ class SoftwareWatch {
 	constructor(ports: Ports) {
 		this.#ports = ports;
 		this.#machines = new MachineWatch(ports);
-		this.#unserved = new UnservedSectors(ports.clock, ports.health);
+		this.#unserved = new UnservedSectors(ports);
 	}
 
 	async round(signal: AbortSignal): Promise<void> {
@@ -130,7 +131,7 @@ class SoftwareWatch {
 			if (record.miners === null) return { results };
 			const described = await this.#machines.describe(record, machines, signal);
 			return {
-				results: await Array.fromAsync(results, (result) => this.#withUnserved(result, described, signal)),
+				results: await Array.fromAsync(results, (result) => this.#unserved.addTo(result, described, signal)),
 				cluster: { miners: [...record.miners], machines: described },
 			};
 		});
@@ -139,27 +140,10 @@ class SoftwareWatch {
 		return all.flatMap(({ results }) => results);
 	}
 
-	async #withUnserved(result: Result, own: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
-		const { part, state, miner, faults } = result;
-		if (part !== 'caller-process' || state !== 'works' || faults.length === 0) return result;
-		const { members, values, health } = this.#ports;
-		const ofOthers = probedMachines(
-			values,
-			members.list().filter(({ self }) => !self),
-			miner,
-		);
-		const { sectors, stores } = await this.#unserved.find(miner, [...own, ...ofOthers], signal);
-		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
-		if (hosts.length === 0) return result;
-		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
-		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
-		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
-		return { ...result, unserved: { sectors, hosts }, absentHolder: absent?.name };
-	}
-
 	#skippedByMiner(results: readonly Result[]): Map<ActorId, Bitfield> {
 		const skipped = new Map<ActorId, Bitfield>();
-		for (const result of results) if (this.#isOutage(result)) skipped.set(result.miner, Bitfield.empty);
+		for (const { miner, faults } of results.filter((result) => this.#isOutage(result)))
+			skipped.set(miner, faults.some(({ skipsSectors }) => skipsSectors) ? ANY_SECTOR : Bitfield.empty);
 		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.sectors);
 		return skipped;
 	}

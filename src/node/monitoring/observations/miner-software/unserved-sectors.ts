@@ -7,15 +7,21 @@
 import { Bitfield, unionOf } from '../../../../domain/bitfield.ts';
 import { sectorsToProve } from '../../../../domain/chain.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { Clock } from '../../../../ports/clock.ts';
+import type { Needs } from '../../../base/node-base.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
+import type { MemberDirectory } from '../members/members.ts';
 import type { Health, Stores } from '../sectors/api.ts';
-import { type SharedMachine, storeKey, unservedStores } from './machines.ts';
+import { probedMachines, type SharedMachine, storeKey, unservedStores } from './machines.ts';
+import type { Result } from './software-alarms.ts';
 
 export type SectorSources = Pick<Health, 'state' | 'summaries'> & Stores;
+type Ports = Needs<'clock' | 'values'> & {
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly health: SectorSources;
+};
 type Machines = readonly Pick<SharedMachine, 'isUp' | 'stores'>[];
 
-export interface Unserved {
+interface Unserved {
 	readonly sectors: Bitfield;
 	/** The keys of the unserved stores that have those sectors, or may have them. */
 	readonly stores: readonly string[];
@@ -24,27 +30,44 @@ export interface Unserved {
 const ALL_SERVED: Unserved = { sectors: Bitfield.empty, stores: [] };
 
 export class UnservedSectors {
-	readonly #clock: Clock;
-	readonly #health: SectorSources;
+	readonly #ports: Ports;
 	/** A machine can be off for weeks, and listing a large miner is costly. So a result is kept until `inputs` change. */
 	readonly #results = new Map<ActorId, { readonly inputs: string; readonly result: Unserved }>();
 
-	constructor(clock: Clock, health: SectorSources) {
-		this.#clock = clock;
-		this.#health = health;
+	constructor(ports: Ports) {
+		this.#ports = ports;
 	}
 
-	async find(miner: ActorId, machines: Machines, signal: AbortSignal): Promise<Unserved> {
+	/** Completes the result of a program that works although a machine has failed. `own` are this round's machines. */
+	async addTo(result: Result, own: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
+		const { part, state, miner, faults } = result;
+		if (part !== 'caller-process' || state !== 'works' || faults.length === 0) return result;
+		const { members, values, health } = this.#ports;
+		const ofOthers = probedMachines(
+			values,
+			members.list().filter(({ self }) => !self),
+			miner,
+		);
+		const { sectors, stores } = await this.#find(miner, [...own, ...ofOthers], signal);
+		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
+		if (hosts.length === 0) return result;
+		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
+		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
+		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
+		return { ...result, unserved: { sectors, hosts }, absentHolder: absent?.name };
+	}
+
+	async #find(miner: ActorId, machines: Machines, signal: AbortSignal): Promise<Unserved> {
 		const unserved = unservedStores(machines);
 		if (unserved.size === 0) return ALL_SERVED;
-		const summary = this.#health.summaries().find(({ minerId }) => minerId === miner);
+		const summary = this.#ports.health.summaries().find(({ minerId }) => minerId === miner);
 		const paths = summary?.paths.map(({ id, problem, sectors }) => [id, problem, sectors]);
 		const inputs = JSON.stringify([[...unserved], paths, summary?.currentDeadline, summary?.noHolder]);
 		const known = this.#results.get(miner);
 		if (known?.inputs === inputs) return known.result;
-		await ownTurn(this.#clock);
+		await ownTurn(this.#ports.clock);
 		const listed = new Map(
-			[...(await this.#health.stores(miner, signal))].map(([id, sectors]) => [storeKey(id), sectors]),
+			[...(await this.#ports.health.stores(miner, signal))].map(([id, sectors]) => [storeKey(id), sectors]),
 		);
 		const result = this.#compare(miner, machines, listed);
 		this.#results.set(miner, { inputs, result });
@@ -52,7 +75,7 @@ export class UnservedSectors {
 	}
 
 	#compare(miner: ActorId, machines: Machines, listed: ReadonlyMap<string, Bitfield>): Unserved {
-		const partitions = this.#health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
+		const partitions = this.#ports.health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
 		const live = partitions && unionOf(partitions.map((partition) => partition.live));
 		const servedKeys = new Set(machines.flatMap(({ isUp, stores }) => (isUp && stores) || []));
 		const served = unionOf([...servedKeys].flatMap((key) => listed.get(key) ?? []));
