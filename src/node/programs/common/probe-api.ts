@@ -1,4 +1,5 @@
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
+import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Http } from '../../../ports/http.ts';
 
@@ -9,8 +10,8 @@ export interface Problem {
 	readonly advice: string;
 	/** The machine can still mine blocks. */
 	readonly sparesBlocks?: boolean;
-	/** It may still send proofs, which skip some sectors. */
-	readonly skipsSectors?: boolean;
+	/** Set if it may still send proofs, which skip these sectors. */
+	readonly skipped?: Bitfield | undefined;
 }
 
 export interface ApiAnswer {

@@ -42,6 +42,8 @@ const ProgramSetup = z.object({
 	winning: Fallback,
 	/** Some sectors are stored only on other machines, where its own prover does not read. */
 	hasRemoteSectors: z.boolean().exactOptional(),
+	/** Those sectors, while it has no WindowPoSt worker that could read them. */
+	remoteSectors: bitfield(Number.MAX_SAFE_INTEGER).exactOptional(),
 	/** Why its config cannot be read. */
 	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */

@@ -39,6 +39,8 @@ export class LotusIndex {
 	 * reads only local stores (storage/sealer/manager.go:103).
 	 */
 	hasRemoteSectors = false;
+	/** The sectors in no local store, as many as fit in one statement beside `found`. Valid while there are any. */
+	remoteSectors = Bitfield.empty;
 	readonly #ports: SetupPorts;
 	readonly #rpc: RpcClient;
 	/** Our copy of the index from the last reading, without the stores that no member can read. */
@@ -128,6 +130,8 @@ export class LotusIndex {
 			local ??= unionOf(localStores.flatMap((one) => this.#indexed.get(one) ?? []));
 			if (this.#isAnyDue(miner, sectors.subtract(local)) === false) continue;
 			this.hasRemoteSectors = true;
+			const { bounds } = unionOf(others.map(([, stored]) => stored)).subtract(local);
+			this.remoteSectors = Bitfield.ofBounds(bounds.slice(0, 2 * UNINDEXED_RUNS - this.found.unindexed.bounds.length));
 			return;
 		}
 		this.hasRemoteSectors = false;

@@ -209,6 +209,7 @@ class SetupReader {
 			window: fallback('window'),
 			winning: fallback('winning'),
 			...(hasRemoteSectors && { hasRemoteSectors }),
+			...(hasRemoteSectors && this.#workers?.window.otherWorkers === 0 && { remoteSectors: this.#index.remoteSectors }),
 			...(this.#configError !== undefined && { configError: this.#configError }),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),

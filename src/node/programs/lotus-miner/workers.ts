@@ -50,7 +50,7 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 		reason: `lotus-miner needs a ${proof} worker, because ${need}. None is connected${where}.`,
 		advice: `Start the lotus-worker for ${proof}${where}, and check that \`lotus-miner proving workers\` shows it.`,
 		sparesBlocks: kind === 'window',
-		skipsSectors: setup.hasRemoteSectors === true,
+		skipped: setup.remoteSectors,
 	};
 }
 

@@ -42,12 +42,5 @@ export function publishOutages(
 		if (author === core.self && !skippedByMiner.has(Number(subject) as ActorId)) values.retract(OUTAGES, subject);
 	}
 	for (const [miner, sectors] of skippedByMiner)
-		values.publish(OUTAGES, String(miner), { skipped: shortened(sectors) });
-}
-
-/** Joins the last runs into one. A sector too many costs only the gas of a proof that standby sends early. */
-function shortened(sectors: Bitfield): Bitfield {
-	const { bounds } = sectors;
-	if (bounds.length <= 2 * MAX_RUNS) return sectors;
-	return Bitfield.ofBounds([...bounds.slice(0, 2 * MAX_RUNS - 1), ...bounds.slice(-1)]);
+		values.publish(OUTAGES, String(miner), { skipped: Bitfield.ofBounds(sectors.bounds.slice(0, 2 * MAX_RUNS)) });
 }

@@ -53,7 +53,7 @@ export function outageFacts(
 ): Facts<'miner-software-down'> {
 	const { record, part, faults: all } = results[0] as Result;
 	const faults = all.toSorted((a, b) => Number(provingHosts.has(b.host)) - Number(provingHosts.has(a.host)));
-	const { title, advice, isStalled, sparesBlocks, skipsSectors } = faults[0] as Fault;
+	const { title, advice, isStalled, sparesBlocks, skipped } = faults[0] as Fault;
 	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
 	const lost = sparesBlocks
 		? 'sends no proofs and declares no recoveries'
@@ -62,7 +62,7 @@ export function outageFacts(
 		component: part,
 		miner: addressesIn(results),
 		title,
-		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${skipsSectors ? 'cannot prove those sectors' : lost}.`,
+		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${skipped ? 'cannot prove those sectors' : lost}.`,
 		advice,
 		...(!isStalled && { graceEpochs: limits.restartEpochs }),
 	};

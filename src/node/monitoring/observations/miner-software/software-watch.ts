@@ -10,7 +10,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
-import { Bitfield } from '../../../../domain/bitfield.ts';
+import { type Bitfield, unionOf } from '../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
@@ -36,8 +36,6 @@ import { type SectorSources, UnservedSectors } from './unserved-sectors.ts';
 const STALL_MIN_MS = 60_000;
 /** The key among the shared passes for the miners that have a machine which mines blocks. */
 const MINING = 'mining';
-/** Stands for sectors that we cannot name. */
-const ANY_SECTOR = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 
 type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
@@ -143,7 +141,7 @@ class SoftwareWatch {
 	#skippedByMiner(results: readonly Result[]): Map<ActorId, Bitfield> {
 		const skipped = new Map<ActorId, Bitfield>();
 		for (const { miner, faults } of results.filter((result) => this.#isOutage(result)))
-			skipped.set(miner, faults.some(({ skipsSectors }) => skipsSectors) ? ANY_SECTOR : Bitfield.empty);
+			skipped.set(miner, unionOf(faults.flatMap((fault) => fault.skipped ?? [])));
 		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.sectors);
 		return skipped;
 	}
