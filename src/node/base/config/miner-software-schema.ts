@@ -38,7 +38,7 @@ const entry = z
 			example: '["f01000"]',
 		}),
 		api: servers.default([]).register(optionDocs, {
-			what: "The program's API. For Curio, list every machine that runs WindowPoSt.",
+			what: "The program's API. For Curio, list every machine that proves or stores sectors.",
 			unit: SERVERS,
 			trade: 'Read permission suffices. Without an API, the node notices a dead program only when a proof is late.',
 			example: '["http://192.0.2.11:12300", "http://192.0.2.12:12300"]',

@@ -48,6 +48,6 @@ function impliedRecords(config: Config): MinerSoftware[] {
 /** The settings that other sections give. A key of the entry itself replaces them. */
 function settingsOf({ curio, storage }: Config, program: ProgramKind): Partial<Entry> {
 	if (program === 'damocles') return { configFile: storage?.damoclesConfig };
-	if (program === 'lotus') return {};
+	if (program !== 'curio') return {};
 	return { maxFeeFil: curio?.maxFeeFil, maximizeFeeCap: curio?.maximizeFeeCap, addresses: curio?.addresses };
 }

@@ -5,7 +5,7 @@ import type { Connection, Snapshot } from '../api.ts';
 import { count, duration } from './format.ts';
 import { card, table, tag, tally, useFolded } from './parts.ts';
 
-const CALLERS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
+const PROGRAM_NAMES = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
 
 export const isFailing = ({ state }: Connection): boolean => state !== 'ready';
 const stateText = ({ state }: Connection): string => state.replace('-', ' ');
@@ -16,7 +16,7 @@ export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
 	const rows = table('Adapter table', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: stateTag,
-		Software: ({ caller }) => CALLERS[caller],
+		Software: ({ caller }) => PROGRAM_NAMES[caller],
 		Adapter: ({ name }) => name,
 		Miners: ({ miners }) =>
 			miners === null ? 'any' : miners.length > 3 ? count(miners.length, 'miner') : miners.join(', '),
