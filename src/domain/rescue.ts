@@ -8,6 +8,8 @@ export interface RescueState {
 	readonly hasSender: boolean;
 	/** The proofs of the open deadline. Absent if no open deadline lacks a proof, and before release 0.10. */
 	readonly proofs?: { readonly ready: number; readonly due: number };
+	/** True if the mesh cannot finish all those proofs before the close. */
+	readonly isLate?: boolean;
 	/** A running member that has an operator key, or null. This and the next two are absent before release 0.11. */
 	readonly member?: string | null;
 	/** A member that can sign. If `member` is null, the command must run there, with a spare operator key. */
@@ -28,6 +30,8 @@ export function rescueAdvice(miners: string, state: RescueState): string {
 	const borrowing = hasSender ? '' : ' The mesh then signs with a key that the miner already uses.';
 	const run = `run \`${rescueCommand(miners, state)}\` on ${place}.${borrowing}`;
 	if (proofs === undefined) return `To let the mesh send the next proofs, ${run}`;
+	if (state.isLate)
+		return `The mesh cannot finish every proof before the close. To save what it can, and the next deadlines, ${run}`;
 	const { ready, due } = proofs;
 	const all = due === 1 ? 'the proof' : `the ${due} proofs`;
 	const them = due === 1 ? 'it' : 'them';

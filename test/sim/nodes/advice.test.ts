@@ -67,3 +67,13 @@ test('the time left holds for a rescue that takes longer than a restart, and lea
 	await assertNothingLost(world);
 	assert.match(await run(node, 'mode f01000 watch'), /Warning: this puts 1 deadline of f01000 at risk/);
 });
+
+test('a rescue that comes too late for the open deadline says so', async () => {
+	using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
+	const node = world.machine('one');
+	await run(node, 'mode f01000 watch');
+	world.callers[0].kill();
+	await world.runTo(open + 3);
+	const [{ rescue }] = (await node.get('/verdicts')).verdicts;
+	assert.match(rescue.advice, /^The mesh cannot finish every proof before the close/);
+});

@@ -68,6 +68,7 @@ export function jointRescueAdvice(verdicts: readonly Verdict[]): string | undefi
 	const total = (key: 'ready' | 'due'): number => rescues.reduce((sum, { proofs }) => sum + (proofs?.[key] ?? 0), 0);
 	return rescueAdvice(rescues.map(({ miner }) => miner).join(), {
 		...rescues[0],
+		isLate: rescues.some(({ isLate }) => isLate),
 		hasSender: rescues.every(({ hasSender }) => hasSender),
 		...(total('due') > 0 && { proofs: { ready: total('ready'), due: total('due') } }),
 	});

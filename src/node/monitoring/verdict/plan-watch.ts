@@ -98,7 +98,9 @@ export class PlanWatch {
 			members.map(({ id, state, roles, slots, profile, record }) => [
 				[state, roles, slots, profile?.startedWallMs, profile?.slots.length, record?.estimates.length],
 				[profile?.reserves, profile?.adapters?.length],
-				miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
+				// The plan reads the rehearsals of only these roles, and most members of a fleet have neither.
+				(roles.includes('prover') || roles.includes('submitter')) &&
+					miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
 			]),
 		]);
 		if (key !== this.#cached.key || now >= this.#cached.untilMs) {

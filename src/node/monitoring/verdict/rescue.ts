@@ -17,6 +17,7 @@ import type { MinerPath } from './path/miner-path.ts';
 import { costsOnlyShadow } from './shadow-faults.ts';
 import { type Signer, signersOf } from './signers.ts';
 import { risksNoPower } from './threats.ts';
+import { isBeyondRescue } from './time-left.ts';
 import { canProveAlone } from './whole-path.ts';
 
 /** `causes` put the miner at risk. `stopping` are the incidents that stop whole proofs. */
@@ -62,9 +63,13 @@ function placeOf({ situation }: MinerPath, signer: Signer): Pick<RescueState, 'm
 }
 
 /** How many proofs of the open deadline the mesh has ready. Empty if that deadline needs no more. */
-function openProofs({ situation, miner, summary }: MinerPath): Pick<RescueState, 'proofs'> {
+function openProofs(path: MinerPath): Pick<RescueState, 'proofs' | 'isLate'> {
+	const { situation, miner, summary } = path;
 	const open = summary?.deadlines[summary.currentDeadline];
 	if (open === undefined || open.provenPartitions >= open.duePartitions) return {};
 	const due = open.duePartitions;
-	return { proofs: { ready: Math.min(due, situation.proofsMade(miner, open.close)), due } };
+	return {
+		proofs: { ready: Math.min(due, situation.proofsMade(miner, open.close)), due },
+		...(isBeyondRescue(path) && { isLate: true }),
+	};
 }

@@ -56,13 +56,13 @@ export function epochsLeftFor(path: MinerPath, epoch: number, trouble: Trouble):
 	return end === Infinity ? null : Math.max(0, end - epoch);
 }
 
-/** The index of the miner's next deadline, if the mesh can no longer make all its proofs before the close. */
-export function deadlineBeyondRescue(path: MinerPath, epoch: number): number | undefined {
-	const { windows, mesh } = forecastAt(path, epoch);
-	const next = windows.find(({ miner }) => miner === path.miner);
-	if (next === undefined || next.proofs === 0) return undefined;
-	const endMs = mesh.fitOf(next).endMs ?? Infinity;
-	return endMs > (next.close - epoch) * path.situation.epochMs ? next.summary.index : undefined;
+/** True if the mesh can no longer make all proofs of the miner's next deadline before its close. */
+export function isBeyondRescue(path: MinerPath): boolean {
+	const { epoch, epochMs } = path.situation;
+	const forecast = forecastAt(path, epoch);
+	const [next] = forecast.windowsOf(path.miner);
+	if (next === undefined || next.proofs === 0) return false;
+	return (forecast.mesh.fitOf(next).endMs ?? 0) > (next.close - epoch) * epochMs;
 }
 
 function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
