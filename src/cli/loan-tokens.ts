@@ -1,10 +1,6 @@
 /** Collects the tokens that `--borrow` brings to the chain nodes. `doctor` runs the same search beforehand. */
-import { readFile } from 'node:fs/promises';
-import { expected } from '../domain/errors.ts';
-import { parseApiInfo, parseToken } from '../io/chain/endpoint-url.ts';
 import { isSameServer } from '../io/chain/same-server.ts';
-import { fileError } from '../node/entry/home.ts';
-import { claimedPermissions, findTokens, mintToken, type WalletRow } from '../node/entry/tokens.ts';
+import { findTokens, readGivenToken, type WalletRow, weakenGivenToken } from '../node/entry/tokens.ts';
 
 export interface LoanToken extends Pick<WalletRow, 'member' | 'label'> {
 	readonly token: string;
@@ -33,23 +29,13 @@ export async function loanTokens(
 	file: string | undefined,
 ): Promise<{ token?: string; tokens: LoanToken[] }> {
 	if (file === undefined) return { tokens: await tokensInReach(wallets) };
-	// The file may be a pipe.
-	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
-	const given = parseToken(text);
-	const address = text.includes(':/') ? parseApiInfo(text).href : undefined;
+	const { token: given, address } = await readGivenToken(file);
 	const named = wallets.filter(
 		({ label, isFirst }) => !isFirst && address !== undefined && isSameServer(label, address),
 	);
 	const issuer = named.length > 0 ? named.find(isReachable) : wallets.find(({ self }) => self);
-	const token = await weakened(given, issuer);
+	const token = issuer === undefined ? given : await weakenGivenToken(given, issuer.label, 'sign');
 	const found = await tokensInReach(wallets);
 	if (named.length === 0) return { token, tokens: found };
 	return { tokens: [...named.map(({ member, label }) => ({ member, label, token })), ...found] };
-}
-
-/** The operator has chosen this token, so it is used as it is if this machine cannot exchange it. */
-async function weakened(token: string, issuer: WalletRow | undefined): Promise<string> {
-	if (issuer === undefined || !claimedPermissions(token)?.includes('admin')) return token;
-	const minted = await mintToken(issuer.label, token, 'sign').catch(expected);
-	return typeof minted === 'string' ? minted : token;
 }

@@ -39,8 +39,8 @@ export async function writeConfig(
 	roster: Roster,
 	{ findings, flags }: Survey,
 ): Promise<{ chosen: Choice[]; notes: string[] }> {
-	const chosen = choicesOf(roster, draft.config, findings);
 	if (hasOwnConfig(file)) {
+		const chosen = choicesOf(roster, draft.config, findings);
 		return {
 			chosen: chosen.filter(({ setting }) => ['network', 'miners', 'senders'].includes(setting)),
 			notes: [`${file} already exists. It is unchanged, so no flag or discovered value is saved in it.`],
@@ -49,7 +49,7 @@ export async function writeConfig(
 	const isWeak = flags.weakTokens || writesForService(dirname(file));
 	const { layer, config, notes } = isWeak ? await withWeakTokens(draft, file, flags) : draft;
 	await saveConfig(file, layer);
-	return { chosen, notes: [...notes, ...(await tokenNotes(config))] };
+	return { chosen: choicesOf(roster, config, findings), notes: [...notes, ...(await tokenNotes(config))] };
 }
 
 /** The host name, reduced to a valid member name. */

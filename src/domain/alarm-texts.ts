@@ -167,7 +167,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'reload-failed': { title: 'A reload refused the config' },
 	'roster-conflict': { title: 'Members have different rosters', cause: () => 'Two different rosters have the same version.', fix: () => 'If it stays, compare `poster-node roster show` on the members, and look for a roster that is refused or cannot be saved in their logs.' },
 	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => after(a, '`poster-node roster show` prints the roster in force.') },
-	'standby-sending': { title: 'Your miner software missed a proof, and may be losing blocks', fix: (a) => `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${run('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
+	'standby-sending': { title: 'Your miner software missed a proof, and may be losing blocks', fix: (a) => a.advice ?? `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${run('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
 	'task-failed': { title: 'A background task fails', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows whether the task still fails.`) },
 };
 

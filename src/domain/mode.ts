@@ -12,7 +12,7 @@ export type MinerMode = (
 	readonly borrowed?: string | undefined;
 	/** The sender that the borrowed key has replaced, because it could not send. It returns when the key goes back. */
 	readonly ownSender?: string | undefined;
-	/** The earlier mode of a miner that is active only for a rescue. */
+	/** The earlier mode of a miner whose present mode is only for a rescue. */
 	readonly rescuedFrom?: 'watch' | 'shadow' | 'standby' | undefined;
 };
 

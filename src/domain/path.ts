@@ -26,6 +26,7 @@ export type Component =
 	| 'caller-spare'
 	| 'caller-sender'
 	| 'standby'
+	| 'rescue'
 	| 'plan'
 	| 'capacity'
 	| 'proof'
@@ -113,6 +114,8 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	'caller-sender': { isOnChain: true },
 	/** The proofs that the mesh sends in that system's place. */
 	standby: { follows: SOFTWARE, isOutcome: true },
+	/** The result of a rescue follows no fault, so that it gets a message of its own. */
+	rescue: {},
 	/** The forecast of the coming deadlines. */
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */

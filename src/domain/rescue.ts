@@ -41,9 +41,16 @@ export function rescueAdvice(miners: string, state: RescueState): string {
 }
 
 /** A token without an address goes to the first full node, so one for a fallback must name it. */
-export function lendTokenAdvice(program: FullNodeProgram | undefined, label: string, isFirst: boolean): string {
+export function tokenFileAdvice(
+	{
+		program,
+		label,
+		isFirst,
+	}: { readonly program: FullNodeProgram | undefined; readonly label: string; readonly isFirst: boolean },
+	permission: 'write' | 'sign',
+): string {
 	const address = isFirst ? '' : ` Put ":${label}" right after it in the file.`;
-	return `Add --token-file FILE to the command. \`${tokenCommand(program, 'sign')}\` on that full node prints the token.${address}`;
+	return `Add --token-file FILE to the command. \`${tokenCommand(program, permission)}\` on that full node prints the token.${address}`;
 }
 
 /** A miner, with the mode that it had before it became active. */

@@ -93,7 +93,7 @@ async function change(
 		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
 		const { borrowed, ownSender } = row;
-		const isRescue = name === 'active' && (borrowing !== undefined || row.needsRescue);
+		const isRescue = !sendsNothing(name) && (borrowing !== undefined || row.needsRescue);
 		const rescuedFrom = isRescue ? earlierMode(row) : undefined;
 		const kept = {
 			...(borrowed && { borrowed }),
@@ -107,8 +107,9 @@ async function change(
 	});
 	if (sendsNothing(name)) await giveKeysBack(options, rows);
 	const taken = rows.flatMap((row, index): EarlierSetting[] => {
-		const earlier = changed[index]?.rescuedFrom ?? (sendsNothing(row.mode) ? row.mode : undefined);
-		return name === 'active' && earlier !== undefined ? [{ ...row, mode: earlier }] : [];
+		const isTakenOver = name === 'active' && sendsNothing(row.mode);
+		const earlier = changed[index]?.rescuedFrom ?? (isTakenOver ? row.mode : undefined);
+		return earlier === undefined ? [] : [{ ...row, mode: earlier }];
 	});
 	const back = taken.length > 0 ? wayBack(taken, (args) => signedCommand(options, args)) : undefined;
 	for (const risk of risks) printRemark(`Warning: ${risk}`);
@@ -127,13 +128,13 @@ async function change(
 		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
 	}
 	if (changed.some(({ rescuedFrom }) => rescuedFrom)) {
-		printText('When the proofs have landed, you get a warning that says so, and `poster-node status` lists it.');
+		printText('Once the mesh has landed a whole deadline, a warning says so. `poster-node status` lists it too.');
 	}
 	if (back !== undefined) printText(back.advice);
 }
 
 function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
-	return row.mode === 'active' ? row.rescuedFrom : row.mode;
+	return row.rescuedFrom ?? (row.mode === 'active' ? undefined : row.mode);
 }
 
 async function risksOf(

@@ -32,7 +32,7 @@ import {
 	withSender,
 	withSubmitter,
 } from '../../node/entry/roster.ts';
-import { addWriteTokens } from '../../node/entry/tokens.ts';
+import { addWriteTokens, readGivenToken } from '../../node/entry/tokens.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
@@ -58,7 +58,6 @@ interface Submitter {
 
 export async function rosterMinerSenders(options: SendersOptions): Promise<void> {
 	if (options.borrow) return borrowSenders(options);
-	if (options.tokenFile !== undefined) throw usageError('--token-file needs --borrow', 'Add --borrow, or omit it.');
 	const node = await connectControl(options.home);
 	const mesh = await known(options.home);
 	const { paths, identity } = mesh.home;
@@ -77,7 +76,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 		options.tool ?? modes.find((row) => row.miner === minerAddress(miner))?.tool ?? toolOf(config, miner);
 	const miners = await senderRows(chosen, keys, call, toolFor, program);
 	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
-		? await prepareSubmitter(mesh, node, config, keys, program)
+		? await prepareSubmitter(mesh, node, config, keys, program, options.tokenFile)
 		: { isConfigured: false, changes: [], steps: [] };
 	const usable = miners.filter(({ keyFile, fund, control }) => isConfigured && keyFile !== null && !fund && !control);
 	const edited = await enterSenders(options, modes, self, usable);
@@ -141,9 +140,11 @@ async function prepareSubmitter(
 	config: Config,
 	folder: string,
 	program: FullNodeProgram,
+	tokenFile: string | undefined,
 ): Promise<Submitter> {
+	const given = tokenFile === undefined ? undefined : await readGivenToken(tokenFile);
 	// A submitter refuses a full node whose token cannot push, so the config waits for the tokens.
-	const tokens = await addWriteTokens(paths, config, program, process.env);
+	const tokens = await addWriteTokens(paths, config, program, { env: process.env, given });
 	if (tokens.steps.length > 0) return { isConfigured: false, ...tokens };
 	const wasConfigured = keyFolders(config).includes(folder);
 	if (!wasConfigured && !(await addWallet(paths.config, folder))) {

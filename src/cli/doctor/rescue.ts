@@ -1,7 +1,7 @@
 /** Says beforehand what a rescue will need. No finding is a fault, because a watching node should hold no such token. */
 import { existsSync } from 'node:fs';
 import { actorIdOfAddress } from '../../codec/chain/address.ts';
-import { lendTokenAdvice } from '../../domain/rescue.ts';
+import { tokenFileAdvice } from '../../domain/rescue.ts';
 import { type Finding, type Findings, ok, skip } from '../../node/entry/reports.ts';
 import type { WalletRow } from '../../node/entry/tokens.ts';
 import { minersText } from '../../text/lists.ts';
@@ -34,10 +34,10 @@ function needOf(miner: number, wallets: readonly WalletRow[], tokens: readonly L
 	const otherWay =
 		'add the full node with the keys to chain.fallback, or create a sender (docs/miners.md#create-the-senders).';
 	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${otherWay}`);
-	const { label, member, program, isFirst } = wallet;
+	const { label, member } = wallet;
 	const doubt = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
 	if (!hasToken(wallet)) {
-		const advice = lendTokenAdvice(program, label, isFirst);
+		const advice = tokenFileAdvice(wallet, 'sign');
 		return skip(
 			`will need a token that can sign at ${label} of ${member}, and this user finds none here. ${advice}${doubt}`,
 		);

@@ -153,7 +153,11 @@ function addFleetCommands(miner: Command): void {
 				'tool',
 			]),
 		)
-		.option('--token-file <file>', 'with --borrow: a full node token that can sign, if the node finds none', pathText)
+		.option(
+			'--token-file <file>',
+			'a full node token that can write (with --borrow: sign), if the command finds none',
+			pathText,
+		)
 		.addHelpText('after', SENDERS_HELP)
 		.action(async (options) => (await import('../commands/roster-senders.ts')).rosterMinerSenders(options));
 }

@@ -1,7 +1,6 @@
 /** Finds and weakens the tokens of full nodes. */
 
 export type { WalletRow } from '../setup/borrow/start.ts';
-export { findTokens } from '../setup/tokens/local-tokens.ts';
-export { claimedPermissions, mintToken } from '../setup/tokens/mint.ts';
+export { findTokens, readGivenToken, weakenGivenToken } from '../setup/tokens/local-tokens.ts';
 export { withWeakTokens } from '../setup/tokens/weak-draft.ts';
 export { addWriteTokens } from '../setup/tokens/write-tokens.ts';

@@ -116,6 +116,12 @@ test('one command rescues two miners in the open deadline, and the printed way b
 		[MINER, OTHER].map((id) => world.chain.senderOf(id)),
 	);
 	await lands(world);
+	const landed = () => world.notifications.filter(({ text }) => text.includes('has landed its proofs'));
+	await world.until('the news', () => landed().length > 0, 10);
+	assert.deepEqual(
+		landed().map(({ text }) => commandsIn(text)),
+		[[standby, watch].map((words) => words.slice(0, 3))],
+	);
 	const rescued = world.notifications.length;
 
 	for (const caller of world.callers) await caller.start();

@@ -2,7 +2,7 @@
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { lendTokenAdvice } from '../../../domain/rescue.ts';
+import { tokenFileAdvice } from '../../../domain/rescue.ts';
 import { isUnreachable } from '../../../io/chain/errors.ts';
 import { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
@@ -100,7 +100,7 @@ async function testTokens(
 			return `${label} does not answer. If it has the miner's keys, start it and repeat the command.`;
 		if (!isPosterError(granted) && granted.includes('sign')) return { label, lentToken, endpoint, granted };
 	}
-	return `No token for ${label} can sign. ${lendTokenAdvice(parts.chain?.programAt(label), label, isFirst)}`;
+	return `No token for ${label} can sign. ${tokenFileAdvice({ program: parts.chain?.programAt(label), label, isFirst }, 'sign')}`;
 }
 
 async function askPermissions(parts: LendParts, endpoint: EndpointOptions): Promise<readonly string[]> {

@@ -36,7 +36,7 @@ export async function saveConfig(file: string, layer: Table): Promise<void> {
 	await writeFileAtomic(file, text, MODE);
 }
 
-function tablesIn(list: unknown): Table[] {
+export function tablesIn(list: unknown): Table[] {
 	return [list].flat().filter(isTable);
 }
 

@@ -1,8 +1,11 @@
 /** Finds the tokens of full nodes that the operator's command can read on this machine. */
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';
+import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
 import type { Permission } from '../../../io/chain/permissions.ts';
 import { isSameServer } from '../../../io/chain/same-server.ts';
+import { fileError } from '../../base/home/files.ts';
 import { callersFolder } from '../../base/home/location.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { minerProcesses, procFolder } from '../../programs/common/processes.ts';
@@ -31,6 +34,24 @@ export async function findTokens(
 		return typeof token === 'string' ? matching.map((url) => ({ url, token })) : [];
 	});
 	return distinct((await Promise.all(found)).flat());
+}
+
+/** The content of --token-file. Without an address, the token belongs to the first full node. */
+export interface GivenToken {
+	readonly token: string;
+	readonly address: string | undefined;
+}
+
+/** The file may be a pipe. */
+export async function readGivenToken(file: string): Promise<GivenToken> {
+	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
+	return { token: parseToken(text), address: text.includes(':/') ? parseApiInfo(text).href : undefined };
+}
+
+/** The operator has chosen this token, so it is used as it is if the full node does not exchange it. */
+export async function weakenGivenToken(token: string, url: string, permission: Permission): Promise<string> {
+	const weak = await weakestToken({ url: `${token}:${parseApiInfo(url).href}` }, permission).catch(expected);
+	return typeof weak === 'string' ? weak : token;
 }
 
 async function weakestToken(endpoint: Endpoint, permission: Permission): Promise<string | undefined> {

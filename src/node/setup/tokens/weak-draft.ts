@@ -2,6 +2,7 @@
  * Leaves a new config only the tokens that its roles need. Each one is copied, because the service's user can read
  * neither a repo's token nor a file of root.
  */
+
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isStronger, type Permission } from '../../../io/chain/permissions.ts';
@@ -12,7 +13,8 @@ import { requiredPermission } from '../../proving/chain/wallets.ts';
 import type { Draft } from '../discovery/draft.ts';
 import type { MachineFlags } from '../discovery/machine-flags.ts';
 import { askToken, connectFullNode } from '../discovery/probes.ts';
-import { mintToken, tokenOf } from './mint.ts';
+import { tablesIn } from '../discovery/save-config.ts';
+import { claimedPermissions, mintToken, tokenOf } from './mint.ts';
 
 const FIXED_PATHS =
 	"Following your miner software's storage paths through its API needs its admin token, so the node does not. Add later paths to storage.paths.";
@@ -22,72 +24,85 @@ export async function withWeakTokens(draft: Draft, file: string, flags: MachineF
 	const { chain, storage, miner_software: records } = draft.layer;
 	const layer = { ...draft.layer };
 	const notes = [...draft.notes];
-	const isChosen = (flags.tokenFile ?? flags.fullNode) !== undefined;
-	/** By address. The miner software often uses the same full node, whose probe then takes the mesh's token. */
-	const tokens = new Map<string, string | undefined>();
-
-	const weakenAll = async (entries: unknown, needed: Permission): Promise<Table[]> => {
-		const weakened: Table[] = [];
-		for (const entry of [entries].flat().filter(isTable)) weakened.push(await weaken(entry, needed));
-		return weakened;
-	};
-	const weaken = async (entry: Table, needed: Permission): Promise<Table> => {
-		const { url, token_file: tokenFile, ...rest } = entry;
-		// A shared config names this full node, and its token is the operator's choice.
-		if (typeof url !== 'string') return entry;
-		const { href } = parseApiInfo(url);
-		const found = await tokenOf({ url, tokenFile: tokenFile as string | undefined });
-		if (found === undefined) return entry;
-		if (!tokens.has(href)) tokens.set(href, await weakest({ href, token: found, isChosen }, needed, notes));
-		const token = tokens.get(href);
-		return { url: token === undefined ? href : `${token}:${href}`, ...rest };
-	};
-
+	const weakening = new Weakening(notes);
 	if (isTable(chain)) {
-		const needed = requiredPermission(draft.config);
-		const first = await weaken(chain, needed);
-		layer['chain'] = 'fallback' in chain ? { ...first, fallback: await weakenAll(chain['fallback'], needed) } : first;
+		const use = {
+			needed: requiredPermission(draft.config),
+			isChosen: (flags.tokenFile ?? flags.fullNode) !== undefined,
+		};
+		const first = await weakening.apply(chain, use);
+		const fallback = await Promise.all(tablesIn(chain['fallback']).map((entry) => weakening.apply(entry, use)));
+		layer['chain'] = fallback.length > 0 ? { ...first, fallback } : first;
 	}
-	if (Array.isArray(records)) {
-		const weakened: Table[] = [];
-		for (const record of records.filter(isTable))
-			weakened.push({ ...record, full_nodes: await weakenAll(record['full_nodes'], 'read') });
-		layer['miner_software'] = weakened;
-	}
+	if (records !== undefined)
+		layer['miner_software'] = await Promise.all(tablesIn(records).map((one) => weakening.applyToProbes(one)));
 	if (isTable(storage) && storage['lotus_miner'] !== undefined) {
 		const { lotus_miner: _api, ...paths } = storage;
 		layer['storage'] = paths;
 		notes.push(FIXED_PATHS);
 	}
-	return { layer, notes, config: await resolveConfig(layer, file) };
+	return { layer, notes: [...new Set(notes)], config: await resolveConfig(layer, file) };
 }
 
-interface Found {
-	readonly href: string;
-	readonly token: string;
+interface Use {
+	readonly needed: Permission;
 	/** The operator passed the token with a flag. It then stays if there is no weaker one. */
 	readonly isChosen: boolean;
 }
 
-/** Undefined if the node goes without a token. */
-async function weakest(
-	{ href, token, isChosen }: Found,
-	needed: Permission,
-	notes: string[],
-): Promise<string | undefined> {
-	const facts = await askToken({ url: `${token}:${href}` }).catch(expected);
-	if (isPosterError(facts)) {
-		if (isChosen || needed !== 'read') return token;
-		notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
-		return undefined;
+class Weakening {
+	readonly #notes: string[];
+	/** By address. The miner software often uses the mesh's full node, whose probe then takes the mesh's token. */
+	readonly #tokens = new Map<string, Promise<string | undefined>>();
+
+	constructor(notes: string[]) {
+		this.#notes = notes;
 	}
-	if (!facts.granted.some((held) => isStronger(held, needed))) return token;
-	// Lotus lets anyone read (`api/permissioned.go`).
-	if (needed === 'read' && !isPosterError(await connectFullNode([{ url: href }]).catch(expected))) return undefined;
-	if (facts.granted.includes('admin')) return mintToken(href, token, needed);
-	const power = tokenPower(facts);
-	if (isChosen || power === undefined) return token;
-	throw new PosterError('chain-permission', `this node needs only a ${needed} token, and cannot create one. ${power}`, {
-		advice: `Nothing was changed. Repeat the command with --token-file FILE and the weakest token that you have. ${weakTokenSource(facts.program, needed)}`,
-	});
+
+	/** Returns the entry of a full node with the weakest token in its URL, or without a token. */
+	async apply(entry: Table, use: Use): Promise<Table> {
+		const { url, token_file: tokenFile, ...rest } = entry;
+		// A shared config names this full node, and its token is the operator's choice.
+		if (typeof url !== 'string') return entry;
+		const found = await tokenOf({ url, tokenFile: tokenFile as string | undefined });
+		if (found === undefined) return entry;
+		const { href } = parseApiInfo(url);
+		if (!this.#tokens.has(href)) this.#tokens.set(href, this.#weakest(href, found, use));
+		const token = await this.#tokens.get(href);
+		return { url: token === undefined ? href : `${token}:${href}`, ...rest };
+	}
+
+	/** A probe is not worth a token that can spend, so such a full node is left out of the record. */
+	async applyToProbes(record: Table): Promise<Table> {
+		const kept: Table[] = [];
+		for (const entry of tablesIn(record['full_nodes'])) {
+			const weak = await this.apply(entry, { needed: 'read', isChosen: false }).catch(expected);
+			if (!isPosterError(weak)) kept.push(weak);
+			else {
+				const { label } = parseApiInfo(String(entry['url']));
+				this.#notes.push(`To have ${label} checked, add it to miner_software.full_nodes with a read token.`);
+			}
+		}
+		return { ...record, full_nodes: kept };
+	}
+
+	async #weakest(href: string, token: string, { needed, isChosen }: Use): Promise<string | undefined> {
+		const facts = await askToken({ url: `${token}:${href}` }).catch(expected);
+		if (isPosterError(facts)) {
+			// The full node is down, or a hosted one that does not say what its tokens permit.
+			const mayBeWeak = isChosen && !claimedPermissions(token)?.includes('sign');
+			if (mayBeWeak || needed !== 'read') return token;
+			this.#notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
+			return undefined;
+		}
+		if (!facts.granted.some((held) => isStronger(held, needed))) return token;
+		// Lotus lets anyone read (`api/permissioned.go`).
+		if (needed === 'read' && !isPosterError(await connectFullNode([{ url: href }]).catch(expected))) return undefined;
+		if (facts.granted.includes('admin')) return mintToken(href, token, needed);
+		const power = tokenPower(facts);
+		if (isChosen || power === undefined) return token;
+		throw new PosterError('chain-permission', `this node needs only a ${needed} token, and cannot create one`, {
+			advice: `${power} Repeat the command with --token-file FILE and the weakest token that you have. ${weakTokenSource(facts.program, needed)}`,
+		});
+	}
 }

@@ -1,15 +1,19 @@
 /** Gives a node that is about to send with key files a `write` token for each full node that lacks one. */
+
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
-import { type FullNodeProgram, tokenCommand } from '../../../domain/setup.ts';
-import { shellCommand } from '../../../text/shell.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import { tokenFileAdvice } from '../../../domain/rescue.ts';
+import type { FullNodeProgram } from '../../../domain/setup.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { isSameServer } from '../../../io/chain/same-server.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
-import { readOnlyEndpoints } from '../discovery/probes.ts';
+import { askToken, readOnlyEndpoints } from '../discovery/probes.ts';
 import { setTokenFile } from '../senders/submitter-config.ts';
-import { findTokens } from './local-tokens.ts';
+import { findTokens, type GivenToken, weakenGivenToken } from './local-tokens.ts';
 import { claimedPermissions } from './mint.ts';
 
 /** Returns what it has changed, and what the operator must still do. The node needs a reload afterwards. */
@@ -17,28 +21,42 @@ export async function addWriteTokens(
 	paths: HomePaths,
 	config: Config,
 	program: FullNodeProgram,
-	env: NodeJS.ProcessEnv,
+	{ env, given }: { readonly env: NodeJS.ProcessEnv; readonly given: GivenToken | undefined },
 ): Promise<{ readonly changes: readonly string[]; readonly steps: readonly string[] }> {
 	const fullNodes = fullNodesOf(config);
 	const changes: string[] = [];
 	const steps: string[] = [];
-	for (const { url, label, tokenFile } of await readOnlyEndpoints(fullNodes)) {
-		const found = await findTokens([url], 'write', env);
-		const weak = found.find(({ token }) => claimedPermissions(token)?.includes('sign') === false);
-		const file = join(paths.root, `write-token-${hash('sha256', label).slice(0, 8)}`);
-		if (weak !== undefined) {
-			await writeFileAtomic(file, `${weak.token}\n`, 0o600);
-			const index = fullNodes.findIndex((one) => one.url === url);
-			if (await setTokenFile(paths.config, index, file)) changes.push(`Saved a write token for ${label} in ${file}.`);
-			else steps.push(`Name ${file} as the token_file of ${label} in ${paths.config}.`);
+	const issuer = fullNodes.find(({ url }) => given?.address && isSameServer(url, given.address)) ?? fullNodes[0];
+	for (const { url, label } of await readOnlyEndpoints(fullNodes)) {
+		const index = fullNodes.findIndex((one) => one.url === url);
+		const token = await writeToken(url, url === issuer?.url ? given : undefined, env);
+		if (token === undefined) {
+			steps.push(
+				`This node cannot send through ${label}. ${tokenFileAdvice({ program, label, isFirst: index === 0 }, 'write')}`,
+			);
 			continue;
 		}
-		const place = tokenFile
-			? shellCommand([tokenFile])
-			: "a file that only the node's user can read, and name it as that full node's token_file under [chain]";
-		steps.push(
-			`The token for ${label} cannot send. Save the output of \`${tokenCommand(program, 'write')}\` in ${place}.`,
-		);
+		const file = join(paths.root, `write-token-${hash('sha256', label).slice(0, 8)}`);
+		await writeFileAtomic(file, `${token}\n`, 0o600);
+		if (await setTokenFile(paths.config, index, file)) changes.push(`Saved the token for ${label} in ${file}.`);
+		else steps.push(`Name ${file} as the token_file of ${label} in ${paths.config}.`);
 	}
 	return { changes, steps };
+}
+
+/** A token that the full node accepts for sending. One that can also sign is taken only from the operator. */
+async function writeToken(
+	url: string,
+	given: GivenToken | undefined,
+	env: NodeJS.ProcessEnv,
+): Promise<string | undefined> {
+	const chosen = given === undefined ? [] : [await weakenGivenToken(given.token, url, 'write')];
+	const found = (await findTokens([url], 'write', env))
+		.map(({ token }) => token)
+		.filter((token) => claimedPermissions(token)?.includes('sign') === false);
+	for (const token of [...chosen, ...found]) {
+		const facts = await askToken({ url: `${token}:${parseApiInfo(url).href}` }).catch(expected);
+		if (!isPosterError(facts) && facts.granted.includes('write')) return token;
+	}
+	return undefined;
 }

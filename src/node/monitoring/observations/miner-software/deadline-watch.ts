@@ -31,7 +31,7 @@ import { SilentSoftware } from './silent-software.ts';
 import { StandbyWatch } from './standby-watch.ts';
 import { lateEpochsLeft, recentLandings } from './usual-time.ts';
 
-export interface SoftwareSources extends Needs<'core' | 'values' | 'alarms'> {
+export interface SoftwareSources extends Needs<'core' | 'values' | 'alarms' | 'roster'> {
 	readonly chain: Chain;
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly history: Pick<History, 'get'>;

@@ -8,6 +8,7 @@
  * Example: Curio hangs, and the mesh sends the proofs of deadlines 7, 8 and 9. The alarm begins in deadline 7, and
  * keeps naming it. It ends when Curio has landed all of deadline 10 without a message from the mesh.
  */
+
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
@@ -18,6 +19,7 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { MinerNotes } from './miner-notes.ts';
 import { hasFailedProbe } from './outages.ts';
+import { RescueWatch } from './rescue-watch.ts';
 
 /** After a rescue, the messages of active mode can still be on their way for this long. The operator knows about those. */
 const MODE_CHANGE_EPOCHS = 3;
@@ -42,6 +44,8 @@ interface Watched {
 
 export class StandbyWatch {
 	readonly #node: Needs<'core' | 'values' | 'alarms'>;
+	/** A rescue raises the same alarm. */
+	readonly #rescues: RescueWatch;
 	/** One entry for each miner with the alarm. It is written at the mesh's first message. */
 	readonly #outages: MinerNotes<Outage>;
 	/** The opening of each miner's last deadline that its software proved alone. */
@@ -51,7 +55,8 @@ export class StandbyWatch {
 	/** The epoch in which this node first saw each miner in standby mode. Leaving that mode deletes the entry. */
 	readonly #standbyEpochs = new Map<ActorId, number>();
 
-	constructor(node: Needs<'core' | 'values' | 'alarms'>) {
+	constructor(node: Needs<'core' | 'values' | 'alarms' | 'roster'>) {
+		this.#rescues = new RescueWatch(node);
 		this.#node = node;
 		this.#outages = new MinerNotes(node, 'standby-outage', Outage);
 	}
@@ -71,7 +76,8 @@ export class StandbyWatch {
 			else this.#forget(miner);
 		}
 		const alarms = [...this.#outages.list()].map(([miner, outage]) => outageFacts(miner, outage));
-		this.#node.alarms.replace('standby-sending', new Map(alarms.map((facts) => [facts.miner, facts])));
+		const outages = alarms.map((facts) => [facts.miner, facts] as const);
+		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
 	}
 
 	#check({ view, program }: Watched, beforeCloseEpochs: number): void {
