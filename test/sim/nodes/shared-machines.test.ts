@@ -45,3 +45,13 @@ for (const [name, view] of Object.entries(VIEWS)) {
 		assert.deepEqual(await statesOf(world), ['safe']);
 	});
 }
+
+test('a lost disk pages for its own machine, although proxy storage still lists its sectors', async () => {
+	using world = await start({ hasProxy: true });
+	const [disk] = world.machine('server').disks;
+	disk.outage = 'unmounted';
+	assert.match((await expectNext(world, 'critical storage-unavailable')).fix, /^On server, restore the mount/);
+	await expectNone(world);
+	disk.outage = undefined;
+	await expectNext(world, 'resolved storage-unavailable');
+});

@@ -14,11 +14,11 @@ import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import { Machines } from '../members/machines.ts';
-import { AbsentOwners, type OwnDisk } from './absent-owners.ts';
 import type { PathSummary, SectorProblem } from './api.ts';
 import { CopyMachines, isProxied, type MachineSet } from './copy-machines.ts';
 import { type Failure, Inventory, type PollRequest } from './inventory.ts';
 import type { StorageMember } from './members.ts';
+import { type OwnDisk, ViewChecks } from './view-checks.ts';
 
 export interface Place {
 	readonly node: string;
@@ -61,7 +61,7 @@ export const LAST_COPY = {
 	unavailable: 1,
 	/** The files are listed on a working path, and have not failed a check. */
 	intact: 2,
-	/** The node is absent, and others list the sector through a view of its disk; see absent-owners.ts. */
+	/** The node or path is down, and others list the sector through a view of it; see view-checks.ts. */
 	viewed: 3,
 } as const;
 
@@ -78,7 +78,7 @@ export class Copies {
 	inventories: readonly Inventory[] = [];
 	/** The machines that the copies need. A `poll` that finds a change replaces it. */
 	machines = new CopyMachines(new Machines([]), []);
-	readonly absentOwners = new AbsentOwners();
+	readonly viewChecks = new ViewChecks();
 	/** By sector, why a check could not read a sector that no node lists. `MinerWatch.checkUnlisted` sets it. */
 	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
 	/** The failed checks that each node has reported, by node name. Each `poll` replaces the map. */
@@ -104,7 +104,7 @@ export class Copies {
 		this.inventories = polled.map(([one]) => one);
 		this.#failures = new Map(this.inventories.map(({ member, failed }) => [member.name, failed]));
 		const hasOtherNodes = known.size !== members.length || members.some(({ id }) => !known.has(id));
-		const hasOtherViews = this.absentOwners.update(this.inventories);
+		const hasOtherViews = this.viewChecks.update(this.inventories);
 		const hasChanged = changes.includes(true) || hasOtherNodes || hasOtherViews || servers !== this.machines.servers;
 		if (hasChanged) this.machines = new CopyMachines(servers, this.inventories);
 		return hasChanged;
@@ -119,7 +119,7 @@ export class Copies {
 		const { node, last: states } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
-		const doubtfulDisks = this.absentOwners.disksIn(page, machines);
+		const doubtfulDisks = this.viewChecks.disksIn(page, machines);
 		const viewed = new Map<number, OwnDisk>();
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
@@ -208,13 +208,13 @@ export class Copies {
 
 	/** The copies that the inventories list, whether they are usable or not. */
 	listed(sector: number): Copy[] {
-		const owner = this.absentOwners.diskOf(sector, this.machines)?.node;
+		const owner = this.viewChecks.diskOf(sector, this.machines)?.node;
 		return this.inventories.flatMap((inventory) =>
 			inventory.pathsOf(sector).flatMap((index) => {
 				const copy = copyAt(inventory, index);
 				if (copy === undefined) return [];
 				const isInDoubt = owner !== undefined && this.machines.readsFrom(inventory, index, owner);
-				const failure = isInDoubt ? `its disk is in ${owner}, which is not connected` : failureOf(inventory, sector);
+				const failure = isInDoubt ? `its disk in ${owner} is unavailable` : failureOf(inventory, sector);
 				return { ...copy, problem: copy.problem ?? failure };
 			}),
 		);

@@ -15,13 +15,13 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { forEachRun } from '../../../proving/storage/pages.ts';
-import { SAMPLE_SECTORS } from './absent-owners.ts';
 import type { Coverage, DeadlineSummary, MinerState, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
 import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL } from './copies.ts';
 import type { CopyMachines, MachineSet } from './copy-machines.ts';
 import { forEachLive, type Visit } from './live-sectors.ts';
 import { LOSS_SECTORS, type Loss } from './loss-records.ts';
+import { SAMPLE_SECTORS } from './view-checks.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
 export interface Risk {
@@ -31,6 +31,8 @@ export interface Risk {
 	/** The first `limits.sectorsNamed` sectors that were found, for the alarm's text. */
 	readonly first: number[];
 	readonly deadlines: Set<number>;
+	/** Some of the sectors that other nodes may still read through a view. Undefined if there are none. */
+	viewed?: number[];
 }
 
 export interface CoverageReport {
@@ -44,8 +46,6 @@ export interface CoverageReport {
 /** Groups the sectors at risk by the place of their last usable copy. */
 class RiskGroups {
 	readonly risks = new Map<Place | null, Risk>();
-	/** By the name of an absent node, some sectors that others may still read from its machine. */
-	readonly viewed = new Map<string, number[]>();
 	/** By place, the sectors whose files are gone or damaged, as opposed to out of reach. */
 	readonly #lost = new Map<Place, number[]>();
 	readonly #copies: Copies;
@@ -69,9 +69,9 @@ class RiskGroups {
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
 		this.risks.set(place, risk);
-		if (seen !== null && last === LAST_COPY.viewed) {
-			const sample = this.viewed.get(seen.node) ?? [];
-			if (sample.length < SAMPLE_SECTORS) this.viewed.set(seen.node, [...sample, sector]);
+		if (last === LAST_COPY.viewed) {
+			risk.viewed ??= [];
+			if (risk.viewed.length < SAMPLE_SECTORS) risk.viewed.push(sector);
 		}
 		if (seen === null || last !== LAST_COPY.lost) return;
 		const lost = this.#lost.get(seen) ?? [];
@@ -136,7 +136,8 @@ export async function measureCoverage(
 		if (candidates.length > AWAITED_SECTORS) groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
 	};
 	const pages = await forEachLive(clock, state, (page) => copies.page(page, machines), visit);
-	for (const [node, sample] of groups.viewed) copies.absentOwners.setSample(node, sample);
+	for (const { place, viewed } of groups.risks.values())
+		if (place && viewed) copies.viewChecks.setSample(place, viewed);
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
 	for (const one of candidates) {

@@ -163,11 +163,11 @@ export class MinerWatch {
 		this.copies.unlisted = new Map(unreadable.map((problem) => [problem.sector, problem]));
 	}
 
-	/** Finds out whether the machines of absent storage nodes still serve their disks to other members. */
+	/** Finds out whether other members can still read the disks that their own storage node cannot serve. */
 	async checkViews(health: Pick<Health, 'check'>, miner: ActorId): Promise<void> {
 		const { clock, members, signal } = this.#ports;
 		const read = async (sectors: Bitfield): Promise<Bitfield> => (await health.check(miner, sectors, { signal })).good;
-		await this.copies.absentOwners.check(clock.now(), RISK_DELAY_EPOCHS * members.epochMs(), read);
+		await this.copies.viewChecks.check(clock.now(), RISK_DELAY_EPOCHS * members.epochMs(), read);
 	}
 
 	/** Tells `copies` where the files were that went missing before this node started. */

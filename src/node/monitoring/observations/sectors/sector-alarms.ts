@@ -43,10 +43,10 @@ export function riskSubject({ summary: { miner } }: MinerSectors, place: Place |
 	return place === null ? miner : `${miner} ${placeText(place)}`;
 }
 
-/** `isCertain` is false if a restart or a move of files would look the same. */
+/** `isCertain` is false if a restart or a move of files would look the same, or if a view may still work. */
 export function riskAlarm(
 	situation: MinerSectors,
-	{ place, count, first, deadlines }: Risk,
+	{ place, count, first, deadlines, viewed }: Risk,
 ): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
 	const { summary, copies } = situation;
 	const { miner, provingPeriod, sectorSize } = summary;
@@ -65,7 +65,7 @@ export function riskAlarm(
 	return {
 		code: 'sectors-at-risk',
 		subject: riskSubject(situation, place),
-		isCertain: isListed && !isDown && !copies.lastFailure(firstSector)?.arriving,
+		isCertain: isListed && !isDown && !viewed && !copies.lastFailure(firstSector)?.arriving,
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
 			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
