@@ -50,6 +50,8 @@ export interface Case {
 	readonly begin: number;
 	/** By then, the mesh has seen how long the proofs take on which the power depends. */
 	readonly areTimesKnown: boolean;
+	/** How long the miner software's proofs are ready before it may send them. The mesh sees only when they land. */
+	readonly hiddenEpochs: number;
 	/** What the operator takes down, or what fails: a member's name, `software`, `full-node` or `disk`. */
 	readonly part: string | undefined;
 	/** The command lines of the task `edit`. */
@@ -80,6 +82,7 @@ export function drawCase(seed: number): Case {
 		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, proveMs: ownEpochs * EPOCH_MS },
 		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(0, 30)),
 		areTimesKnown: hasHistory || !provesAlone,
+		hiddenEpochs: provesAlone ? Math.max(0, SEND_EPOCHS - START_EPOCHS[caller] - ownEpochs) : 0,
 		part: random.pick(partsFor(task, setup, machines)),
 		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
 	};

@@ -45,23 +45,28 @@ export async function takeDown(provider: Provider, part: string, until: number, 
 	await switchOn();
 }
 
-export async function useWindow(trial: Trial): Promise<Result> {
-	const { part, begin, areTimesKnown } = trial.case;
+export async function useWindow(trial: Trial, begin = trial.case.begin): Promise<Result> {
+	const { part, areTimesKnown } = trial.case;
 	const used = await trial.run('as advised', async (provider) => {
+		await provider.runTo(begin);
 		const until = await awaitWindow(provider, part);
 		if (until === undefined) return undefined;
-		const { epoch: from, lastLanding } = provider;
+		const { epoch: from, lastLanding, unlanded } = provider;
 		if (until === Infinity) await stop(provider, part, from + PATIENCE_EPOCHS);
 		else await takeDown(provider, part, until);
 		await provider.settle(until === Infinity ? DEADLINE_EPOCHS : undefined);
-		return { from, until, lastLanding, isLost: provider.faultySectors > 0 };
+		const landedWhileOff = unlanded.map((name) => provider.landings.get(name)).findLast((epoch) => epoch < until);
+		return { from, until, lastLanding, landedWhileOff, isLost: provider.faultySectors > 0 };
 	});
 	if (used === undefined) return checkRefusal(trial);
-	const { from, until, lastLanding, isLost } = used;
+	const { from, until, lastLanding, landedWhileOff, isLost } = used;
 	const isEndless = until === Infinity;
 	const detail = `it may be down from ${from} ${isEndless ? 'on' : `to ${until}`}`;
 	if (isLost) return { outcome: 'lost', detail };
 	if (isEndless || !areTimesKnown) return { outcome: 'held', detail };
+	// A proof that was under way could have failed, and the window had to leave time to repeat it. The next one need not.
+	if (landedWhileOff !== undefined)
+		return begin === trial.case.begin ? useWindow(trial, landedWhileOff + 1) : { outcome: 'held', detail };
 	const end = await trial.exceed((epochs) => loses(trial, from, until + epochs));
 	// Until a proof has landed, it can fail and need the part again. So only the wait after a landing is needless.
 	const waited = from - Math.max(begin, lastLanding);

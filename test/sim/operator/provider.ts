@@ -16,8 +16,8 @@ const BACKLOG_EPOCHS = 20;
 
 export class Provider implements Disposable {
 	readonly world: World;
-	/** The epoch in which each deadline's last proof landed, by miner and deadline. */
-	readonly #landings = new Map<string, number>();
+	/** The epoch in which each deadline's last proof landed, by its name. */
+	readonly landings = new Map<string, number>();
 	readonly #notes: { readonly epoch: number; readonly text: string }[] = [];
 
 	private constructor(world: World) {
@@ -56,12 +56,12 @@ export class Provider implements Disposable {
 	}
 
 	get lastLanding(): number {
-		return Math.max(0, ...this.#landings.values());
+		return Math.max(0, ...this.landings.values());
 	}
 
-	/** Some deadline has been challenged, and has not landed. */
-	get isProving(): boolean {
-		return this.#deadlinesUntil(this.epoch).some(({ name }) => !this.#landings.has(name));
+	/** The names of the deadlines that have been challenged, and have not landed. */
+	get unlanded(): string[] {
+		return this.#deadlinesUntil(this.epoch).flatMap(({ name }) => (this.landings.has(name) ? [] : name));
 	}
 
 	epochAt(wallMs: number): number {
@@ -90,8 +90,8 @@ export class Provider implements Disposable {
 		while (this.epoch < epoch && this.faultySectors === 0 && !isDone()) {
 			await this.world.runTo(this.epoch + 1);
 			for (const { name, miner, index, open } of this.#deadlinesUntil(this.epoch)) {
-				if (this.epoch < open || this.#landings.has(name) || !this.world.chain.hasLanded(miner, index)) continue;
-				this.#landings.set(name, this.epoch);
+				if (this.epoch < open || this.landings.has(name) || !this.world.chain.hasLanded(miner, index)) continue;
+				this.landings.set(name, this.epoch);
 				this.note(`${name} has landed; it opened at ${open}`);
 			}
 		}
@@ -103,7 +103,7 @@ export class Provider implements Disposable {
 		await this.runTo(this.epoch + 1);
 		const due = this.#deadlinesUntil(this.epoch + epochs);
 		const lastClose = Math.max(...due.map(({ close }) => close));
-		await this.runTo(lastClose + 1, () => due.every(({ name }) => this.#landings.has(name)));
+		await this.runTo(lastClose + 1, () => due.every(({ name }) => this.landings.has(name)));
 		this.note(`${this.faultySectors} sectors are faulty`);
 	}
 

@@ -27,7 +27,8 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 		const repair = provider.switchOff(part);
 		await provider.runTo(begin + UNPAGED_EPOCHS, () => provider.epoch >= endOf(timedPages(provider)) - 1);
 		const pages = timedPages(provider);
-		const { epoch: actedAt, isProving } = provider;
+		const actedAt = provider.epoch;
+		const isProving = provider.unlanded.length > 0;
 		const rescues = rescuesIn(pages);
 		// If the pages leave a miner out, the operator must repair the software anyway.
 		const coversAll = trial.case.layout.miners.every(({ id }) => rescues.join().includes(`f0${id}`));

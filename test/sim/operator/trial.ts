@@ -65,10 +65,11 @@ export class Trial {
 		loses: (epochs: number) => Promise<boolean>,
 		most = LONGEST_GAP_EPOCHS,
 	): Promise<{ readonly isTimid: boolean; readonly gap?: number }> {
-		const isTimid = most > SLACK_EPOCHS && !(await loses(SLACK_EPOCHS + 1));
+		const slack = SLACK_EPOCHS + this.case.hiddenEpochs;
+		const isTimid = most > slack && !(await loses(slack + 1));
 		if (!this.options.measure) return { isTimid };
-		let safe = isTimid ? SLACK_EPOCHS + 1 : 0;
-		let losing = 1 + (isTimid ? most : Math.min(most, SLACK_EPOCHS));
+		let safe = isTimid ? slack + 1 : 0;
+		let losing = 1 + (isTimid ? most : Math.min(most, slack));
 		while (losing - safe > 1) {
 			const middle = Math.ceil((safe + losing) / 2);
 			if (await loses(middle)) losing = middle;
