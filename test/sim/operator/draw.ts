@@ -17,6 +17,8 @@ export const DEADLINE_EPOCHS = 60;
 const FIRST_CHALLENGE = 5_800;
 /** The nodes start in deadline 47 or 0, too late to prove it. All others can have sectors. */
 const DEADLINES = range(46, 1);
+/** A rescue repeats some requests, which must not use up its time left. */
+const POLL_MS = 1_000;
 const PARTITION_SECTORS = 2;
 /** The epochs from a challenge until each program starts to prove, and until all of them may send. */
 const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
@@ -79,7 +81,7 @@ export function drawCase(seed: number): Case {
 		seed,
 		task,
 		setup,
-		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, proveMs: ownEpochs * EPOCH_MS },
+		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, pollMs: POLL_MS, proveMs: ownEpochs * EPOCH_MS },
 		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(0, 30)),
 		areTimesKnown: hasHistory || !provesAlone,
 		hiddenEpochs: provesAlone ? Math.max(0, SEND_EPOCHS - START_EPOCHS[caller] - ownEpochs) : 0,

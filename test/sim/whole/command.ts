@@ -39,7 +39,7 @@ export async function runCommand(machine: Machine, world: World, words: readonly
 		// Every connection starts with /status.
 		const repeats = url === '/status' ? 0 : seen.filter((other) => other === key).length;
 		seen.push(key);
-		await world.time.run(REQUEST_MS + Math.min(repeats * world.layout.epochMs, POLL_MS));
+		await world.time.run(REQUEST_MS + Math.min(repeats * world.layout.epochMs, world.layout.pollMs ?? POLL_MS));
 		const { status, type, body } = await world.time.during(machine.send(method, url, content, left.signal));
 		response.writeHead(status, { 'content-type': type });
 		if (!(body instanceof ReadableStream)) return void response.end(body);

@@ -72,6 +72,8 @@ export interface Layout {
 	readonly epochMs?: number;
 	/** The time of one WindowPoSt. Default: two epochs. */
 	readonly proveMs?: number;
+	/** The longest time that passes when a command repeats a request. Default 30,000. */
+	readonly pollMs?: number;
 	/** Each epoch has several heads. Only the last has messages. */
 	readonly hasManyHeads?: boolean;
 	/** Epochs without a block. */
