@@ -64,7 +64,10 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 
 	await t.test('a drained node delivers its running proof before it stops', async () => {
 		await world.until('the proof runs', isProving);
-		assert.match(await run(prover, 'stop --drain'), /Start this node again before .*no prover\.\nWaiting for 1 running proof/);
+		assert.match(
+			await run(prover, 'stop --drain'),
+			/Start this node again before .*no prover\.\nWaiting for 1 running proof/,
+		);
 		await world.until('the prover drains', async () => (await main.get('/nodes')).nodes[1].state === 'draining');
 		prover.hardware.proofs = 'valid';
 		await world.until('the prover stops', () => !prover.isRunning);
