@@ -161,7 +161,7 @@ async function prepareSubmitter(
 		// A node of release 0.6 cannot start the role at a reload.
 		steps: [...roles, ...inactiveRoles].includes('submitter')
 			? []
-			: ['Restart the node while no deadline is due, so that it can submit.'],
+			: ['Restart the node so that it can submit, when `poster-node maintenance NAME --minutes 5` allows it.'],
 	};
 }
 

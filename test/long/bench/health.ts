@@ -71,7 +71,7 @@ await measure('no change', 20);
 holders[0].reachable = false;
 await measure('a storage node goes down', 1);
 
-const RUNS = 7;
+const RUNS = 21;
 for (const [what, task] of Object.entries(FLEET_TASKS)) {
 	const runs = [];
 	for (let run = 0; run < RUNS; run++) runs.push(await timeTurns(task));
