@@ -205,6 +205,12 @@ async function createSender({ chain, curio, first }: Site): Promise<string> {
 	const control = printed(/sptool .*control set --really-do-it (\w+)/);
 	await chain.call('Devnet.SetAddresses', ['f01000', chain.started.miners[0].sender, control]);
 	await chain.call('Devnet.Mine', [2, 0]);
+
+	// Curio's full node has no repo on this machine, so the command cannot get a token by itself.
+	const [permission] = printed(/create-token --perm (\w+)/);
+	const token = await chain.call('Filecoin.AuthNew', [['read', permission]]);
+	await writeFile(join(first.home, 'write-token'), Buffer.from(token, 'base64'), { mode: 0o600 });
+	await first.addToConfig('[chain] # edit this section if init wrote it\ntoken_file = "write-token"\n');
 	assert.match(await first.type(command), /The roster has a sender for f01000/);
 	return sender;
 }
