@@ -3,7 +3,7 @@
  * files, makes this node their submitter, and puts the addresses that the owners have authorized into the roster.
  */
 
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -68,7 +68,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 	const chosen = chosenMiners(mesh, self, config, options.miner).map((entry) =>
 		modes.some(({ borrowed }) => borrowed === entry.sender) ? withoutSender(entry.miner) : entry,
 	);
-	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? join(paths.root, 'keys'));
+	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? paths.senderKeys);
 	const { call } = await connectFullNode(fullNodesOf(config));
 	const program = await call('Version', [], programOf);
 	// Another member may have the record of the miner software. A node before release 0.10 reports no tool.

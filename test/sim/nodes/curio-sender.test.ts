@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { addWallet } from '../../../src/node/setup/senders/submitter-config.ts';
 import { FIL } from '../whole/programs/daemon.ts';
 import { complete, DUE, expectNext, SECTORS, startHealthy, statesOf } from './monitored.ts';
 
@@ -24,9 +23,6 @@ test('Curio is not expected to pay from a sender that any member has created', a
 	const keys = join(two.home.paths.root, 'keys');
 	mkdirSync(keys);
 	writeFileSync(join(keys, 'f01000.key'), chain.exportSender(1000), { mode: 0o600 });
-	await two.installToken('write');
-	assert.ok(await addWallet(two.home.paths.config, keys));
-	await two.post('/reload', {});
 	await expectNext(world, 'resolved sender-refused');
 	assert.deepEqual(await statesOf(world), ['safe']);
 });

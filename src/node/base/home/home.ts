@@ -44,6 +44,8 @@ export interface HomePaths {
 	readonly savedFlags: string;
 	/** Test parameters from the mesh. */
 	readonly testParameters: string;
+	/** Where `roster miner senders` creates keys by default. */
+	readonly senderKeys: string;
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
@@ -105,6 +107,7 @@ export function homePaths(folder: string): HomePaths {
 		joined: join(root, 'joined'),
 		savedFlags: join(root, 'saved-flags'),
 		testParameters: join(root, 'test-params'),
+		senderKeys: join(root, 'keys'),
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),
 		spool: join(root, 'spool'),

@@ -99,7 +99,9 @@ interface MeshSectors {
 	stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>>;
 }
 
-export type SetupPorts = Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
+export type SetupPorts = Needs<
+	'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values'
+> & {
 	readonly health: MeshSectors;
 	readonly adapters: Pick<AdapterList, 'list'>;
 };

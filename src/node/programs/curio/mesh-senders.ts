@@ -3,12 +3,14 @@
  * so the mesh must not expect Curio to pay from one. The roster cannot tell us, because it gets a sender only some time
  * after the owner has added the address.
  */
+
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { keyFileOf, readKeyFile } from '../../../io/chain/key-file-wallet.ts';
+import { mounts } from '../../../mounts/index.ts';
 import { servedMinerIds, walletsOf } from '../../base/config/served-miners.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { type SetupPorts, setupsIn, UNKNOWN_SETUP } from '../common/setup.ts';
@@ -28,12 +30,18 @@ export function shareCreatedSenders(ports: SetupPorts): void {
 	ports.tasks.every('curio-senders', READ_PAUSE_MS, () => publishKeyFiles(ports));
 }
 
-async function publishKeyFiles({ settings, roster, core, values }: SetupPorts): Promise<void> {
+async function publishKeyFiles({ home, settings, roster, core, values }: SetupPorts): Promise<void> {
+	const setups = setupsIn(values);
+	const miners = servedMinerIds(roster(), core.self).filter((miner) => setups('curio', miner) !== UNKNOWN_SETUP);
+	if (miners.length === 0) return;
 	// The full node's wallet is the only entry that is no path.
-	const folders = walletsOf(settings.current.submitter).filter(isAbsolute);
+	const folders = new Set(walletsOf(settings.current.submitter).filter(isAbsolute));
+	// The config names the new keys only once the node has a write token, which may come after the owner's signature.
+	folders.add(home.paths.senderKeys);
 	for (const folder of folders) {
-		for (const miner of servedMinerIds(roster(), core.self)) {
-			if (setupsIn(values)('curio', miner) === UNKNOWN_SETUP) continue;
+		const names = await mounts.readdir(folder).catch(() => []);
+		if (names.length === 0) continue;
+		for (const miner of miners) {
 			const key = await readKeyFile(keyFileOf(folder, miner)).catch(expected);
 			if (!isPosterError(key)) values.publish(CREATED_SENDER, String(miner), key.address);
 		}

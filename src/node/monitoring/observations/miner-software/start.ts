@@ -19,7 +19,7 @@ import { SoftwareFunds } from './software-funds.ts';
 
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(
-	node: Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
+	node: Needs<'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
 	observers: Pick<SoftwareSources, 'members' | 'history' | 'health'> & Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): DeadlineWatch['explain'] {
