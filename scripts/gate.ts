@@ -39,6 +39,7 @@ export const STAGES: Stages = {
 	whole: { command: 'npm run sim -- --whole --seeds 82' },
 	sweeps: { ...SWEEPS, command: `env FULL_SWEEPS=1 ${SWEEPS.command}` },
 	'short-faults': { command: 'node test/sim/short-faults/main.ts' },
+	operator: { command: 'node test/sim/operator/main.ts' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),
 	'bad-week': { command: 'node test/long/bad-week.ts' },
 	install: tests('test/long/install.check.ts'),
