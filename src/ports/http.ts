@@ -6,7 +6,9 @@ import type { ClientOptions, WebSocket } from 'ws';
 export interface Post {
 	readonly url: string;
 	readonly headers: Readonly<Record<string, string>>;
-	readonly json: unknown;
+	/** A GET has no `json`. It uses this call for its limits on size and time. */
+	readonly method?: 'GET';
+	readonly json?: unknown;
 	readonly maxBytes: number;
 	/** Without it, the request waits for as long as its signal allows. */
 	readonly timeoutMs?: number;

@@ -67,7 +67,7 @@ function send(options: Post, signal: AbortSignal): Promise<IncomingMessage> {
 	const open = /^https:/i.test(options.url) ? secureRequest : plainRequest;
 	return new Promise((resolve, reject) => {
 		let isAnswered = false;
-		const request = open(options.url, { method: 'POST', headers, signal }, (response) => {
+		const request = open(options.url, { method: options.method ?? 'POST', headers, signal }, (response) => {
 			isAnswered = true;
 			resolve(response);
 		});

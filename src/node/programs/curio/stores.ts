@@ -15,9 +15,8 @@ export async function readStores(
 	http: Pick<Http, 'post'>,
 	signal: AbortSignal,
 ): Promise<string[] | null> {
-	// The handler of Prometheus answers any method, and `postJson` limits the time and the size of the answer.
 	const url = new URL('/debug/metrics', target.href).href;
-	const { status, body } = await postJson({ url, headers: {}, json: {} }, signal, http);
+	const { status, body } = await postJson({ url, method: 'GET', headers: {} }, signal, http);
 	if (status !== 200) return null;
 	return [...body.toString().matchAll(CAPACITY)].flatMap(([, labels = '']) => {
 		// A sector leaves such a store when it is finalized. A read-only store has neither flag.

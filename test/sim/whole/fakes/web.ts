@@ -130,8 +130,8 @@ export class Web {
 	httpOf(process: Process): Http {
 		setMaxListeners(0, process.clock.ended);
 		return {
-			post: async ({ url, headers, json, maxBytes, timeoutMs }, signal) => {
-				const sent = { method: 'POST', headers, body: Buffer.from(JSON.stringify(json)) };
+			post: async ({ url, method = 'POST', headers, json, maxBytes, timeoutMs }, signal) => {
+				const sent = { method, headers, body: Buffer.from(JSON.stringify(json) ?? '') };
 				const { status, type = '', body } = await this.send(process, new URL(url), { ...sent, timeoutMs }, signal);
 				const bytes = Buffer.from(body as string);
 				if (bytes.length > maxBytes) throw new ResponseTooLarge(`the response exceeds ${maxBytes} bytes`);

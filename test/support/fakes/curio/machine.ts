@@ -152,7 +152,7 @@ export class CurioMachine {
 		if (request.url === '/rpc/v0') return this.#call(await json(request), allow);
 		this.requests.push({ name: request.url, allow });
 		if (request.url === '/debug/service-discovery') return this.#listMachines();
-		if (request.url === '/debug/metrics') return this.#metrics();
+		if (request.method === 'GET' && request.url === '/debug/metrics') return this.#metrics();
 		if (request.url.startsWith('/remote') && !allow?.includes('admin')) {
 			return { status: 401, json: { Error: 'unauthorized: missing admin permission' } };
 		}
