@@ -8,7 +8,7 @@
  * the alarm. The operator adds funds at 1001, and the next check, at 1004, clears it.
  *
  * A program that gives up on a message does not send it once it has the funds. So if the fault has met an open
- * deadline, a second alarm follows the repair, and lasts until that deadline's proofs have landed.
+ * deadline, the alarm lasts until that deadline's proofs have landed. A second one follows if they are overdue.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
@@ -16,6 +16,7 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSetKey } from '../../../../domain/chain.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
 import type { Challenge } from '../../../../domain/work.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
@@ -23,6 +24,7 @@ import { AccountReader } from './accounts.ts';
 import { unprovenIn } from './activity.ts';
 import type { SoftwareSources } from './deadline-watch.ts';
 import { findSoftware } from './find-software.ts';
+import { usualMargin } from './usual-time.ts';
 
 /** The epochs between two checks of a miner. */
 const CHECK_EPOCHS = 4;
@@ -94,10 +96,14 @@ export class SoftwareFunds {
 		const unpaidEpoch = this.#unpaidEpochs.get(view.miner) ?? -Infinity;
 		const last = this.#checked.get(view.miner);
 		if (unsent === undefined || !last?.facts || unpaidEpoch < unsent.challenge.open) return null;
-		// The operator may have done both steps at once. The proofs then land before the next check.
-		if (last.epoch === unpaidEpoch) return last.facts;
 		const { sender, miner } = last.facts;
 		const { deadline } = unsent.challenge;
+		const advice = `Check that ${program.name} has finished the proofs. ${unsent.advice}`;
+		// The operator may have done both steps at once. The proofs then land before the next check.
+		if (last.epoch === unpaidEpoch || this.#mayStillProve(view, unsent.challenge)) {
+			const reason = `${program.name} can pay again. This alarm ends when the proofs of deadline ${deadline} have landed.`;
+			return { ...last.facts, reason, advice };
+		}
 		return {
 			component: 'caller-sender',
 			miner,
@@ -105,8 +111,17 @@ export class SoftwareFunds {
 			deadline,
 			title: `${program.name} can pay again, but has not sent its proofs`,
 			reason: `${program.name} could not pay while deadline ${deadline} was open, and does not repeat a message that has failed.`,
-			advice: `Check that ${program.name} has finished the proofs. ${unsent.advice}`,
+			advice,
 		};
+	}
+
+	/** True until the time at which such a deadline usually lands. A proof that is not finished has not failed to send. */
+	#mayStillProve({ miner, epoch }: ChainView, { deadline, close }: Challenge): boolean {
+		const { health, history } = this.#sources;
+		const summary = health.summaries().find(({ minerId }) => minerId === miner);
+		const open = summary?.deadlines[deadline];
+		const margin = summary && open && usualMargin(history, summary, open);
+		return margin !== undefined && close - epoch > Math.max(margin - CHECK_EPOCHS, limits.atRiskEpochs);
 	}
 }
 
