@@ -1,5 +1,7 @@
 /** Miner software that runs but cannot do all of its work pages like its death, and the page names the machine. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
@@ -76,7 +78,7 @@ test('a dead Curio machine is a spare if another one serves copies of its sector
 test('a storage server that loses power with its Curio and its node sends one page', async () => {
 	using world = await besideCurio('shadow');
 	curioOf(world).machines[1].kill();
-	await world.machine('two').switchOff();
+	world.machine('two').switchOff();
 	await world.epochs(30);
 	assert.deepEqual(
 		world.notifications.map(({ severity }) => severity),
@@ -110,7 +112,7 @@ test('the PoSt worker of a lotus-miner without its own prover is watched only wi
 	});
 	await world.untilHealthy();
 	await world.epochs(3);
-	assert.match(await statusOf(world), /PoSt workers of lotus-miner are not watched/);
+	assert.match(await statusOf(world), /PoSt workers of lotus-miner are not watched.*reads sectors through workers/);
 	await setRecord(world, { api: [lotus.apiInfo] });
 	await world.epochs(5);
 	assert.doesNotMatch(await statusOf(world), /not watched/);
@@ -120,6 +122,18 @@ test('the PoSt worker of a lotus-miner without its own prover is watched only wi
 	assert.match(text, /has no WindowPoSt worker.*on gpu-1/s);
 	isUp = true;
 	await expectNext(world, 'resolved miner-software-down');
+});
+
+test('a lotus-miner without the WinningPoSt worker that it needs pages for its blocks, and keeps its power', async () => {
+	using world = await start('shadow', { caller: 'lotus' });
+	const lotus = world.callers[0] as LotusMiner;
+	await setRecord(world, { api: [lotus.apiInfo] });
+	await world.untilHealthy();
+	writeFileSync(join(lotus.repo, 'config.toml'), '[Proving]\nDisableBuiltinWinningPoSt = true');
+	await world.epochs(8);
+	const { text } = await expectNext(world, 'critical miner-software-down');
+	assert.match(text, /Start the lotus-worker for WinningPoSt/);
+	assert.deepEqual(await statesOf(world), ['safe']);
 });
 
 for (const caller of ['curio', 'lotus'] as const) {
@@ -138,17 +152,30 @@ for (const caller of ['curio', 'lotus'] as const) {
 	});
 }
 
+async function setBalances({ chain }: World, atto: bigint): Promise<void> {
+	for (const address of [chain.senderOf(1000), chain.workerOf(1000)])
+		await chain.call('Devnet.SetBalance', address, `${atto}`);
+}
+
+test('funds that arrive while Curio still proves send no second page', async () => {
+	const miners = [{ id: 1000, mode: 'watch' as const, deadlines: { 1: [1, 2], 2: [3, 4] } }];
+	using world = await start('watch', { caller: 'curio', miners, startEpoch: epochsOf(1).open - 5, proveMs: 100_000 });
+	await world.runTo(DEADLINE.open - 15);
+	await setBalances(world, 2n * FIL);
+	await expectNext(world, 'critical sender-refused');
+	await world.runTo(DEADLINE.open + 5);
+	await setBalances(world, 100n * FIL);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+	await expectNext(world, 'resolved sender-refused');
+});
+
 test('funds that arrive after Curio has given up leave the miner at risk, and the next page lands the proof', async () => {
 	using world = await start('shadow', { caller: 'curio', startEpoch: DEADLINE.open - 20, proveMs: 8_000 });
 	const { chain } = world;
-	const setBalances = async (atto: bigint): Promise<void> => {
-		for (const address of [chain.senderOf(1000), chain.workerOf(1000)])
-			await chain.call('Devnet.SetBalance', address, `${atto}`);
-	};
-	await setBalances(2n * FIL);
+	await setBalances(world, 2n * FIL);
 	await expectNext(world, 'critical sender-refused');
 	await world.runTo(DEADLINE.open + 8);
-	await setBalances(100n * FIL);
+	await setBalances(world, 100n * FIL);
 	await world.epochs(16);
 	assert.deepEqual([await statesOf(world), chain.hasLanded(1000, 2)], [['at-risk'], false]);
 	const { text } = await expectAmong(world, 'critical sender-refused');

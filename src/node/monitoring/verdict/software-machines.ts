@@ -61,12 +61,13 @@ export function softwareWithout(
 /** One sentence for each kind of machine whose failure would raise no alarm. */
 export function unwatchedParts(situation: Situation, miner: ActorId): string[] {
 	const { program, setup } = findSoftware(situation.members, situation.setupOf, miner);
-	const sentences = program.unwatchedWorkers?.(setup) ?? [];
-	const machines = program.readStores === undefined ? [] : situation.probedMachines(miner);
-	if (machines.length === 0) return sentences;
+	const machines = situation.probedMachines(miner);
+	const paths = summaryOf(situation, miner)?.paths.filter(({ sectors }) => sectors > 0) ?? [];
+	const hasSectorsElsewhere = machines.some(({ namedBy }) => paths.some(({ node }) => node !== namedBy.name));
+	const sentences = program.unwatchedWorkers?.(setup, hasSectorsElsewhere) ?? [];
+	if (program.readStores === undefined || machines.length === 0) return sentences;
 	const watched = new Set(machines.flatMap(({ stores }) => stores ?? []));
-	const paths = summaryOf(situation, miner)?.paths ?? [];
-	const unwatched = paths.find(({ id, sectors }) => id !== null && sectors > 0 && !watched.has(storeKey(id)));
+	const unwatched = paths.find(({ id }) => id !== null && !watched.has(storeKey(id)));
 	if (unwatched === undefined) return sentences;
 	return [
 		...sentences,

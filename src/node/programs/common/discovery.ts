@@ -46,6 +46,8 @@ export interface Discovery {
 	askApi?(search: Search): Promise<void>;
 	/** The sector indexes that we have an admin token for. `paths` are those that this machine reads. */
 	findIndexes?(findings: Findings, paths: readonly string[]): Promise<SectorIndex[]>;
+	/** What `init` says if such an index has sectors on other machines. */
+	readonly remoteStoresNote?: string;
 	/** Completes what the sources have found of it, and adds running instances that they lack. */
 	findInstances(found: readonly Software[], search: Search): Promise<Software[]>;
 

@@ -39,8 +39,11 @@ export interface Program {
 	readStores?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | null>;
 	/** Why it cannot make this kind of proof without the mesh, if that is for lack of a worker. */
 	missingWorker?(setup: ProgramSetup, kind: 'window' | 'winning'): Problem | undefined;
-	/** One sentence for each kind of worker that it needs and that the mesh cannot see. */
-	unwatchedWorkers?(setup: ProgramSetup): string[];
+	/**
+	 * One sentence for each kind of worker that it needs and that the mesh cannot see. `hasSectorsElsewhere` is true if a
+	 * member other than the one that probes it has sectors.
+	 */
+	unwatchedWorkers?(setup: ProgramSetup, hasSectorsElsewhere: boolean): string[];
 
 	// How it uses the mesh.
 	/** It calls one configured address and keeps no session, so only a request shows which adapter it uses. */

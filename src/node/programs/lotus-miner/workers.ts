@@ -24,6 +24,9 @@ const WorkerStats = z.record(
 
 const UNWATCHED_POST_WORKERS =
 	'The PoSt workers of lotus-miner are not watched, because only an admin token in miner_software.api lists them.';
+export const UNWATCHED_STORAGE_WORKERS =
+	'The storage workers of lotus-miner are not watched. If one stops, lotus-miner skips its sectors.';
+const UNKNOWN_WORKERS = 'If lotus-miner reads sectors through workers, those are not watched.';
 
 /** Needs an admin token. */
 export async function readWorkers(rpc: RpcClient, before: Workers, signal: AbortSignal): Promise<Workers> {
@@ -54,11 +57,16 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 	};
 }
 
-export function unwatchedWorkers({ window, winning, hasRemoteSectors }: ProgramSetup): string[] {
+export function unwatchedWorkers(
+	{ window, winning, hasRemoteSectors }: ProgramSetup,
+	hasSectorsElsewhere: boolean,
+): string[] {
 	const sentences: string[] = [];
 	const needsWorker = window.hasBuiltin === false || winning.hasBuiltin === false;
 	if (needsWorker && window.otherWorkers < 0) sentences.push(UNWATCHED_POST_WORKERS);
-	if (hasRemoteSectors) sentences.push('The storage workers of lotus-miner are not watched.');
+	if (hasRemoteSectors) sentences.push(UNWATCHED_STORAGE_WORKERS);
+	// Only an admin token shows whether it mounts the disks of the other machines, or has workers there.
+	else if (hasSectorsElsewhere && window.otherWorkers < 0) sentences.push(UNKNOWN_WORKERS);
 	return sentences;
 }
 

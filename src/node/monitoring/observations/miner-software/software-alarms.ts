@@ -55,9 +55,7 @@ export function outageFacts(
 	const faults = all.toSorted((a, b) => Number(provingHosts.has(b.host)) - Number(provingHosts.has(a.host)));
 	const { title, advice, isStalled, sparesBlocks, skipped } = faults[0] as Fault;
 	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
-	const lost = sparesBlocks
-		? 'sends no proofs and declares no recoveries'
-		: 'mines no blocks, sends no proofs and declares no recoveries';
+	const lost = sparesBlocks ? 'sends no proofs' : 'mines no blocks, sends no proofs and declares no recoveries';
 	return {
 		component: part,
 		miner: addressesIn(results),

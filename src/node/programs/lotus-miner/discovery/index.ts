@@ -3,6 +3,7 @@
 import { endpointsFromEnv } from '../../../base/config/environment.ts';
 import type { Discovery } from '../../common/discovery.ts';
 import type { Source } from '../../common/findings.ts';
+import { UNWATCHED_STORAGE_WORKERS } from '../workers.ts';
 import { attach } from './attach.ts';
 import { daemonsOf, localFullNodes } from './daemon.ts';
 import { DAEMON_REPO, LOTUS_MINER_REPO, LOTUS_WORKER_REPO, readFolder, readToml } from './repo.ts';
@@ -24,6 +25,7 @@ export const discovery: Discovery = {
 	readProcesses,
 	askApi,
 	findIndexes,
+	remoteStoresNote: UNWATCHED_STORAGE_WORKERS,
 	findInstances: (found, search) => Promise.all(found.map((software) => completeInstance(software, search))),
 	attach,
 };

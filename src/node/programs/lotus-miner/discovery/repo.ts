@@ -43,7 +43,10 @@ const LotusConfig = z.object({
 	chainstore: z.unknown().optional(),
 	sealing: z.unknown().optional(),
 	subsystems: z.object({ disablewindowpost: z.unknown().optional() }).optional(),
-	proving: z.object({ disablebuiltinwindowpost: z.unknown().optional() }).optional(),
+	proving: z
+		.object({ disablebuiltinwindowpost: z.unknown(), disablebuiltinwinningpost: z.unknown() })
+		.partial()
+		.optional(),
 });
 
 /** The running node reads `DisableBuiltin…` from the repo. */
@@ -73,9 +76,13 @@ async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignF
 	const hasStorage = existsSync(storageFile);
 	// The repo of a lotus-worker or of Curio has a storage.json too, but an empty config.
 	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
-	if (config.proving?.disablebuiltinwindowpost === true)
+	const disabled = [
+		...(config.proving?.disablebuiltinwindowpost === true ? ['DisableBuiltinWindowPoSt'] : []),
+		...(config.proving?.disablebuiltinwinningpost === true ? ['DisableBuiltinWinningPoSt'] : []),
+	];
+	if (disabled.length > 0)
 		findings.notes.push(
-			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker. Its workers are not watched unless miner_software.api or storage.proxy has its admin token.`,
+			`${foreign.file} sets ${disabled.join(' and ')}, so lotus-miner needs a PoSt worker. Its workers are not watched unless miner_software.api or storage.proxy has its admin token.`,
 		);
 	if (config.subsystems?.disablewindowpost === true)
 		findings.notes.push(

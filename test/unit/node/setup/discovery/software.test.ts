@@ -248,6 +248,7 @@ test("Curio's entry lists every machine, and the home gets tokens instead of its
 	for (const encoding of ['base64', 'hex', 'latin1'] as const)
 		assert.ok(!(saved + notes).includes(curio.secret.toString(encoding)));
 	assert.match(notes, /admin token .* storage\.proxy.*removal of sectors.*miner-read-token can only read/s);
+	assert.doesNotMatch(notes, /not watched/);
 
 	const attached = await machine.init('--attach', 'curio', '--from', curio.layerFile);
 	assert.deepEqual(attached.config.miner_software[0].api, api);
@@ -285,6 +286,22 @@ test('evaluate needs no layer beside a Curio with one machine', async (t) => {
 	await machine.listProcess(`curio run --listen ${curio.hostPort}`);
 	assert.match((await machine.run('evaluate')).error.message, /found no full node/, 'it goes on to the next check');
 });
+
+test('init says that the storage of a Curio whose machines name no store is not watched', async (t) => {
+	const machine = await openMachine(t);
+	const curio = await startCurio(t, { miners: [1001], machines: [{}, {}] });
+	await machine.listProcess(`curio run --listen ${curio.machines[0].hostPort}`);
+	assert.match((await machine.init('--from', curio.layerFile)).notes, /Curio's storage is not watched/);
+});
+
+for (const proof of ['WindowPoSt', 'WinningPoSt']) {
+	test(`init says that the ${proof} worker which a lotus-miner needs is not watched`, async (t) => {
+		const machine = await openMachine(t);
+		await machine.write({ 'repo/config.toml': `[Proving]\nDisableBuiltin${proof} = true` });
+		const { notes } = await machine.init('--from', machine.at('repo'), '--miner', 'f01001');
+		assert.match(notes, new RegExp(`DisableBuiltin${proof}.*not watched`));
+	});
+}
 
 test('a Curio that cannot be asked is named with the reason, and no address is guessed', async (t) => {
 	const machine = await openMachine(t);
