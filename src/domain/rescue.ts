@@ -16,11 +16,14 @@ export interface RescueState {
 	readonly signer?: string;
 	/** True if the command runs in the home of the packaged service. */
 	readonly needsSudo?: boolean;
+	/** Set if the miner software may still send more than the mesh can. The command then sets standby mode, which waits for it. */
+	readonly standsBy?: true;
 }
 
 /** `miners` is a list such as "f01000,f01001". */
-export function rescueCommand(miners: string, { hasSender, needsSudo }: RescueState): string {
-	return `${needsSudo ? 'sudo ' : ''}poster-node mode ${miners} active${hasSender ? '' : ' --borrow'}`;
+export function rescueCommand(miners: string, { hasSender, needsSudo, standsBy }: RescueState): string {
+	const mode = standsBy ? 'standby' : 'active';
+	return `${needsSudo ? 'sudo ' : ''}poster-node mode ${miners} ${mode}${hasSender ? '' : ' --borrow'}`;
 }
 
 /** Says whether the mesh's proofs are ready, and gives the command that sends them. */
@@ -53,7 +56,7 @@ export function tokenFileAdvice(
 	return `Add --token-file FILE to the command. \`${tokenCommand(program, permission)}\` on that full node prints the token.${address}`;
 }
 
-/** A miner, with the mode that it had before it became active. */
+/** A miner, with the mode that it had before the mesh began to send. */
 export interface EarlierSetting extends Pick<MinerMode, 'mode' | 'ownSender'> {
 	readonly miner: string;
 }

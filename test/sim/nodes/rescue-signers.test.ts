@@ -10,7 +10,7 @@ import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
 
 const MINER = 1100;
-const { open } = epochsOf(1);
+const { open, close } = epochsOf(1);
 
 /** lotus-miner proves by itself. The operator key is on the first of `others`, or else on chain-1. */
 async function start(mode: Mode, node: Partial<MachineLayout> = {}, others: MachineLayout[] = []): Promise<World> {
@@ -125,6 +125,36 @@ test("if the operator's machine is down too, the rescue names a member on which 
 	assert.match(advice, /on chain-1, and add --operator-key/);
 	const { wayBack } = await run(node, command, '--operator-key', spare, ...(await signToken(world)));
 	await lands(world);
+	for (const step of wayBack) await run(node, step);
+	assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
+});
+
+test('a rescue does not void the batch of a slow program that reads more sectors than the mesh', async () => {
+	const epochMs = 6_000;
+	// lotus-miner sends both partitions in one message, 6 epochs before the close. The mesh has only the first.
+	using world = await World.create({
+		epochMs,
+		startEpoch: open - 30,
+		caller: 'lotus',
+		proveMs: 73 * epochMs,
+		miners: [{ id: MINER, mode: 'shadow', partitionSectors: 2, deadlines: { 1: [0, 1, 2, 3] } }],
+		machines: [
+			{
+				name: 'chain-1',
+				roles: ['chain', 'storage', 'prover'],
+				disks: { '/a': { [MINER]: [0, 1] } },
+				hasRecord: true,
+				proveMs: epochMs,
+			},
+			{ name: 'store-2', roles: ['storage'], disks: { '/b': { [MINER]: [2, 3] } } },
+		],
+	});
+	const node = world.machine('chain-1');
+	await node.start();
+	await world.runTo(close - 25);
+	const { wayBack } = await run(node, (await offer(world, node)).command, ...(await signToken(world)));
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), []);
 	for (const step of wayBack) await run(node, step);
 	assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
 });

@@ -69,6 +69,7 @@ export function jointRescueAdvice(verdicts: readonly Verdict[]): string | undefi
 	return rescueAdvice(rescues.map(({ miner }) => miner).join(), {
 		...rescues[0],
 		isLate: rescues.some(({ isLate }) => isLate),
+		...(rescues.some(({ standsBy }) => standsBy) && { standsBy: true }),
 		hasSender: rescues.every(({ hasSender }) => hasSender),
 		...(total('due') > 0 && { proofs: { ready: total('ready'), due: total('due') } }),
 	});

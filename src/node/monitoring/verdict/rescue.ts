@@ -8,6 +8,7 @@
  * Example: f01000 is in shadow mode, and Curio dies during a deadline with 3 partitions. The mesh is healthy and has
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
  */
+import { SOFTWARE } from '../../../domain/path.ts';
 import { type RescueState, rescueAdvice, rescueCommand } from '../../../domain/rescue.ts';
 import { outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
@@ -49,8 +50,17 @@ export function rescueOf(
 	const misfits = path.incidents.filter(({ component }) => component === 'plan');
 	if (misfits.some((one) => stopping.includes(one) || costsOnlyShadow(path, one))) return {};
 	if (causes.some(({ component }) => component === 'capacity')) return {};
-	const state = { hasSender, ...openProofs(path), ...placeOf(path, signer) };
+	const state = { hasSender, ...openProofs(path), ...waitForSoftware(path), ...placeOf(path, signer) };
 	return { rescue: { ...state, command: rescueCommand(address, state), advice: rescueAdvice(address, state) } };
+}
+
+/**
+ * The miner software may be only slow, and read sectors that the mesh cannot. In active mode, the mesh's proof for one
+ * partition would then make the chain refuse the software's whole batch.
+ */
+function waitForSoftware(path: MinerPath): Pick<RescueState, 'standsBy'> {
+	const mayStillProve = path.attached().length === 0 && SOFTWARE.every((part) => path.faults(part).length === 0);
+	return mayStillProve && (path.summary?.atRisk ?? 0) > 0 ? { standsBy: true } : {};
 }
 
 /** Where to run the command. The signer's machine is the most likely to have its full node's token in reach. */
