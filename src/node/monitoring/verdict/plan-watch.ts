@@ -130,9 +130,10 @@ function areMembersSettled({ members, incidents, wallMs }: Situation, startMs: n
 	});
 }
 
-/** A prover that has not timed its first proof may still make the deadline fit. */
+/** A prover that has not timed its first proof may still make the deadline fit, apart from its lost sectors. */
 function isUntimed({ untimedSlots, problems }: PlannedDeadline): boolean {
-	return untimedSlots > 0 && problems.every((problem) => problem === 'no-prover' || problem === 'too-slow');
+	const others = problems.filter((problem) => problem !== 'sectors-lost');
+	return untimedSlots > 0 && others.length > 0 && others.every((one) => one === 'no-prover' || one === 'too-slow');
 }
 
 /**

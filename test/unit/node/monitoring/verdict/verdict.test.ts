@@ -471,6 +471,14 @@ test('a plan raises no alarm while a member restarts, starts or is not timed', (
 	}
 });
 
+test('a lost sector does not make an untimed prover raise the alarm of the plan', () => {
+	const miner = minerWith(1000, { 0: 4 });
+	miner.deadlines[0].atRisk = 1;
+	const mesh = meshOf(twoProvers(), [miner]);
+	mesh.member('b').record.estimates = [];
+	assert.deepEqual([mesh.after(10 * MINUTE), mesh.after(10 * MINUTE)], [[], []]);
+});
+
 test('a plan is reused while nothing changes', () => {
 	const mesh = meshOf();
 	let plans = 0;
