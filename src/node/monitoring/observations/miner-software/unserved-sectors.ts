@@ -7,8 +7,10 @@
 import { Bitfield, unionOf } from '../../../../domain/bitfield.ts';
 import { sectorsToProve } from '../../../../domain/chain.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { listText } from '../../../../text/lists.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health, Stores } from '../sectors/api.ts';
 import { probedMachines, type SharedMachine, storeKey, unservedStores } from './machines.ts';
@@ -38,9 +40,10 @@ export class UnservedSectors {
 		this.#ports = ports;
 	}
 
-	/** Completes the result of a program that works although a machine has failed. `own` are this round's machines. */
+	/** Adds what the stores of the failed machines mean for the result. `own` are this round's machines. */
 	async addTo(result: Result, own: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
 		const { part, state, miner, faults } = result;
+		if (part === 'caller-process' && state === 'down') return withStartOrder(result, own);
 		if (part !== 'caller-process' || state !== 'works' || faults.length === 0) return result;
 		const { members, values, health } = this.#ports;
 		const ofOthers = probedMachines(
@@ -89,4 +92,18 @@ export class UnservedSectors {
 		});
 		return { sectors: unionOf(lost.map(({ sectors }) => sectors)), stores: lost.map(({ key }) => key) };
 	}
+}
+
+/** A prover that starts in an open deadline reads at once, so the machines with its sectors must run before it. */
+function withStartOrder(result: Result, machines: readonly SharedMachine[]): Result {
+	const unserved = unservedStores(machines);
+	const servers = machines.filter(({ stores }) => stores?.some((key) => unserved.has(key)));
+	const faults = result.faults.map((fault) => {
+		const others = servers.map(({ address }) => address).filter((address) => address !== fault.host);
+		if (others.length === 0) return fault;
+		const { name } = PROGRAMS[result.record.program];
+		const first = `First make sure that ${name} runs on ${listText(others, 'machines')}, or its proofs will skip the sectors there.`;
+		return { ...fault, advice: `${first} ${fault.advice}` };
+	});
+	return { ...result, faults };
 }
