@@ -68,8 +68,11 @@ export async function maintenance(options: MaintenanceOptions, node: string | un
 	const advice = 'For example: `poster-node maintenance --software --miner f01000 --minutes 5`.';
 	if ([node, software, fullNode].filter((one) => one !== undefined).length !== 1)
 		throw new PosterError('usage', 'give exactly one of: a member, --software and --full-node', { advice });
-	if (miner !== undefined && node !== undefined)
-		throw new PosterError('usage', '--miner applies only to --software and --full-node', { advice });
+	if (miner !== undefined && software !== 'all') {
+		throw new PosterError('usage', '--miner applies only to --software without a host', {
+			advice: 'Leave it out. A machine or a full node can serve several miners, so the answer must cover them all.',
+		});
+	}
 	const query = { node, software, fullNode, miner: addressOf(miner), minutes };
 	await show(options, '/maintenance', query, renderMaintenance).catch((error: unknown) => {
 		if (node !== undefined || !isPosterError(error, 'control-request')) throw error;

@@ -43,7 +43,7 @@ export function addMaintenanceCommands(root: Command): void {
 	])
 		.option('--software [host]', 'ask about the miner software, or about its machine at this HOST or HOST:PORT')
 		.option('--full-node [host]', 'ask about all full nodes at once, or about the one at this HOST or HOST:PORT')
-		.option('--miner <address>', "without a host, ask only about this miner's software or full nodes", minerId)
+		.option('--miner <address>', "with --software and no host, ask only about this miner's software", minerId)
 		.requiredOption('--minutes <count>', 'the downtime, including the restart', count(1, YEAR_MINUTES))
 		.action(async (node, options) => (await import('../commands/reports.ts')).maintenance(options, node));
 	command(root, 'reload', 'apply the edited config to the running node, as SIGHUP does', ['reload']).action(

@@ -24,6 +24,7 @@ import { type Column, renderTable } from './table.ts';
 import { renderVerdicts } from './verdict.ts';
 
 const ALARMS_NAMED = 5;
+const MINUTE_MS = 60_000;
 
 const columns: readonly Column<PlannedDeadline>[] = [
 	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
@@ -115,9 +116,8 @@ function alarmLines(alarms: readonly string[]): readonly string[] {
 }
 
 export function renderMaintenance(report: MaintenanceAnswer): string {
-	const { node, minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
+	const { minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
 	const subject = subjectText(report);
-	const isMember = report.part !== 'software' && report.part !== 'full-node';
 	const lines: string[] = [];
 	if (interval === null) {
 		lines.push(`${subject} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
@@ -140,10 +140,31 @@ export function renderMaintenance(report: MaintenanceAnswer): string {
 	if (soleSectors > 0)
 		lines.push(`Only it serves ${countOf(soleSectors, 'sector')}, so a block won during the downtime may be lost.`);
 	lines.push(...(report.notes ?? []), ...alarmLines(report.alarms));
-	if (interval === null) lines.push(...fixesOf([report]));
+	if (interval === null) lines.push(...waysOut(problems));
 	else if (interval.startInMs > 0) lines.push('The start is an estimate. Run this command again before you stop it.');
-	else if (isMember) lines.push(`To stop it, run \`poster-node stop --drain\` on ${node}.`);
+	else lines.push(...stopSteps(report));
 	return [...lines.map(safeText), ...verdictLines(report.verdicts)].join('\n');
+}
+
+/** The fix for lost sectors is to restore them, which does not apply to a server that still runs. */
+function waysOut(problems: MaintenanceReport['problems']): readonly string[] {
+	const fixes = fixesOf([{ problems: problems.filter((problem) => problem !== 'sectors-lost') }]);
+	return [...fixes, 'See docs/guides/operations.md#what-if-there-is-no-safe-interval.'];
+}
+
+/** The mutes last only for the planned minutes, so that an overrun pages while the interval still has time left. */
+function stopSteps({ part, node, minutes, muteCodes = [] }: MaintenanceAnswer): readonly string[] {
+	const isMember = part !== 'software' && part !== 'full-node';
+	const targets = [...(isMember ? [`--node ${node}`] : []), ...muteCodes.map((code) => `--code ${code}`)];
+	if (targets.length === 0) return [];
+	const muteMinutes = Math.min(minutes, limits.silenceMaxMs / MINUTE_MS);
+	return [
+		`To be paged only if it takes more than ${countOf(muteMinutes, 'minute')}, first run:`,
+		...targets.map((target) => `  poster-node alerts mute ${target} --for ${muteMinutes}m`),
+		...(isMember
+			? [`To stop it, run \`poster-node stop --drain\` on ${node}. Its wait for running proofs counts as downtime.`]
+			: []),
+	];
 }
 
 function subjectText({ part, node }: MaintenanceAnswer): string {

@@ -26,6 +26,8 @@ export interface SoftwareLoss {
 	readonly isStopped: boolean;
 	/** It loses at least one machine that makes WindowPoSt. */
 	readonly losesProver: boolean;
+	/** No machine is left to make WindowPoSt. */
+	readonly losesAllProvers: boolean;
 	readonly losesFullNode: boolean;
 	/** The sectors that only the lost machines serve to the others. */
 	readonly skippedSectors: number;
@@ -42,6 +44,7 @@ export interface Server {
 export const NO_LOSS: SoftwareLoss = {
 	isStopped: false,
 	losesProver: false,
+	losesAllProvers: false,
 	losesFullNode: false,
 	skippedSectors: 0,
 	unknown: [],
@@ -58,7 +61,7 @@ export const NOTHING: Absence = {
 
 export const ALL_SOFTWARE: Absence = {
 	...NOTHING,
-	software: () => ({ ...NO_LOSS, isStopped: true, losesProver: true }),
+	software: () => ({ ...NO_LOSS, isStopped: true, losesProver: true, losesAllProvers: true }),
 };
 
 export function allFullNodes({ members }: Situation): Absence {
@@ -77,13 +80,14 @@ export function serverAt(situation: Situation, address: string): Absence {
 function absenceOf(situation: Situation, loss: Loss): Absence {
 	const isLost = ({ address, namedBy }: Server): boolean => loss.includes(address, namedBy);
 	const software = memoize((miner: ActorId): SoftwareLoss => {
-		const { losesAllMachines, losesFullNode, machines } = loss.software(miner);
+		const { losesAllMachines: isStopped, losesFullNode, machines } = loss.software(miner);
 		const probed = machinesOf(situation, miner).filter(isLost);
 		if (probed.length === 0)
-			return { ...NO_LOSS, isStopped: losesAllMachines, losesProver: machines.length > 0, losesFullNode };
+			return { ...NO_LOSS, isStopped, losesProver: machines.length > 0, losesAllProvers: isStopped, losesFullNode };
 		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
-		const losesProver = losesAllMachines || !canProve || probed.some(({ proves }) => proves);
-		return { isStopped: losesAllMachines, losesProver, losesFullNode, skippedSectors, unknown };
+		const losesAllProvers = isStopped || !canProve;
+		const losesProver = losesAllProvers || probed.some(({ proves }) => proves);
+		return { isStopped, losesProver, losesAllProvers, losesFullNode, skippedSectors, unknown };
 	});
 	return { ...NOTHING, ...loss, software };
 }

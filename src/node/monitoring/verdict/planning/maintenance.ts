@@ -10,6 +10,7 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { Code } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { minersText } from '../../../../text/lists.ts';
@@ -18,6 +19,7 @@ import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/a
 import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/holders.ts';
 import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
+import { machinesOf } from '../software-machines.ts';
 import { type Absence, NOTHING } from './absence.ts';
 import { Forecast } from './forecast.ts';
 import { type Gap, gapsBetween } from './gaps.ts';
@@ -58,8 +60,10 @@ export interface MaintenanceReport {
 	readonly down: readonly string[];
 	/** Alarms that are critical or that keep a member from being counted. */
 	readonly alarms: readonly string[];
-	/** Sentences about blocks, and about what the mesh does not know. */
+	/** Sentences about blocks, the order of a restart, and what the mesh does not know. */
 	readonly notes: readonly string[];
+	/** The alarms that can page during the downtime, although the member itself is muted. */
+	readonly muteCodes: readonly Code[];
 }
 
 const MINUTE_MS = 60_000;
@@ -107,6 +111,7 @@ export async function maintenance(
 		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + recoverableSectors(summary), 0),
 		attached: attached.map(({ path }) => path.address),
 		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
+		muteCodes: muteCodesOf(forecast, miners),
 	};
 }
 
@@ -148,6 +153,10 @@ function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need |
 		.filter(losesBlocks)
 		.map(({ address }) => address);
 	if (blockless.length > 0) notes.push(`${minersText(blockless)} may lose a block that is won during the downtime.`);
+	if (miners.map(forecast.pathOf).some(needsRestartOrder))
+		notes.push(
+			'Stop the machines that make WindowPoSt first, and start them last. They skip the sectors of a machine that is down.',
+		);
 	if (endedBy?.step === 'software') {
 		const { window } = endedBy;
 		const provesItself = forecast.pathOf(window.miner).requesters().length === 0;
@@ -159,9 +168,31 @@ function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need |
 	return notes;
 }
 
-/** True if WinningPoSt needs the absent part. Its sectors are reported apart. */
+/** True if the whole program stops, and its provers read sectors from its other machines. */
+function needsRestartOrder({ situation, miner, absence }: PlannedPath): boolean {
+	if (situation.modeOf(miner) === 'active' || !absence.software(miner).isStopped) return false;
+	const machines = machinesOf(situation, miner);
+	const hasSeveral = new Set(machines.map(({ address }) => address)).size > 1;
+	return hasSeveral && machines.some(({ stores }) => stores?.length);
+}
+
+/** The mute of a code also hides other machines' faults, so a code that would only warn is left out. */
+function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]): readonly Code[] {
+	const { member, withoutFullNode, software } = absence;
+	const stopped = miners.filter((miner) => software(miner).losesAllProvers || software(miner).losesFullNode);
+	// If the sectors' storage node is down too, the alarm blames that member.
+	const skipsSectors = !member?.roles.includes('storage') && miners.some((miner) => software(miner).skippedSectors > 0);
+	const codes: Code[] = [];
+	if (stopped.length > 0 || skipsSectors) codes.push('miner-software-down');
+	if (stopped.some((miner) => pathOf(miner).attached().length > 0)) codes.push('adapter-disconnected');
+	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost');
+	return codes;
+}
+
+/** True if WinningPoSt needs the absent part, unless `soleSectors` says so already. */
 function losesBlocks(path: PlannedPath): boolean {
-	const { absence, miner, situation } = path;
+	const { absence, miner, situation, summary } = path;
+	if (summary !== undefined && soleSectorsOf(summary, absence) > 0) return false;
 	const { losesProver, losesFullNode, skippedSectors } = absence.software(miner);
 	if (losesProver || losesFullNode || skippedSectors > 0) return true;
 	const isOnlyOne = (members: readonly Member[]): boolean =>

@@ -16,6 +16,7 @@ import {
 	soleSectors,
 } from '../../observations/sectors/holders.ts';
 import { isSubmitting } from '../path/situation.ts';
+import { signersOf } from '../signers.ts';
 import type { Forecast } from './forecast.ts';
 import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
@@ -33,6 +34,8 @@ export interface Outlook extends Misfit {
 	readonly spareMs: number | null;
 	/** Those of `lostSectors` that may be lost because of the absence. */
 	readonly absentSectors: number;
+	/** The mesh would land the proofs without the miner software. */
+	readonly isCovered: boolean;
 }
 
 /** What is the same for all windows of a miner. */
@@ -41,6 +44,8 @@ interface Shortage {
 	readonly holders: readonly string[];
 	/** The chain node, submitter or adapter that it needs and lacks. */
 	readonly services: readonly Problem[];
+	/** Its mode lets the mesh send, and its sender works. */
+	readonly sends: boolean;
 }
 
 /** A request yields to the event loop after this many windows. Each miner has 48 in a day. */
@@ -54,14 +59,14 @@ export function* outlooksOf(forecast: Forecast): Generator<Outlook, void> {
 	const shortages = memoize((miner: ActorId) => shortageOf(pathOf(miner)));
 	for (const window of forecast.windows) {
 		const path = pathOf(window.miner);
-		const { holders, services } = shortages(window.miner);
+		const { holders, services, sends } = shortages(window.miner);
 		const { proving, endMs, spareMs, slowStorage, problems } = timingOf(forecast, reads, window);
 		const { lostSectors, absentSectors } = missingSectors(path, window, holders);
 		if (lostSectors > 0) problems.push('sectors-lost');
 		if (window.partitions > 0) problems.push(...services);
-		const isCovered = isSubmitting(situation, window.miner) && problems.length === 0;
+		const isCovered = sends && problems.length === 0;
 		if (window.partitions > 0 && !isCovered) problems.push(...softwareProblems(path));
-		yield { window, proving, endMs, spareMs, slowStorage, lostSectors, absentSectors, problems };
+		yield { window, proving, endMs, spareMs, slowStorage, lostSectors, absentSectors, isCovered, problems };
 	}
 }
 
@@ -132,7 +137,8 @@ function shortageOf(path: PlannedPath): Shortage {
 	if (path.needsChain() && path.inRole('chain').length === 0) services.push('no-chain');
 	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) services.push('no-submitter');
 	if (path.lacksAdapter()) services.push('no-adapter');
-	return { holders: [...holders], services };
+	const sends = isSubmitting(situation, miner) && signersOf(path).some(({ key }) => key === 'sender');
+	return { holders: [...holders], services, sends };
 }
 
 function missingSectors(
@@ -160,8 +166,9 @@ function hiddenSectors(path: PlannedPath, summary: DeadlineSummary): number {
 	const loss = absence.software(miner);
 	const losesProxy = isSubmitting(situation, miner) && (loss.losesProver || loss.skippedSectors > 0);
 	const proxied = losesProxy ? (summary.onlyProxied ?? 0) : 0;
-	// We do not know in which deadlines the program would skip them.
-	const skipped = Math.min(dueSectors(summary), skippedSectors(path));
+	// The sectors on the member's own disks are counted already. We do not know in which deadlines the others are.
+	const counted = member && hasDisks ? sectorsLostWithMachine(path.summary as MinerSummary, member.name) : 0;
+	const skipped = Math.min(dueSectors(summary), skippedSectors(path) - counted);
 	return Math.max(mounted + proxied, skipped);
 }
 

@@ -36,7 +36,11 @@ const MaintenanceQuery = z
 type Verdicts = Partial<Pick<Judgment, 'verdicts'>>;
 /** Releases before 0.4 omit the verdicts and the added keys. */
 export type PlanAnswer = Added<PlanReport, 'attached' | 'notes'> & Verdicts;
-export type MaintenanceAnswer = Added<MaintenanceReport, 'attached' | 'awaitingRecovery' | 'part' | 'notes'> & Verdicts;
+export type MaintenanceAnswer = Added<
+	MaintenanceReport,
+	'attached' | 'awaitingRecovery' | 'part' | 'notes' | 'muteCodes'
+> &
+	Verdicts;
 
 export function startPlanning(
 	{ clock, control }: Needs<'clock' | 'control'>,

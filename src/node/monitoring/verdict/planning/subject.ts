@@ -25,7 +25,7 @@ export interface SubjectRequest {
 	readonly onlyNode?: boolean | undefined;
 	readonly software?: string | undefined;
 	readonly fullNode?: string | undefined;
-	/** Limits `all` to the program or the full nodes of this miner. */
+	/** Limits `software: all` to the program of this miner. A full node often serves other miners too. */
 	readonly miner?: string | undefined;
 }
 
@@ -53,7 +53,8 @@ export function subjectOf(
 	const name = software ?? fullNode ?? 'all';
 	const chosen = miner === undefined ? miners : minersOfProgram(situation, miner);
 	if (name !== 'all') return { part, name, absence: knownServer(situation, part, name), miners };
-	return { part, name, absence: part === 'software' ? ALL_SOFTWARE : allFullNodes(situation), miners: chosen };
+	if (part === 'full-node') return { part, name, absence: allFullNodes(situation), miners };
+	return { part, name, absence: ALL_SOFTWARE, miners: chosen };
 }
 
 /**

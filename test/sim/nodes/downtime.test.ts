@@ -1,0 +1,100 @@
+/** The operator takes a part down and brings it back exactly as printed. Nothing may be lost, and nothing may page. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
+import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
+import type { World } from '../whole/world.ts';
+import { epochsOf } from './deadline-steps.ts';
+import { complete, expectAmong, SECTORS, startHealthy } from './monitored.ts';
+import { json, run } from './operator-steps.ts';
+
+const MINUTE_EPOCHS = 15;
+const { open, close } = epochsOf(2);
+const ONE: MachineLayout = { ...complete('one'), hasRecord: true, fullNodes: [-1], disks: { '/a': { 1000: [1, 3] } } };
+const STORE: MachineLayout = { name: 'curio-2', roles: ['storage'], disks: { '/b': { 1000: [2, 4] } } };
+
+function start(mode: Mode, machines: readonly MachineLayout[], caller: Layout['caller']): Promise<World> {
+	const miners = [{ id: 1000, mode, deadlines: { 2: SECTORS } }];
+	return startHealthy(machines, { miners, caller, epochMs: 60_000 / MINUTE_EPOCHS, startEpoch: open - 50 });
+}
+
+/** Curio's first machine proves. Its second runs beside the member curio-2, and only serves that member's disk. */
+async function besideCurio(mode: Mode): Promise<World> {
+	const world = await start(mode, [ONE, STORE], 'curio');
+	const [prover, store] = (world.callers[0] as Curio).machines;
+	prover.stores = ['/a'];
+	Object.assign(store, { stores: ['/b'], enablesWindowPost: false, enablesWinningPost: false });
+	await world.epochs(9);
+	return world;
+}
+
+function besideLotus(mode: Mode, more: Partial<MachineLayout>): Promise<World> {
+	const host: MachineLayout = { ...STORE, name: 'host', runs: ['miner-software', 'full-node'] };
+	return start(mode, [{ ...ONE, ...more }, host], 'lotus');
+}
+
+function serversOf(world: World, part: string): readonly { kill(): void; start(): unknown }[] {
+	if (part === '--software') return world.callers;
+	if (part === '--full-node') return world.chain.fullNodes;
+	const machine = world.machine(part);
+	const curio = part === STORE.name ? (world.callers[0] as Curio).machines.slice(1) : [];
+	return [{ kill: () => machine.switchOff(), start: () => machine.switchOn() }, ...curio];
+}
+
+async function muteAsPrinted(world: World, part: string, minutes: number): Promise<void> {
+	const answer = await run(world.machine('one'), `maintenance ${part} --minutes ${minutes}`);
+	assert.match(answer, /can be down from now/);
+	for (const [line] of answer.matchAll(/alerts mute .*/g)) await run(world.machine('one'), line);
+}
+
+async function assertNothingLost(world: World): Promise<void> {
+	await world.until('the proofs', () => world.chain.hasLanded(1000, 2), close - world.chain.height);
+	assert.deepEqual(world.chain.faults(1000), []);
+}
+
+const DOWNTIMES = [
+	['the machine of lotus-miner and its full node', 'host', () => besideLotus('shadow', { hasProxy: true })],
+	['a storage server of Curio', STORE.name, () => besideCurio('shadow')],
+	['the full node of Curio', '--full-node', () => besideCurio('standby')],
+	['an attached lotus-miner', '--software', () => besideLotus('watch', { hasAdapter: true, hasProxy: true })],
+] as const;
+
+for (const [name, part, create] of sweep(2, DOWNTIMES)) {
+	test(`the printed mutes keep the downtime of ${name} from paging`, async () => {
+		using world = await create();
+		await muteAsPrinted(world, part, 2);
+		const servers = serversOf(world, part);
+		for (const server of servers) server.kill();
+		await world.epochs(1.6 * MINUTE_EPOCHS);
+		for (const server of servers) await server.start();
+		await assertNothingLost(world);
+		const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+		assert.deepEqual(pages, []);
+	});
+}
+
+test('work on Curio that overruns pages in time, and the page starts its machines in a safe order', async () => {
+	using world = await besideCurio('shadow');
+	const curio = world.callers[0] as Curio;
+	await muteAsPrinted(world, '--software', 1);
+	for (const machine of curio.machines) machine.kill();
+	await world.epochs(MINUTE_EPOCHS - 1);
+	const { text } = await expectAmong(world, 'critical miner-software-down');
+	await world.runTo(open + 1);
+	for (const [host] of /^Fix: .*/m.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
+		await curio.machines.find((machine) => machine.host === host).start();
+		await world.epochs(4);
+	}
+	await assertNothingLost(world);
+});
+
+test('the answers for Curio give the order of a restart, and count the sectors of a server once', async () => {
+	using world = await besideCurio('shadow');
+	const node = world.machine('one');
+	const { deadlines } = await json(node, `plan --lose ${STORE.name}`);
+	assert.equal(deadlines.find(({ deadline }) => deadline === 2).lostSectors, 2);
+	assert.match(await run(node, 'maintenance --software --minutes 1'), /start them last/);
+	// Other miners may share that full node, so an answer for one miner could cost their deadlines.
+	await run(node, 'maintenance --full-node --miner f01000 --minutes 1', 2);
+});
