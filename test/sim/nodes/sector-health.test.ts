@@ -41,8 +41,8 @@ test('the alarm names the last place of the sectors, and its fix fits the cause'
 	using world = await start();
 	for (const [fault, fix] of [
 		['sector-truncated /a f01000', /^On s1, `poster-node sectors repair 1 --miner f01000` .* s-t01000-1 to \/a /],
-		['sector-unreadable /a f01000', /^On s1, .* setfacl -R -m \S+ \/a\/\{sealed,/],
-		['disk-unreadable /a', /^On s1, .* setfacl -R -m \S+ \/a\/\{sealed,/],
+		['sector-unreadable /a f01000', /^On s1, .* \/a setfacl -R -m \S+ sealed cache /],
+		['disk-unreadable /a', /^On s1, .* \/a setfacl -R -m \S+ sealed cache /],
 		['disk-emptied /a', /^On s1, `poster-node sectors repair 1 2 --miner f01000` .* s-t01000-1 to \/a /],
 		['mount-stale /a', /^Restore the mount or disk of \/a on s1/],
 	] as const) {

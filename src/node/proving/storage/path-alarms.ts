@@ -113,6 +113,6 @@ function adviceFor(
 export function permissionAdvice(node: string, path: string): string {
 	const folder = shellCommand([path]);
 	const entry = `u:${SERVICE_USER}:rX`;
-	const grant = `sudo setfacl -m ${entry} ${folder} && sudo setfacl -R -m ${entry},d:${entry} ${folder}/{sealed,cache,update,update-cache}`;
+	const grant = `sudo setfacl -m ${entry} ${folder} && sudo env -C ${folder} setfacl -R -m ${entry},d:${entry} sealed cache update update-cache`;
 	return `On ${node}, let the node's user read the sectors. For the user ${SERVICE_USER}, run \`${grant}\`. \`sudo poster-node doctor\` also checks the directories above.`;
 }

@@ -44,7 +44,7 @@ const cacheDenied = (layout: Layout, code: string): Fault => ({
 	async inject(world) {
 		const [disk] = world.machine('storage-1').disks;
 		disk.write(1100, [0], 'cache-denied');
-		return (operator) => operator.told(new RegExp(`setfacl -R -m \\S+ ${DISK}/`), () => disk.write(1100, [0]));
+		return (operator) => operator.told(new RegExp(`${DISK} setfacl -R `), () => disk.write(1100, [0]));
 	},
 });
 
