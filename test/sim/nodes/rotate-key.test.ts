@@ -188,3 +188,16 @@ test('a home from an older backup comes back with an invitation or with a copy o
 	await b.start();
 	await world.until('b has the roster', async () => (await b.get('/mesh-key')).meshKey?.generation === 2);
 });
+
+test('a member that has never run raises no alarm for the key that it lacks', async () => {
+	const machines = ['op', 'away', 'new'].map((name) => ({ name, roles: ['bootstrap'] as const }));
+	using world = await World.create({ ...TIMING, miners: [{ id: 1000, mode: 'shadow', deadlines: {} }], machines });
+	const [op, away] = world.machines;
+	for (const machine of [op, away]) await machine.start();
+	await world.epochs(5);
+	away.kill();
+	await rotate(world, 0);
+	await missesKey(world, op, away, /lacks mesh key/);
+	const subjects = (await alarmsOf(op, 'mesh-key-missing')).map(({ subject }) => subject);
+	assert.deepEqual(subjects, ['away']);
+});

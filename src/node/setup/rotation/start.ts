@@ -16,6 +16,8 @@ import { bytes, count, list } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { isJoining } from '../../monitoring/observations/members/members.ts';
+import { PROFILE } from '../../monitoring/observations/members/profile.ts';
 import { KeylessResponse } from '../join/messages.ts';
 import { Keyring } from './keyring.ts';
 import { keyAlarms, type MeshKeyReport } from './report.ts';
@@ -150,7 +152,8 @@ class Rotation {
 		// The operator must hear of a member before even a short grace period ends.
 		const leftMs = (meshKey?.graceEndsMs ?? 0) - clock.wallMs();
 		const lateAt = clock.now() + (leftMs > 0 ? Math.min(KEY_LATE_MS, leftMs / 2) : KEY_LATE_MS);
-		const lacking = members.filter(({ hasKey }) => !hasKey);
+		const joining = this.#joiningNames();
+		const lacking = members.filter(({ hasKey, name }) => !hasKey && !joining.includes(name));
 		this.#lateAt = new Map(lacking.map(({ name }) => [name, Math.min(lateAt, this.#lateAt.get(name) ?? lateAt)]));
 		const isLate = (name: string): boolean => (this.#lateAt.get(name) ?? lateAt) <= clock.now();
 		this.#hadPeer ||= mesh.peers().length > 0;
@@ -215,6 +218,13 @@ class Rotation {
 		if (!(isShared || hasWaited) || !(await this.#keyring.putInUse())) return;
 		log.info({ generation: meshKey.generation }, 'this node now uses the new mesh key');
 		this.apply();
+	}
+
+	/** These members get the key when they first run. */
+	#joiningNames(): readonly string[] {
+		const { core, values } = this.#node;
+		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
+		return core.members().flatMap((member) => (isJoining(member, profiles.get(member.id)) ? member.name : []));
 	}
 
 	#holders(): ReadonlySet<NodeId> {
