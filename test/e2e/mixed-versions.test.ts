@@ -16,7 +16,7 @@ import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts'
  */
 const RELEASES = [
 	...RELEASED_SOURCES,
-	...(['0.5', '0.6', '0.7', '0.8', '0.9'] as const).map((one) => releasedSource(one)),
+	...(['0.5', '0.6', '0.7', '0.8', '0.9', '0.10'] as const).map((one) => releasedSource(one)),
 ].map((source, i) => ({
 	...source,
 	miner: 1101 + i,

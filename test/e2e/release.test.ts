@@ -12,13 +12,20 @@ import { openHome } from '../../src/node/base/home/home.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
-import { assertReleasedJson, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASES } from '../support/release.ts';
+import {
+	assertReleasedJson,
+	RELEASE_0_7,
+	RELEASE_0_8,
+	RELEASE_0_9,
+	RELEASE_0_10,
+	RELEASES,
+} from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
 const TRUST_TEST_KEY = import.meta.resolve('../support/fakes/published-test-key.ts');
-/** These need a whole demo, a benchmark, a ban or a miner's repo. Their own tests call `assertReleasedJson`. */
-const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift', 'evaluate'];
+/** These need a whole demo, a benchmark, a ban, a miner's repo or a new machine. Their own tests call `assertReleasedJson`. */
+const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift', 'evaluate', 'start --bootstrap'];
 const STOPPING_ROUTES = ['POST /stop', 'POST /drain'];
 
 test('the interface of every release', async (t) => {
@@ -46,6 +53,21 @@ test('the interface of every release', async (t) => {
 			(await onHome('status')).verdicts.some(({ independent }) => independent),
 		);
 		await onHome('alerts show');
+		moreOutputs.push(outputs);
+	});
+
+	await t.test('the miner software stops, and the mesh borrows a key', async (t) => {
+		const { curio, start, outputs, onHome } = await unpackHome(t, RELEASE_0_10);
+		curio.close();
+		await start();
+		for (const key of ['isInGrace', 'outage']) {
+			await eventually(`an incident has ${key}`, async () =>
+				(await onHome('status')).meshAlarms.some((incident) => key in incident),
+			);
+			await onHome('alerts show');
+		}
+		await onHome('mode --borrow', 'f01004', 'active');
+		await onHome('mode');
 		moreOutputs.push(outputs);
 	});
 

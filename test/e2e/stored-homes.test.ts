@@ -11,7 +11,8 @@ import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-num
 import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
-import { RELEASE_0_8, RELEASE_0_9, RELEASES } from '../support/release.ts';
+import { freePort } from '../support/free-port.ts';
+import { assertReleasedJson, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10, RELEASES } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
@@ -26,7 +27,7 @@ const STORED = RELEASES.flatMap((release) =>
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, async (t) => {
-		const { stored, folder, cluster, node, pushed, start, onHome } = await unpackHome(t, release, source);
+		const { stored, folder, cluster, node, curio, pushed, start, onHome } = await unpackHome(t, release, source);
 		await start();
 		const firstVersion = (cid) => Object.values(pushed).find((versions) => versions.includes(cid))?.[0];
 		/** Skips a check of something that this release did not store. */
@@ -68,6 +69,16 @@ for (const [release, source] of STORED) {
 			assert.partialDeepStrictEqual(rows, stored.history);
 		});
 
+		await keeps('events', 'past events', async () => {
+			assert.partialDeepStrictEqual((await onHome('history')).events, stored.events);
+		});
+
+		await keeps('curio', "miner software's token, and probes with it", async () => {
+			const token = await readFile(join(node.home.paths.root, stored.curio.tokenFile), 'utf8');
+			await eventually('Curio is probed', async () => curio.authorizations.length > 0);
+			assert.equal(curio.authorizations[0], `Bearer ${token.trim()}`);
+		});
+
 		await keeps('blocks', 'blocks', async () => {
 			assert.deepEqual((await onHome('blocks')).rows, stored.blocks);
 		});
@@ -97,9 +108,12 @@ for (const [release, source] of STORED) {
 			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
 			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
 			const message = stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message;
+			await eventually('the stored message is pushed', async () => firstVersion(message) === message);
+			// A message that failed is pending again on the new chain, and has the lower nonce.
+			const first = stored.events?.find(({ kind }) => kind === 'message-failed')?.id ?? message;
 			await eventually(
-				'the stored message is pushed',
-				async () => firstVersion((await claim())?.submission?.cid) === message,
+				'the claim shows its first message',
+				async () => firstVersion((await claim())?.submission?.cid) === first,
 			);
 		});
 
@@ -123,12 +137,14 @@ for (const [release, source] of STORED) {
 			];
 			// The new devnet has not funded the stored sender keys.
 			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
+			// The machine that waits to join has no mesh key yet.
+			const keyless = stored.byAddress && `mesh-key-missing ${stored.byAddress.waiting.folder}`;
 			const incidents = Object.values<{ code: string }>(release.read('home').incidents ?? {}).map(({ code }) => code);
 			const raised = async () =>
 				(await onHome('status')).alarms
 					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents].includes(code))
 					.map(({ code, subject }) => `${code} ${subject}`)
-					.filter((alarm) => !unfunded.includes(alarm));
+					.filter((alarm) => !unfunded.includes(alarm) && alarm !== keyless);
 			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
 			assert.deepEqual(new Set(await raised()), new Set(losses));
 		});
@@ -139,7 +155,13 @@ for (const [release, source] of STORED) {
 
 		await t.test('signs a roster change with its last operator key', async () => {
 			const spare = 'operators' in stored ? ['--operator-key', join(folder, 'spare.key')] : [];
-			await onHome('roster set', 'all-in-one', '--slots', '2', ...spare);
+			const change = () => onHome('roster set', 'all-in-one', '--slots', '2', ...spare);
+			// Another member may have a newer roster than the backup. None will return, so we do what the error advises.
+			if (source === 'backup' && stored.roster.peers.length > 1) {
+				await assert.rejects(change(), /home-restored/);
+				await rm(join(node.home.paths.root, 'restored'));
+			}
+			await change();
 			assert.equal((await node.status()).rosterVersion, stored.roster.version + 1);
 		});
 
@@ -238,6 +260,40 @@ test('the stored prover of release 0.9, whose last proof failed, serves lotus-mi
 
 	await rm(held);
 	await eventually('the worker registers', async () => lotusMiner.worker('window') !== undefined);
+});
+
+test('the homes of release 0.10 that join by address accept their first command again', async (t) => {
+	const { stored, folder, cluster, node, start } = await unpackHome(t, RELEASE_0_10);
+	const { flags, joined, waiting } = stored.byAddress;
+	await start();
+	/** Returns the first line that the member prints, once the first node sees it under its stored identity. */
+	const startAgain = async ({ folder: name, id }) => {
+		const command = ownCommand(
+			...['start', '--json', '--home', join(folder, name)],
+			...['--bootstrap', String(node.addresses[0]), '--name', name, ...flags],
+		);
+		const member = await cluster.processes.start(name, command, { ...process.env, ...NOTHING_TO_DISCOVER });
+		const printed = JSON.parse(await member.firstLine);
+		assert.equal(printed.id, id);
+		await eventually(`${name} is up`, async () =>
+			includes((await node.control.get('/nodes')).nodes, [{ id, state: 'up' }]),
+		);
+		return printed;
+	};
+
+	await t.test('the member follows its edited config, and not the repeated flag', async () => {
+		const { root, config } = (await openHome(join(folder, joined.folder))).paths;
+		// The recorded ports may be in use.
+		const port = await freePort();
+		await writeFile(config, (await readFile(config, 'utf8')).replace('23504', String(port)));
+		for (const file of ['addresses.txt', 'known-addresses.txt']) await rm(join(root, file));
+		const { addresses } = await startAgain(joined);
+		assert.deepEqual(addresses, [`/ip4/127.0.0.1/tcp/${port}/p2p/${joined.id}`]);
+	});
+
+	await t.test('the machine that was admitted while it was stopped joins', async () => {
+		assertReleasedJson('start --bootstrap', await startAgain(waiting));
+	});
 });
 
 function includes(actual: unknown, expected: unknown): boolean {

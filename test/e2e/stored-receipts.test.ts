@@ -14,9 +14,9 @@ for (const release of RELEASES.filter((one) => 'receipts' in one.read('home'))) 
 
 		await eventually('the ended incident is resolved', async () => sent('resolved').some(({ id }) => id === ended.id));
 		if (grown !== undefined) {
-			await eventually('the grown harm is sent', async () =>
-				sent('firing').some(({ code, subject }) => code === grown.code && subject === grown.subject),
-			);
+			const find = () => sent('firing').find(({ code, subject }) => code === grown.code && subject === grown.subject);
+			await eventually('the grown harm is sent', async () => find() !== undefined);
+			if (grown.severity !== undefined) assert.equal(find().severity, grown.severity);
 		}
 		if (failed !== undefined) {
 			await eventually('the failure of monitoring is resolved', async () =>

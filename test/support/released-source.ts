@@ -14,6 +14,7 @@ const COMMITS = {
 	'0.7': 'b9a77c9f',
 	'0.8': '4c7d66c1',
 	'0.9': '20cf2d68',
+	'0.10': '70d5ed3d',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({

@@ -14,6 +14,7 @@ import { openHome } from '../../src/node/base/home/home.ts';
 import { type CliResult, NOTHING_TO_DISCOVER } from './cli.ts';
 import { alertReceiver } from './fakes/alert-receiver.ts';
 import { FullNodeProxy } from './fakes/full-node-proxy.ts';
+import { dispatch, jsonServer } from './fakes/json-server.ts';
 import { PATIENCE_MS } from './mesh-bench.ts';
 import type { Release } from './release.ts';
 import { until } from './until.ts';
@@ -21,6 +22,7 @@ import { until } from './until.ts';
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
 const MOVED_SERVER = import.meta.resolve('./fakes/moved-server.ts');
 const RECORDED_RECEIVER = 'http://127.0.0.1:23506';
+const RECORDED_CURIO = 'http://127.0.0.1:23505';
 export const HELD_PROVER = join(import.meta.dirname, 'fakes/held-prover.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
@@ -54,6 +56,8 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		for (const key of NOT_IN_BACKUP) delete stored[key];
 		if (stored.restoredIncident) stored.incidents = { 'its losses': stored.restoredIncident };
 	}
+	// The other members do not run, and their ports may be in use.
+	if (stored.byAddress) await rm(join(folder, 'home/known-addresses.txt'), { force: true });
 	const node = cluster.add('stored', await openHome(join(folder, 'home')));
 	const editConfig = async (edit: (text: string) => string) =>
 		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
@@ -69,10 +73,12 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	// Only the ports and the directory change: the recorded ones may be in use.
 	const { port } = new URL(fullNode.url);
 	const receiver = await alertReceiver(t);
+	const curio = stored.curio && (await recordedCurio(t, stored.curio.info));
+	if (curio) await editConfig((text) => text.replace(RECORDED_CURIO, curio.url));
 	await editConfig((text) =>
 		text
 			.replace(/2350[1-4]/g, '0')
-			.replace(/2350[05]/, port)
+			.replace(/2350[05]/g, port)
 			.replaceAll(RECORDED_RECEIVER, receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
@@ -104,7 +110,33 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			return sectors !== null && chain === 'following';
 		});
 	};
-	return { stored, folder, cluster, node, receiver, pushed, editConfig, start, outputs, record, cli, run, onHome };
+	return {
+		stored,
+		folder,
+		cluster,
+		node,
+		receiver,
+		curio,
+		pushed,
+		editConfig,
+		start,
+		outputs,
+		record,
+		cli,
+		run,
+		onHome,
+	};
+}
+
+/** A Curio that gives the recorded answer to `Info`, and notes the authorization header of each call. */
+async function recordedCurio(t: TestContext, info: object) {
+	const authorizations: string[] = [];
+	const server = await jsonServer((call, { headers }) => {
+		authorizations.push(headers.authorization);
+		return dispatch('Filecoin', { Info: () => info }, call);
+	});
+	t.after(() => server.close());
+	return { ...server, authorizations };
 }
 
 /** Runs one command at a time in a single process, because loading the CLI costs more than most commands. */

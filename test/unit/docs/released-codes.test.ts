@@ -16,6 +16,9 @@ for (const release of RELEASES.filter((one) => one.has('codes'))) {
 		release.assertKept('reasons not to claim', codes.whyNotUs, unionOf('WaitReason'));
 		release.assertKept('reasons not to send', codes.whyNoMessage, literalsIn(sourceOf('src/core/**/*.ts')));
 		release.assertKept('decisions', codes.decisions, unionOf('DecisionName'));
+		if (codes.meshWaits === undefined) return;
+		const waits = literalsIn(sourceOf('src/node/operations/control/*.ts'));
+		release.assertKept('reasons why the mesh waits', codes.meshWaits, waits);
 	});
 
 	test(`the documented errors of ${release.name} exist and keep their exit codes`, () => {
