@@ -78,6 +78,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		miners,
 		modeOf: () => 'active',
 		hasSender: () => true,
+		standbyEpochs: () => undefined,
 		isBorrowed: () => false,
 		rescueMeansOf: () => undefined,
 		setupOf: () => UNKNOWN_SETUP,

@@ -49,7 +49,7 @@ export function situations(
 			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
 			gather = { ms: percentile(times, 50), untilMs: clock.now() + PLAN_GATHER_MS };
 		}
-		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
+		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry)]));
 		// By kind, miner and close. It is filled on first use, because many snapshots never need it.
 		let storedProofs: Map<string, StoredResult[]> | undefined;
 		const evidenceByAddress = Map.groupBy(values.list(EVIDENCE), ({ subject }) => subject);
@@ -68,7 +68,11 @@ export function situations(
 			members: listed,
 			incidents,
 			miners: minerIds(roster()),
-			modeOf: (miner) => modeOf.get(miner) ?? 'active',
+			modeOf: (miner) => modeOf.get(miner)?.mode ?? 'active',
+			standbyEpochs: (miner) => {
+				const setting = modeOf.get(miner);
+				return setting?.mode === 'standby' ? setting.beforeCloseEpochs : undefined;
+			},
 			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
 			isBorrowed: (miner) => roster().miners.some((entry) => entry.miner === miner && modes.of(entry).borrowed),
 			rescueMeansOf: rescueMeansIn(values),

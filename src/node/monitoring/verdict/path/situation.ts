@@ -30,6 +30,8 @@ export interface Situation {
 	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
 	readonly gatherMs: number;
 	modeOf(miner: ActorId): MinerMode['mode'];
+	/** How long before the close the miner's standby mode sends. Undefined in the other modes. */
+	standbyEpochs(miner: ActorId): number | undefined;
 	hasSender(miner: ActorId): boolean;
 	isBorrowed(miner: ActorId): boolean;
 	readonly rescueMeansOf: RescueMeansOf;

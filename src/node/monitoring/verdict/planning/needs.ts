@@ -118,8 +118,9 @@ function sendEpoch({ situation, software, pathOf }: Forecast, window: Window, me
 	const path = pathOf(window.miner);
 	const mode = situation.modeOf(window.miner);
 	const isSoftwareDown = SOFTWARE.some((part) => path.faults(part).length > 0);
-	if (mode === 'standby' && isSoftwareDown)
-		return Math.max(meshEnd, standbySendEpoch(window, limits.standbyEpochs, 'usual'));
+	const standbyEpochs = situation.standbyEpochs(window.miner);
+	if (standbyEpochs !== undefined && isSoftwareDown)
+		return Math.max(meshEnd, standbySendEpoch(window, standbyEpochs, 'usual'));
 	const sendsMeshProofs = mode === 'active' || path.requesters().length > 0;
 	return Math.max(window.open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));
 }
