@@ -16,14 +16,21 @@ import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
 import { currentExtension, extensionsWith } from './extensions/index.ts';
-import { type Pace, type RequestOutcome, requestOutcome, requestProgress, requestsEndMs } from './leases/index.ts';
+import {
+	type Pace,
+	type RequestOutcome,
+	requestOutcome,
+	requestProgress,
+	requestsEndMs,
+	timelyProofs,
+} from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
 import { awaitedSkips, bestResult, isReopened, replicasOf } from './proofs/index.ts';
 import { alarmFacts, currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
 import { giveUpsOf, holdersOf, holdingsOf, type MemberGiveUp, mayGiveUp } from './sectors/index.ts';
 import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
-import { isDead, pendingMessages } from './submission/index.ts';
+import { isDead, pendingMessages, standbyEpoch } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
 export { type Demand, type Fit, fitProofs, type Slot } from './slots/index.ts';
@@ -224,6 +231,20 @@ export class CoreReader {
 	/** The time until the last of these requests is proven, in the best case. */
 	requestsEndMs(works: readonly WorkId[], paces: readonly Pace[]): number {
 		return this.#read((state) => requestsEndMs(state, works, paces));
+	}
+
+	/** The partitions that close by `lastClose` and lack a proof, but will get it before the safety margin. */
+	timelyProofs(lastClose: number): readonly WorkId[] {
+		return this.#read((state) => timelyProofs(state, lastClose));
+	}
+
+	/** The epoch from which standby mode sends the partition's proof. -Infinity in the other modes. */
+	standbyEpoch(work: WorkId): number {
+		return this.#read((state) => {
+			const partition = state.partitions.get(work);
+			if (partition === undefined) return -Infinity;
+			return standbyEpoch(state, partition, state.chain.views.get(partition.item.miner));
+		});
 	}
 
 	/** The verified proofs that wait for a better one, with the skipped sectors that they wait for. */

@@ -1,4 +1,4 @@
-/** When standby mode sends a proof. `whyModeHolds` in the core decides which turn a partition has. */
+/** When standby mode sends a proof. `standbyEpoch` in the core chooses the turn, and can end the last one's wait earlier. */
 import { limits } from './limits.ts';
 
 /**

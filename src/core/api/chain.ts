@@ -42,6 +42,8 @@ export interface SoftwareView {
 	readonly partitionsPerMessage: number;
 	/** It runs, but cannot read these sectors, so its proofs will skip them. */
 	readonly unreadable: Bitfield;
+	/** Its probes show that it can send no proof at all. */
+	readonly isDown?: boolean;
 }
 
 /** One miner's state at one head. It replaces the miner's previous view. */

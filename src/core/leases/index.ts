@@ -29,3 +29,4 @@ export { resetClaims } from './reset.ts';
 export { leaseReaders } from './restore.ts';
 export { scheduleJobs } from './scheduler.ts';
 export { createLeasesState, forgetClaim, type LeasesState } from './state.ts';
+export { timelyProofs } from './timely-proofs.ts';

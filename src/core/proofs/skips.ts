@@ -86,14 +86,21 @@ export interface Hold {
 /**
  * Why and until when submitters hold the best result, or null if they do not. After an objection they wait longer, for
  * the better proof. A few arriving sectors are not worth a risk to the partition. So that wait ends earlier, and at
- * once if messages are slow to land.
+ * once if messages are slow to land. A hold lasts at least until `modeEpoch`, before which the miner's mode sends nothing.
  */
-export function holdOf(state: HoldContext, partition: Partition, isLandingSlow: boolean): Hold | null {
+export function holdOf(
+	state: HoldContext,
+	partition: Partition,
+	isLandingSlow: boolean,
+	modeEpoch: number,
+): Hold | null {
 	const { kind, close } = partition.item;
 	if (kind !== 'post' || partition.posted) return null;
 	// Use the head epoch: a lagging view might reach this epoch only after the close.
-	const hold = (reason: Hold['reason'], epochs: number): Hold | null =>
-		isEpochReached(state, close - epochs) ? null : { until: epoch(close - epochs), reason };
+	const hold = (reason: Hold['reason'], epochs: number): Hold | null => {
+		const until = Math.max(close - epochs, modeEpoch);
+		return isEpochReached(state, until) ? null : { until: epoch(until), reason };
+	};
 	const skipped = awaitedSkips(state, partition);
 	const reopened = isReopened(state, partition);
 	if (awaitsOnlyArrivals(state, partition, skipped)) {

@@ -7,6 +7,7 @@ import type { Partition } from '../deadlines/index.ts';
 import { type Hold, holdOf } from '../proofs/index.ts';
 import { gasAtStake } from './fallback.ts';
 import { firstSeen, pendingMessages } from './messages.ts';
+import { standbyEpoch } from './modes.ts';
 import type { Uses } from './state.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
@@ -14,6 +15,7 @@ export function currentHold(
 	state: Uses<
 		| 'roster'
 		| 'extensions'
+		| 'partitions'
 		| 'manifests'
 		| 'holdings'
 		| 'refusals'
@@ -25,7 +27,8 @@ export function currentHold(
 	view: ChainView | undefined,
 	partition: Partition,
 ): Hold | null {
-	const hold = holdOf(state, partition, view !== undefined && isLandingSlow(state, view));
+	const isSlow = view !== undefined && isLandingSlow(state, view);
+	const hold = holdOf(state, partition, isSlow, standbyEpoch(state, partition, view));
 	return hold === null || (view !== undefined && isPriceEscaping(state, view, partition)) ? null : hold;
 }
 

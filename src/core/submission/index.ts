@@ -17,6 +17,7 @@ export {
 	viewEpoch,
 } from './messages.ts';
 export { detectMissed, isMissed, onLookedBack } from './missed.ts';
+export { standbyEpoch } from './modes.ts';
 export { applyMpool, onPushed } from './mpool.ts';
 export { onRecoverable, onRecoveryStatement, retireRecoveries } from './recoveries.ts';
 export { submissionReaders } from './restore.ts';

@@ -9,7 +9,11 @@ import { manifestOf, type Partition, partitionsIn } from '../deadlines/index.ts'
 import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
 import { givenUp } from '../sectors/index.ts';
-import type { SubmissionContext } from './state.ts';
+import type { Uses } from './state.ts';
+
+type StandbyContext = Uses<
+	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections'
+>;
 
 /** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
 const UNKNOWN_SOFTWARE: SoftwareView = { partitionsPerMessage: 3, unreadable: Bitfield.empty };
@@ -27,7 +31,7 @@ export function isBorrowed({ mode }: ChainView): boolean {
 }
 
 /** Why the miner's mode forbids a message for the partition now, or null. */
-export function whyModeHolds(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+export function whyModeHolds(state: StandbyContext, partition: Partition, view: ChainView): string | null {
 	const { mode, pendingPosts } = view;
 	if (mode?.mode === 'unknown') return 'mode-unknown';
 	if (mode?.mode === 'watch') return 'watch';
@@ -35,22 +39,36 @@ export function whyModeHolds(state: SubmissionContext, partition: Partition, vie
 	if (mode?.mode !== 'standby') return null;
 
 	const { item } = partition;
-	const isReached = (turn: StandbyTurn, earlierBy = 0): boolean =>
-		isEpochReached(state, standbySendEpoch(item, mode.beforeCloseEpochs, turn) - earlierBy);
-	const turn = standbyTurn(state, partition, view);
-	if (turn === 'first' && isReached('first')) return null;
-	if (!isReached('usual')) return 'standby';
 	const isPending = pendingPosts?.has(item.partition) === true;
-	if (turn === 'last' && !isReached('last', signingEpochs(state, partition)))
+	if (!isEpochReached(state, standbyEpoch(state, partition, view))) {
+		if (!isEpochReached(state, standbySendEpoch(item, mode.beforeCloseEpochs, 'usual'))) return 'standby';
 		return isPending ? 'pending-elsewhere' : 'batch-incomplete';
+	}
+	if (standbyTurn(state, partition, view) === 'first') return null;
 	// Near the close, the risk of a collision is better than a miss.
 	if (isEpochReached(state, item.close - limits.hurryEpochs)) return null;
 	if (pendingPosts === undefined) return 'no-pool';
 	return isPending ? 'pending-elsewhere' : null;
 }
 
+/** The epoch at which the partition's turn begins, as things stand. -Infinity if it has no turn to wait for. */
+export function standbyEpoch(state: StandbyContext, partition: Partition, view: ChainView | undefined): number {
+	const { item, posted } = partition;
+	if (view?.mode?.mode !== 'standby' || item.kind !== 'post' || posted) return -Infinity;
+	const { beforeCloseEpochs } = view.mode;
+	const turn = standbyTurn(state, partition, view);
+	const epoch = standbySendEpoch(item, beforeCloseEpochs, turn);
+	if (turn !== 'last') return epoch;
+	// A stopped program may be restarted and land its whole batch, so we still wait. If it is not back at the safety
+	// margin, it can hardly start and prove in time. The remaining epochs are then worth more for landing our messages.
+	const isGone = view.software?.isDown === true && !view.pendingPosts?.has(item.partition);
+	const lastEpoch = epoch - signingEpochs(state, partition);
+	const waitEnd = isGone ? Math.min(lastEpoch, item.close - limits.marginEpochs) : lastEpoch;
+	return Math.max(standbySendEpoch(item, beforeCloseEpochs, 'usual'), waitEnd);
+}
+
 /** The further epochs that the deadline needs if many of its proofs have waited until the end. */
-function signingEpochs(state: SubmissionContext, { item }: Partition): number {
+function signingEpochs(state: StandbyContext, { item }: Partition): number {
 	const waiting = partitionsIn(state, item.key).filter((other) => !other.posted && bestResult(state, other) !== null);
 	return Math.floor(waiting.length / MESSAGES_PER_EPOCH);
 }
@@ -63,7 +81,7 @@ function signingEpochs(state: SubmissionContext, { item }: Partition): number {
  * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three per
  * message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
  */
-function standbyTurn(state: SubmissionContext, partition: Partition, view: ChainView): StandbyTurn {
+function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
 	const { partitionsPerMessage, unreadable } = view.software ?? UNKNOWN_SOFTWARE;
 	const { item } = partition;
 	const batch = partitionsIn(state, item.key)
@@ -80,7 +98,7 @@ function standbyTurn(state: SubmissionContext, partition: Partition, view: Chain
  * True if the mesh's proof is about as complete as the software's can be. A message in the last epochs may fail to land,
  * and a few sectors are not worth that risk to whole partitions.
  */
-function canReplace(state: SubmissionContext, partition: Partition, unreadable: Bitfield): boolean {
+function canReplace(state: StandbyContext, partition: Partition, unreadable: Bitfield): boolean {
 	if (bestResult(state, partition) !== null)
 		return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
 	// A partition that the software cannot prove either needs no replacement.

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { type MinerLayout, range, sectorsOf } from '../whole/layout.ts';
 import { CHALLENGE, DUE } from '../whole/plan.ts';
 import { World } from '../whole/world.ts';
-import { complete, layoutOf } from './monitored.ts';
+import { incidentsOf } from './deadline-steps.ts';
+import { complete, expectNone, layoutOf } from './monitored.ts';
 
 const EPOCH_MS = 30_000;
 
@@ -24,13 +25,30 @@ async function assertAllLand(world: World): Promise<void> {
 	}
 }
 
-test('three staggered miners that just fit into one slot all land', async () => {
+/** The last proof runs from 24 to 14 epochs before its close. */
+async function threeStaggeredMiners(): Promise<World> {
 	const miners = [4, 3, 3].map((partitions, i) => minerOf(1000 + i, partitions, { periodOffset: 17 * i }));
 	const machines = [{ ...complete('one'), disks: disksOf(miners) }];
 	const timing = { epochMs: 10_000, proveMs: 100_000, startEpoch: CHALLENGE - 16 };
-	using world = await World.create(layoutOf(machines, { miners, ...timing }));
+	const world = await World.create(layoutOf(machines, { miners, ...timing }));
 	await world.machine('one').start();
+	return world;
+}
+
+test('three staggered miners that just fit into one slot all land, without a page', async () => {
+	using world = await threeStaggeredMiners();
 	await assertAllLand(world);
+	await expectNone(world, 1);
+});
+
+test('a proof that was on schedule pages before the safety margin if it takes too long', async () => {
+	using world = await threeStaggeredMiners();
+	const { close } = world.chain.deadline(1002, DUE);
+	await world.runTo(close - 28);
+	world.machine('one').hardware.proveMs *= 3;
+	await world.runTo(close - 8);
+	const incidents = await incidentsOf(world.machine('one'), 'deadline-at-risk');
+	assert.partialDeepStrictEqual(incidents, [{ severity: 'critical', miners: ['f01002'] }]);
 });
 
 test('when two attached miners no longer fit into the slots, one goes back to Lotus in time', async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
-import { epochsOf, metricOf, TIMING } from './deadline-steps.ts';
+import { epochsOf, incidentsOf, metricOf, TIMING } from './deadline-steps.ts';
 import { complete } from './monitored.ts';
 
 const MINER = 1000;
@@ -57,14 +57,58 @@ test('the mesh overtakes a slow batch if it can prove all of it, and leaves the 
 	assert.deepEqual(world.chain.faults(MINER), []);
 });
 
-test('beside a dead program, the mesh lands all that it can prove', async () => {
+test('beside a program that answers but sends nothing, the mesh lands all that it can prove', async () => {
 	// One partition is unreadable and every fourth is half readable, so all 19 messages wait until the end.
 	const unread = [2, 3, 10, 18, 26, 34];
 	using world = await standBy('lotus', 20, unread, 10);
 	await world.runTo(challenge);
-	world.callers[0].kill();
+	world.callers[0].isMute = true;
 	await world.runTo(close + 1);
 	assert.deepEqual(world.chain.faults(MINER), unread);
+});
+
+test('beside a dead program, waiting proofs land before the last epochs', async () => {
+	using world = await standBy('lotus', 3, [4, 5], 10);
+	await world.runTo(challenge);
+	world.callers[0].kill();
+	await world.runTo(close - 4);
+	assert.deepEqual(postedOf(world), [0, 1]);
+});
+
+test('a dead program that is restarted late still lands its whole batch', async () => {
+	using world = await standBy('lotus', 3, [4, 5], 6);
+	await world.runTo(challenge);
+	world.callers[0].kill();
+	await world.runTo(close - 13);
+	await world.callers[0].start();
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), []);
+});
+
+test('beside a dead program, `maintenance` keeps the submitter until the epoch of `--before-close`', async () => {
+	using world = await standBy('lotus', 1, [], 10);
+	const node = world.machine('one');
+	await world.runTo(challenge);
+	assert.equal((await node.cli('mode', 'f01000', 'standby', '--before-close', '10')).code, 0);
+	world.callers[0].kill();
+	await world.runTo(challenge + 25);
+	const { interval } = await node.get('/maintenance?node=one&minutes=10');
+	await world.epochs(Math.ceil(interval.startInMs / TIMING.epochMs));
+	assert.deepEqual(postedOf(world), [0]);
+});
+
+test('a held proof is sent at the epoch that its alarm and its claim name', async () => {
+	using world = await standBy('lotus', 2, [3], 99);
+	const node = world.machine('one');
+	await world.runTo(close - 22);
+	const { claims } = await node.get('/claims');
+	const { heldUntil } = claims.find(({ partition }) => partition === 1).result;
+	await world.runTo(heldUntil - 1);
+	assert.match((await incidentsOf(node, 'proof-held'))[0].detail, new RegExp(`held until epoch ${heldUntil},`));
+	assert.deepEqual(await incidentsOf(node, 'deadline-at-risk'), []);
+	assert.deepEqual(postedOf(world), []);
+	await world.runTo(heldUntil + 2);
+	assert.equal(await metricOf(node, 'poster_decisions_total', /decision="sign"/), 2);
 });
 
 test('giving up the sectors that the mesh cannot read ends the wait of their neighbours', async () => {

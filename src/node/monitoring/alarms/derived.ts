@@ -4,8 +4,8 @@
  * Invariant: a node without a full node reports no deadline as at risk, because it cannot see whether a proof has
  * landed.
  *
- * Example: a partition has no proof 20 epochs before its close, so `deadline-at-risk` says "No proof exists yet." The
- * alarm ends when the proof lands, or when `deadline-missed` replaces it a few epochs after the close.
+ * Example: nobody is proving a partition 20 epochs before its close, so `deadline-at-risk` says "No proof exists yet."
+ * The alarm ends when the proof lands, or when `deadline-missed` replaces it a few epochs after the close.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -42,7 +42,7 @@ export interface OwnStatus {
 	readonly explainLate?: (work: WorkId) => Explanation | undefined;
 	/** True if the proof landed in the deadline's last tipset, which `posted` does not show yet. */
 	readonly hasJustLanded?: ((work: WorkId) => boolean) | undefined;
-	/** True while the mesh has the proof, and its own message is not overdue. */
+	/** True while the mesh has the proof or will have it in time, and its own message is not overdue. */
 	readonly isOnSchedule?: (item: ItemView) => boolean;
 	/** True if no sector of the partition has a usable copy. */
 	readonly isUnreadable?: (partition: Alarm['facts']) => boolean;

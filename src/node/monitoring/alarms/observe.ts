@@ -56,6 +56,7 @@ export function observations(
 		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
 		const isLate = overdueFilter(state().explainLate);
 		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
+		sendTimes.update();
 		const all = withDerivedAlarms({
 			...view,
 			...state(),

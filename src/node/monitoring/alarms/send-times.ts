@@ -1,8 +1,9 @@
 /**
- * Tells a late proof from one that the mesh keeps back on purpose, in standby mode or as a held proof.
+ * Tells a late proof from one that the mesh will send in time. It may keep a finished proof back on purpose, in standby
+ * mode or as a held proof. Or its slots may be busy, and still finish before the safety margin.
  *
- * Invariant: such a proof is late only once its message should have landed. A partition without a proof is never on
- * schedule.
+ * Invariant: such a proof is late only once its message should have landed. A missing proof that has fallen behind stays
+ * late, because the end of its alarm would look like a repair.
  *
  * Example: a deadline closes at epoch 100, and standby mode sends 15 epochs before that. The finished proof is on
  * schedule up to epoch 89, and late from 90.
@@ -16,25 +17,41 @@ import { limits } from '../../../domain/limits.ts';
 /** The time that a message needs to land. */
 const SENDING_EPOCHS = 5;
 
-export class SendTimes {
-	readonly #core: Pick<CoreReader, 'epoch' | 'chainView'>;
-	/**
-	 * The last epoch in which each proof was seen to be held. Its `heldUntil` will not do, because a hold can end early.
-	 */
-	readonly #held = new Map<WorkId, number>();
+type Core = Pick<CoreReader, 'epoch' | 'chainView' | 'standbyEpoch' | 'timelyProofs'>;
 
-	constructor(core: Pick<CoreReader, 'epoch' | 'chainView'>) {
+export class SendTimes {
+	readonly #core: Core;
+	/** The last epoch in which each proof was kept back. Its planned epoch will not do, because a wait can end early. */
+	readonly #held = new Map<WorkId, number>();
+	/** The last epoch in which each missing proof was expected in time. Null once it has fallen behind. */
+	readonly #expected = new Map<WorkId, number | null>();
+
+	constructor(core: Core) {
 		this.#core = core;
 	}
 
-	/** True while the mesh keeps a finished proof back on purpose, and then until its message should have landed. */
-	isOnSchedule({ work, miner, close, result }: ItemView): boolean {
-		if (result === null) return false;
+	/** Call this before each round of `isOnSchedule`. It looks ahead, so that a proof which has just ended has time to land. */
+	update(): void {
 		const now = this.#core.epoch();
-		const mode = this.#core.chainView(miner)?.mode;
-		if (result.heldUntil !== null) setBounded(this.#held, work, now, limits.works);
-		const standbyEpoch = mode?.mode === 'standby' ? close - mode.beforeCloseEpochs : -Infinity;
+		for (const work of this.#core.timelyProofs(now + limits.atRiskEpochs + SENDING_EPOCHS)) {
+			if (this.#expected.get(work) !== null) setBounded(this.#expected, work, now, limits.works);
+		}
+	}
+
+	isOnSchedule({ work, miner, result }: ItemView): boolean {
+		const now = this.#core.epoch();
+		const mode = this.#core.chainView(miner)?.mode?.mode;
+		const isSending = mode === 'active' || mode === 'standby';
+		const expectedEpoch = (isSending ? this.#expected.get(work) : null) ?? -Infinity;
+		if (result === null) {
+			// One epoch allows for the pause between two proofs, and for verifying the last one.
+			const isExpected = now <= expectedEpoch + 1;
+			if (!isExpected) setBounded(this.#expected, work, null, limits.works);
+			return isExpected;
+		}
+		const standbyEpoch = this.#core.standbyEpoch(work);
+		if (result.heldUntil !== null || now < standbyEpoch) setBounded(this.#held, work, now, limits.works);
 		const releaseEpoch = (this.#held.get(work) ?? -Infinity) + 1;
-		return now < Math.max(standbyEpoch, releaseEpoch) + SENDING_EPOCHS;
+		return now < Math.max(expectedEpoch, standbyEpoch, releaseEpoch) + SENDING_EPOCHS;
 	}
 }

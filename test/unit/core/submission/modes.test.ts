@@ -136,6 +136,14 @@ test('a missing proof delays its neighbour only beside software that sends batch
 	assert.deepEqual(prepared(close - limits.lastEpochs, software(3)), [0]);
 });
 
+test('a dead program shortens the wait for its batch, unless its message is in the mpool', () => {
+	const dead = (pending) => ({ ...standby(pending), software: { ...software(3).software, isDown: true } });
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.marginEpochs - 1, dead([])), []);
+	assert.deepEqual(prepared(close - limits.marginEpochs, dead([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.marginEpochs, dead([])), [0]);
+});
+
 test('standby mode sends first only if that saves sectors and voids no proof that it lacks', () => {
 	const one = Bitfield.of([1]);
 	assert.deepEqual(submitter()(NOW, software(3, one)), [0]);
