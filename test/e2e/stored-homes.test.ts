@@ -178,6 +178,8 @@ for (const [release, source] of STORED) {
 
 		// These come last, because the alarm about a missing file waits for some epochs.
 		for (const [fact, incident] of Object.entries(stored.incidents ?? {})) {
+			// The node raises this alarm at a new head.
+			if (incident.code === 'recovery-undeclared') await cluster.chain.call('Devnet.Mine', [1, 0]);
 			await t.test(`remembers ${fact}`, () =>
 				eventually(JSON.stringify(incident), async () =>
 					(await node.status()).meshAlarms.some((open) => includes(open, incident)),

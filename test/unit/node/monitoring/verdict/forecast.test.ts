@@ -23,7 +23,7 @@ async function windowOf(situation, request, minutes = 5) {
 }
 
 /** `landing` is the usual epoch of the program's proofs, counted from the challenge. */
-function beside(program: string, base, { mode = 'watch', landing = undefined, adapters = [] } = {}) {
+function beside(program: string, base, { mode = 'watch', landing, adapters = [] } = {}) {
 	const software = [{ program, miners: base.miners, probes: [] }];
 	const slots = [{ device: 'gpu', miners: null, proofTypes: [13] }];
 	const members = base.members.map((one) => ({
