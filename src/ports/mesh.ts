@@ -60,7 +60,10 @@ export interface Mesh {
 	publish(bytes: Uint8Array, topic?: Topic): Promise<void>;
 	/** Connected members. */
 	peers(): readonly NodeId[];
-	/** True if members keep refusing this node and none accepts it. That is all that a removed member learns. */
+	/**
+	 * True if all neighbours keep refusing this node and no member accepts it. That is all that a removed member learns.
+	 * One refusal is not enough: that member may have an old roster, while the others are down and must be reported.
+	 */
 	isRefused(): boolean;
 	/**
 	 * Replaces the member list. Other peers are disconnected and refused. Neighbours are dialled, and so are other members

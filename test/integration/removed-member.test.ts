@@ -31,3 +31,15 @@ test('the requests of a removed member cause no handshakes during its backoff, a
 	};
 	await withNodes(2, scenario, { dht: false }, { ...systemClock, now: () => now, after });
 });
+
+test('a member with an old roster does not make a node believe that it was removed while another is down', async () => {
+	const scenario = async (lagging, dead, listed) => {
+		await connectAll([lagging, dead, listed]);
+		await dead.mesh.stop();
+		lagging.mesh.setMembers([]);
+		const before = listed.connected.length;
+		await until('several refusals', () => listed.connected.length > before + 3);
+		assert.equal(listed.mesh.isRefused(), false);
+	};
+	await withNodes(3, scenario, { dht: false });
+});

@@ -224,7 +224,7 @@ export class MemoryNode {
 			if (other === undefined || !other.#running || this.#network.isSilent(this.id, peer)) return false;
 			return this.canDial(peer) && this.sharesKey(other) && !other.#members.has(this.id);
 		};
-		return this.peers.size === 0 && this.neighbours.values().some(refuses);
+		return this.peers.size === 0 && this.neighbours.size > 0 && this.neighbours.values().every(refuses);
 	}
 
 	setMembers(members: readonly MeshMember[]): void {

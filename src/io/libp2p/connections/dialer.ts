@@ -136,9 +136,13 @@ export class Dialer {
 		return await raceSignal(this.#share(target, true), AbortSignal.any([signal, late]));
 	}
 
-	/** True if some member keeps refusing this node. */
+	/** True if every neighbour keeps refusing this node. */
 	isRefused(): boolean {
-		return this.#targets.values().some((target) => this.#hasRefused(target, REFUSED_MS));
+		const { membership } = this.#components;
+		const neighbours = [...this.#targets.values()].filter(
+			({ member }) => member !== undefined && membership.has(member.id) && this.linkOf(member.id) === 'neighbour',
+		);
+		return neighbours.length > 0 && neighbours.every((target) => this.#hasRefused(target, REFUSED_MS));
 	}
 
 	#hasRefused({ refusals }: Target, withinMs: number): boolean {
