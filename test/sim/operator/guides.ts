@@ -1,12 +1,14 @@
 /** The operator of a healthy provider follows docs/guides, from watching to a take-over and back. Nothing may page. */
 import assert from 'node:assert/strict';
 import { DEADLINE_EPOCHS } from './draw.ts';
-import { awaitWindow, takeDown, WANTED_EPOCHS } from './maintenance.ts';
+import { awaitWindow, takeDown } from './maintenance.ts';
 import { type Provider, setWindowPost } from './provider.ts';
 import type { Result, Trial } from './trial.ts';
 
 /** A new prover is in the roster for this long before it runs, because it downloads its parameters. */
 const DOWNLOAD_EPOCHS = 30;
+/** A restart takes four of the five minutes that the operator has asked for. */
+const WORK_EPOCHS = 8;
 
 const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 	'add a prover': async (provider) => {
@@ -21,10 +23,8 @@ const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 	},
 	'reboot a server': async (provider) => {
 		assert.ok(await awaitWindow(provider, 'main'), 'the server gets no window');
-		await provider.type('alerts mute --node main --for 2h');
-		await takeDown(provider, 'main', provider.epoch + WANTED_EPOCHS);
+		await takeDown(provider, 'main', provider.epoch + WORK_EPOCHS);
 		await untilSafe(provider);
-		await provider.type('alerts unmute main');
 	},
 	'go back': async (provider) => {
 		await restartSoftware(provider, true);
@@ -54,7 +54,7 @@ async function setMode(provider: Provider, mode: string): Promise<void> {
 
 async function restartSoftware(provider: Provider, provesAfterwards: boolean): Promise<void> {
 	assert.ok(await awaitWindow(provider, 'software'), 'the miner software gets no window');
-	await takeDown(provider, 'software', provider.epoch + WANTED_EPOCHS, () => {
+	await takeDown(provider, 'software', provider.epoch + WORK_EPOCHS, () => {
 		for (const program of provider.world.callers) setWindowPost(program, provesAfterwards);
 	});
 	await untilSafe(provider);

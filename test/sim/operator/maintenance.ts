@@ -5,21 +5,27 @@ import type { Provider } from './provider.ts';
 import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
 
 /** The operator asks for five minutes. */
-export const WANTED_EPOCHS = 10;
+const WANTED_EPOCHS = 10;
 /** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
 const PATIENCE_EPOCHS = 90;
 
 const isProgram = (part: string): boolean => part === 'software' || part === 'full-node';
 
-/** Asks again at the start that each answer names. Returns the window's last epoch once it has begun, or undefined. */
+/**
+ * Asks again at the start that each answer names, and types the printed mutes once the window has begun. Returns its last
+ * epoch, or undefined if there is no window.
+ */
 export async function awaitWindow(provider: Provider, part: string): Promise<number | undefined> {
 	const line = `maintenance ${isProgram(part) ? `--${part}` : part} --minutes ${(WANTED_EPOCHS * EPOCH_MS) / 60_000}`;
 	const last = provider.epoch + PATIENCE_EPOCHS;
 	while (provider.faultySectors === 0) {
-		await provider.type(line);
+		const answer = await provider.type(line);
 		const { interval } = await json(provider.world.machine('main'), line);
 		if (interval === null) break;
-		if (interval.startInMs === 0) return provider.epochAt(interval.endWallMs ?? Infinity);
+		if (interval.startInMs === 0) {
+			for (const [, mute] of answer.matchAll(/^ +poster-node (alerts mute .+)$/gm)) await provider.type(mute);
+			return provider.epochAt(interval.endWallMs ?? Infinity);
+		}
 		const start = provider.epoch + Math.ceil(interval.startInMs / EPOCH_MS);
 		if (start > last) break;
 		await provider.runTo(start);

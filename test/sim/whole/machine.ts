@@ -172,6 +172,8 @@ export class Machine {
 	async switchOn(): Promise<void> {
 		for (const disk of this.disks) disk.outage = undefined;
 		for (const program of this.#programs()) await program.start();
+		// Nothing orders the services at boot, so attached software can ask before its adapter listens.
+		if (this.layout.hasAdapter && this.layout.runs?.includes('miner-software')) await this.#world.epochs(1);
 		await this.start();
 	}
 
