@@ -159,7 +159,7 @@ function stopSteps({ part, node, minutes, muteCodes = [] }: MaintenanceAnswer): 
 	if (targets.length === 0) return [];
 	const muteMinutes = Math.min(minutes, limits.silenceMaxMs / MINUTE_MS);
 	return [
-		`To be paged only if it takes more than ${countOf(muteMinutes, 'minute')}, first run:`,
+		`The downtime can page you. To mute it for ${countOf(muteMinutes, 'minute')}, first run:`,
 		...targets.map((target) => `  poster-node alerts mute ${target} --for ${muteMinutes}m`),
 		...(isMember
 			? [`To stop it, run \`poster-node stop --drain\` on ${node}. Its wait for running proofs counts as downtime.`]

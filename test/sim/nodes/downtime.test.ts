@@ -6,7 +6,7 @@ import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
-import { complete, expectAmong, SECTORS, startHealthy } from './monitored.ts';
+import { complete, expectAmong, inject, SECTORS, startHealthy } from './monitored.ts';
 import { json, run } from './operator-steps.ts';
 
 const MINUTE_EPOCHS = 15;
@@ -97,4 +97,13 @@ test('the answers for Curio give the order of a restart, and count the sectors o
 	assert.match(await run(node, 'maintenance --software --minutes 1'), /start them last/);
 	// Other miners may share that full node, so an answer for one miner could cost their deadlines.
 	await run(node, 'maintenance --full-node --miner f01000 --minutes 1', 2);
+});
+
+test('standby covers no downtime of the miner software while its sender cannot pay', async () => {
+	using world = await start('standby', [{ ...complete('one'), hasRecord: true }], 'lotus');
+	const endedBy = async () => (await json(world.machine('one'), 'maintenance --software --minutes 1')).interval.endedBy;
+	assert.equal(await endedBy(), null);
+	await inject(world, 'sender-empty f01000');
+	await expectAmong(world, 'critical sender-refused');
+	assert.equal((await endedBy())?.deadline, 2);
 });

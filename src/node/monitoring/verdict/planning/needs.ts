@@ -34,8 +34,7 @@ export function needsOf(forecast: Forecast, without: Outlook, usual: Outlook): r
 	const isCaused = (problem: Problem): boolean =>
 		problem === 'sectors-lost' ? without.absentSectors > 0 : isCausedByAbsence(path, problem);
 	// In standby mode, it is enough if the mesh is whole again in time.
-	const isCovered = (problem: Problem): boolean =>
-		isSubmitting(path.situation, path.miner) && PROBLEMS[problem].role === null && usual.problems.length === 0;
+	const isCovered = (problem: Problem): boolean => PROBLEMS[problem].role === null && usual.isCovered;
 	return without.problems
 		.filter((problem) => isCaused(problem) && !isCovered(problem))
 		.map((problem): Need => {
