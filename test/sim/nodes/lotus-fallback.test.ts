@@ -78,7 +78,7 @@ for (const kind of sweep(2, [
 		await world.runTo(CHALLENGE + 40);
 		const [{ fallback, reason }] = await world.verdicts();
 		assert.equal(fallback, 'in-use');
-		assert.match(reason, /lotus-miner now proves without the mesh/);
+		assert.match(reason, /miner software now proves without the mesh/);
 		await untilLanded(world, 39);
 		// A full spool is no fault of a slot, so the worker returns after its pause.
 		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');

@@ -8,8 +8,8 @@ export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
 export const FALLBACK_TEXTS = {
 	'in-use':
-		'lotus-miner now proves without the mesh. It loses no power if its own prover is enabled and fast enough, which the mesh cannot test. Check that before its next deadline.',
-	available: 'If this lasts, lotus-miner falls back to its own prover, which the mesh cannot test.',
+		'Your miner software now proves without the mesh. It loses no power if its own prover is enabled and fast enough, which the mesh cannot test. Check that before its next deadline.',
+	available: 'If this lasts, your miner software falls back to its own prover, which the mesh cannot test.',
 } as const;
 
 export const STANDBY_TEXT = 'Standby covers the proofs: the mesh sends those that your miner software misses.';
