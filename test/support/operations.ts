@@ -1,6 +1,5 @@
 /** Sample members, miners and history rows. */
 
-import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { HistoryRow } from '../../src/node/monitoring/observations/history/row.ts';
@@ -84,7 +83,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		setupOf: () => UNKNOWN_SETUP,
 		hasPassedProbe: () => false,
 		probedMachines: () => [],
-		skippedSectors: () => Bitfield.empty,
+		skippedSectors: () => 0,
 		incidents: [],
 		summaries,
 		gatherMs: 0,

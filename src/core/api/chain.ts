@@ -42,6 +42,8 @@ export interface SoftwareView {
 	readonly partitionsPerMessage: number;
 	/** It runs, but cannot read these sectors, so its proofs will skip them. */
 	readonly unreadable: Bitfield;
+	/** It may skip these too, because the mesh does not know exactly which sectors a failed machine has. */
+	readonly suspected?: Bitfield;
 	/** Its probes show that it can send no proof at all. */
 	readonly isDown?: boolean;
 }

@@ -82,16 +82,19 @@ function signingEpochs(state: StandbyContext, { item }: Partition): number {
  * message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
  */
 function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
-	const { partitionsPerMessage, unreadable } = view.software ?? UNKNOWN_SOFTWARE;
+	const { partitionsPerMessage, unreadable, suspected = Bitfield.empty } = view.software ?? UNKNOWN_SOFTWARE;
 	const { item } = partition;
 	const batch = partitionsIn(state, item.key)
 		.filter((other) => Math.abs(other.item.partition - item.partition) < partitionsPerMessage)
 		.filter((other) => other.localView === 'agrees' && !other.posted);
 	if (!batch.every((other) => canReplace(state, other, unreadable))) return 'last';
 
-	const softwareSkips = unreadable.intersect(manifestOf(state, partition) ?? Bitfield.empty);
-	const meshSkips = bestResult(state, partition)?.result.skipped;
-	return meshSkips !== undefined && meshSkips.size < softwareSkips.size ? 'first' : 'usual';
+	// The chain keeps only the first proof. So ours must be as good as the software's best case, and better than its worst.
+	const sectors = manifestOf(state, partition) ?? Bitfield.empty;
+	const bestCase = unreadable.intersect(sectors);
+	const worstCase = bestCase.union(suspected.intersect(sectors));
+	const meshSkips = bestResult(state, partition)?.result.skipped.size ?? Infinity;
+	return meshSkips <= bestCase.size && meshSkips < worstCase.size ? 'first' : 'usual';
 }
 
 /**

@@ -200,3 +200,27 @@ test('standby sends before a Curio whose storage machine dies just before the op
 		['miner-software-down'],
 	);
 });
+
+test('standby sends no incomplete proof early if it does not know which sectors a dead Curio machine has', async () => {
+	const three: MachineLayout = { name: 'three', roles: ['storage'], disks: { '/c': { 1000: [5] } } };
+	const miners = [{ id: 1000, mode: 'standby' as const, deadlines: { 2: SECTORS, 9: [5] } }];
+	// Curio lands its proof 6 epochs before the close. That is later than the mesh would send one that is as good.
+	const machines = [{ ...ONE, proveMs: 4_000 }, TWO, three];
+	using world = await start('standby', {
+		caller: 'curio',
+		machines,
+		miners,
+		proveMs: 208_000,
+		startEpoch: DEADLINE.open - 40,
+	});
+	const [prover, store] = curioOf(world).machines;
+	prover.stores = ['/a', '/b'];
+	Object.assign(store, { stores: ['/c'], enablesWindowPost: false, enablesWinningPost: false });
+	await world.epochs(12);
+	// Curio loses only /c. The mesh loses /b too, so it cannot tell their sectors apart.
+	store.kill();
+	world.machine('three').switchOff();
+	world.machine('two').kill();
+	await world.runTo(DEADLINE.open);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+});

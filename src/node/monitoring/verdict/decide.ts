@@ -216,7 +216,7 @@ function stakesWith(
 	if (costly.length === 0) return NO_STAKES;
 	const stoppers = costly.filter((one) => stopsAll(path, one));
 	if (!stoppers.every(makesSoftwareSkip)) return stakesOf(path, epoch, costly, Infinity, hasRescue);
-	const skipped = stoppers.length > 0 ? path.situation.skippedSectors(path.miner).size : 0;
+	const skipped = stoppers.length > 0 ? path.situation.skippedSectors(path.miner) : 0;
 	const breaksPath = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
 	return stakesOf(path, epoch, costly, Math.max(skipped, breaksPath ? whole.sectors : 0), hasRescue);
 }

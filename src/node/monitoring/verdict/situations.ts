@@ -17,7 +17,7 @@ import { gatherMs } from '../observations/history/row.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
 import { rescueMeansIn } from '../observations/members/rescue-means.ts';
 import { probedMachines } from '../observations/miner-software/machines.ts';
-import { skippedSectorsIn } from '../observations/miner-software/outages.ts';
+import { sharedSkips } from '../observations/miner-software/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probe-results.ts';
 import { usualMargin } from '../observations/miner-software/usual-time.ts';
 import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
@@ -79,7 +79,7 @@ export function situations(
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
 			probedMachines: (miner) => probedMachines(values, listed, miner),
-			skippedSectors: skippedSectorsIn(values),
+			skippedSectors: (miner) => sharedSkips(values, miner).count,
 			summaries,
 			gatherMs: gather.ms,
 			proofsMade: (miner, close, filter) => {

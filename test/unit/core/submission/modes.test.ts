@@ -150,3 +150,11 @@ test('standby mode sends first only if that saves sectors and voids no proof tha
 	assert.deepEqual(submitter()(NOW, software(3, Bitfield.of([10_000]))), []);
 	assert.deepEqual(submitter([0])(NOW, software(3, one)), []);
 });
+
+test('a mere suspicion that the software will skip sectors lets only a complete proof go first', () => {
+	const view = { ...standby([]), software: { ...software(1).software, suspected: Bitfield.of([1, 2, 3]) } };
+	assert.deepEqual(submitter([0])(NOW, view), [0]);
+	const bench = new SubmitBench();
+	bench.prove(0, Bitfield.of([1]));
+	assert.deepEqual(of(see(bench, close - limits.lastEpochs - 1, view), 'prepare'), []);
+});

@@ -9,12 +9,12 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
-import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { countOf } from '../../../../text/format.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
+import type { Skips } from './outages.ts';
 import type { Fault, Part, PartState } from './software-faults.ts';
 
 /** One alarm describes at most this many servers. */
@@ -28,7 +28,7 @@ export interface Result extends PartState {
 	readonly part: Part;
 	readonly miner: ActorId;
 	/** The sectors that the working program cannot read, and the failed machines that served them. */
-	readonly unserved?: { readonly sectors: Bitfield; readonly hosts: readonly string[] };
+	readonly unserved?: { readonly skips: Skips; readonly hosts: readonly string[] };
 	/** A storage node that has those sectors and is absent too. Their whole machine is then off, which is one fault. */
 	readonly absentHolder?: string | undefined;
 }
@@ -70,7 +70,7 @@ export function outageFacts(
 export function skipFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
 	const { name } = PROGRAMS[(results[0] as Result).record.program];
 	const node = results.find(({ absentHolder }) => absentHolder)?.absentHolder;
-	const count = results.reduce((sum, { unserved }) => sum + (unserved?.sectors.size ?? 0), 0);
+	const count = results.reduce((sum, { unserved }) => sum + (unserved?.skips.count ?? 0), 0);
 	return {
 		component: 'caller-process',
 		miner: addressesIn(results),

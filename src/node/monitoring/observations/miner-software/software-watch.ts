@@ -10,7 +10,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
-import { type Bitfield, unionOf } from '../../../../domain/bitfield.ts';
+import { unionOf } from '../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
@@ -25,7 +25,7 @@ import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import { findSoftware, offersFor } from './find-software.ts';
 import { MachineWatch } from './machine-watch.ts';
-import { publishOutages } from './outages.ts';
+import { publishOutages, type Skips, skipsOf } from './outages.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
 import { blockFacts, minersIn, outageFacts, type Result, skipFacts, warningFacts } from './software-alarms.ts';
@@ -138,11 +138,11 @@ class SoftwareWatch {
 		return all.flatMap(({ results }) => results);
 	}
 
-	#skippedByMiner(results: readonly Result[]): Map<ActorId, Bitfield> {
-		const skipped = new Map<ActorId, Bitfield>();
+	#skippedByMiner(results: readonly Result[]): Map<ActorId, Skips> {
+		const skipped = new Map<ActorId, Skips>();
 		for (const { miner, faults } of results.filter((result) => this.#isOutage(result)))
-			skipped.set(miner, unionOf(faults.flatMap((fault) => fault.skipped ?? [])));
-		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.sectors);
+			skipped.set(miner, skipsOf(unionOf(faults.flatMap((fault) => fault.skipped ?? []))));
+		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.skips);
 		return skipped;
 	}
 

@@ -4,7 +4,7 @@ import { setupsIn } from '../../../programs/common/setup.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
-import { hasFailedProbe, skippedSectorsIn } from './outages.ts';
+import { hasFailedProbe, sharedSkips } from './outages.ts';
 
 /** The core gets the facts with each head, so a few updates per epoch are enough. */
 const UPDATES_PER_EPOCH = 6;
@@ -22,11 +22,12 @@ export function watchStandbyFacts(
 		const all = members.list();
 		for (const miner of miners) {
 			const { program, setup } = findSoftware(all, setupsIn(values), miner);
-			const skipped = skippedSectorsIn(values)(miner);
+			const { certain, possible } = sharedSkips(values, miner);
 			modes.software.set(miner, {
 				partitionsPerMessage: program.partitionsPerMessage,
-				unreadable: skipped.union(setup.unindexed),
-				isDown: hasFailedProbe(values, miner) && skipped.size === 0,
+				unreadable: certain.union(setup.unindexed),
+				suspected: possible,
+				isDown: hasFailedProbe(values, miner) && possible.size === 0,
 			});
 		}
 	});

@@ -14,6 +14,7 @@ import { PROGRAMS } from '../../../programs/index.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health, Stores } from '../sectors/api.ts';
 import { probedMachines, type SharedMachine, storeKey, unservedStores } from './machines.ts';
+import { type Skips, skipsOf } from './outages.ts';
 import type { Result } from './software-alarms.ts';
 
 export type SectorSources = Pick<Health, 'state' | 'summaries'> & Stores;
@@ -24,12 +25,12 @@ type Ports = Needs<'clock' | 'values'> & {
 type Machines = readonly Pick<SharedMachine, 'isUp' | 'stores'>[];
 
 interface Unserved {
-	readonly sectors: Bitfield;
+	readonly skips: Skips;
 	/** The keys of the unserved stores that have those sectors, or may have them. */
 	readonly stores: readonly string[];
 }
 
-const ALL_SERVED: Unserved = { sectors: Bitfield.empty, stores: [] };
+const ALL_SERVED: Unserved = { skips: skipsOf(Bitfield.empty), stores: [] };
 
 export class UnservedSectors {
 	readonly #ports: Ports;
@@ -51,13 +52,13 @@ export class UnservedSectors {
 			members.list().filter(({ self }) => !self),
 			miner,
 		);
-		const { sectors, stores } = await this.#find(miner, [...own, ...ofOthers], signal);
+		const { skips, stores } = await this.#find(miner, [...own, ...ofOthers], signal);
 		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
 		if (hosts.length === 0) return result;
 		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
 		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
 		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
-		return { ...result, unserved: { sectors, hosts }, absentHolder: absent?.name };
+		return { ...result, unserved: { skips, hosts }, absentHolder: absent?.name };
 	}
 
 	async #find(miner: ActorId, machines: Machines, signal: AbortSignal): Promise<Unserved> {
@@ -90,7 +91,9 @@ export class UnservedSectors {
 			const sectors = stored.intersect(live ?? stored).subtract(served);
 			return sectors.size > 0 ? { key, sectors } : [];
 		});
-		return { sectors: unionOf(lost.map(({ sectors }) => sectors)), stores: lost.map(({ key }) => key) };
+		const certain = unionOf(lost.flatMap(({ key, sectors }) => (listed.has(key) ? sectors : [])));
+		const possible = unionOf(lost.map(({ sectors }) => sectors));
+		return { skips: skipsOf(certain, possible), stores: lost.map(({ key }) => key) };
 	}
 }
 

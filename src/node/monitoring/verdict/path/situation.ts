@@ -2,7 +2,6 @@
  * The input of the verdicts and the plans. They read the mesh only through it, so a plan can try out a changed copy.
  */
 
-import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
@@ -38,8 +37,8 @@ export interface Situation {
 	readonly setupOf: Setups;
 	readonly hasPassedProbe: HasPassed;
 	probedMachines(miner: ActorId): readonly SoftwareMachine[];
-	/** The sectors that the miner's running software will skip, because one of its machines is down. */
-	skippedSectors(miner: ActorId): Bitfield;
+	/** The most sectors that the miner's running software will skip, because one of its machines is down. */
+	skippedSectors(miner: ActorId): number;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
 	/** The epochs that the miner software usually leaves of such a deadline. Undefined until it has proven one. */
