@@ -93,9 +93,12 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 	] as const) {
 		await run(env, 'weak', 'mode', 'active', '--borrow', ...flags);
 		assert.deepEqual(await held('weak'), ['sign']);
+		assert.match(await run({}, 'weak', 'backup', at('weak.backup')), /the rescue's token/);
 		await run({}, 'weak', 'mode', 'shadow');
 		await until('the token is gone', async () => (await held('weak')).length === 0, 120_000, 200);
 	}
+
+	assert.doesNotMatch(await run({}, 'weak', 'backup', at('weak.backup')), /the rescue's token/);
 
 	const senders = ['roster', 'miner', 'senders', '--miner', 'all'];
 	const [, address] = /cannot send through .*Put "(\S+)"/.exec(await run(SUDO, 'weak', ...senders));

@@ -8,6 +8,7 @@ import { openStore } from '../../io/level/store.ts';
 import {
 	filesElsewhere,
 	type Item,
+	LOAN_TOKEN_PREFIX,
 	linesOf,
 	readItems,
 	restoreHome,
@@ -30,6 +31,9 @@ import { homeFlag } from '../home-flag.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { dateText } from '../render/date.ts';
 
+const HOLDS_LOAN =
+	"It also holds the rescue's token, which can sign with every key of the full node and stays valid. Once the borrowed key has gone back, make a new backup and delete this one.";
+
 export async function backup({ home: root, json }: CommonOptions, target = '.'): Promise<void> {
 	const home = await openHome(root);
 	const { paths, identity } = home;
@@ -49,6 +53,7 @@ export async function backup({ home: root, json }: CommonOptions, target = '.'):
 		[
 			`Saved ${name} in ${file} (${countOf(files.length, 'file')}, ${bytesText(bytes)}).`,
 			`It holds the keys of this node and the mesh${hasOperatorKey ? ', and the operator key' : ''}. Keep it secret and off this machine.`,
+			...(files.some((saved) => saved.startsWith(LOAN_TOKEN_PREFIX)) ? [HOLDS_LOAN] : []),
 			...notIncluded.map((path) => `Not included, so save it yourself if you need it: ${path}`),
 		].join('\n'),
 	);

@@ -16,6 +16,9 @@ import { walletsOf } from '../../base/config/served-miners.ts';
 import { readSmallFile, writeFileAtomic } from '../../base/home/files.ts';
 import { IN_FULL_NODE, requiredPermission } from './wallets.ts';
 
+/** Starts the name of each file in the home that holds a lent token. */
+export const LOAN_TOKEN_PREFIX = 'loan-token-';
+
 const LoanTerms = z.object({
 	keys: z.array(z.string()),
 	/** True if the loan has added "node" to submitter.wallets. */

@@ -12,7 +12,7 @@ import { writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { readText } from '../../programs/common/foreign-file.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
-import type { LoanFile, LoanTerms } from '../../proving/chain/loan-file.ts';
+import { LOAN_TOKEN_PREFIX, type LoanFile, type LoanTerms } from '../../proving/chain/loan-file.ts';
 import { endpointOptions, type FullNodeEntry } from '../../proving/chain/open-full-node.ts';
 import { requiredPermission, type Wallets } from '../../proving/chain/wallets.ts';
 import { editConfig, withoutFullNodeWallet, withoutTokenFile } from '../senders/submitter-config.ts';
@@ -22,7 +22,6 @@ const TASK = 'return-token';
 const OFFER_MS = 600_000;
 const RETRY_MS = 60_000;
 
-const TOKEN_PREFIX = 'loan-token-';
 /** Releases before 0.11 saved a lent token under this name, and wrote that into the config. */
 const OLD_TOKEN = 'chain-token-sign';
 
@@ -73,7 +72,7 @@ export class Loan {
 		const tokenFiles = new Map(before?.fullNodes?.map(({ label, tokenFile }) => [label, tokenFile]));
 		try {
 			for (const { label, lentToken } of lenders) {
-				const name = TOKEN_PREFIX + hash('sha256', label).slice(0, 8);
+				const name = LOAN_TOKEN_PREFIX + hash('sha256', label).slice(0, 8);
 				if (lentToken !== undefined) await writeFileAtomic(join(home.paths.root, name), `${lentToken}\n`, 0o600);
 				tokenFiles.set(label, lentToken === undefined ? tokenFiles.get(label) : name);
 			}
@@ -196,7 +195,8 @@ export class Loan {
 		const { home, loanFile } = this.#parts;
 		const used = loanFile.terms?.fullNodes?.map(({ tokenFile }) => tokenFile) ?? [];
 		for (const name of await readdir(home.paths.root)) {
-			if (name.startsWith(TOKEN_PREFIX) && !used.includes(name)) await rm(join(home.paths.root, name), { force: true });
+			if (name.startsWith(LOAN_TOKEN_PREFIX) && !used.includes(name))
+				await rm(join(home.paths.root, name), { force: true });
 		}
 	}
 }
