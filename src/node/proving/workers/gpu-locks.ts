@@ -6,6 +6,7 @@ import { constants } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import type { Config } from '../../base/config/config.ts';
 
 const LOCKS = ['bellman.priority.lock', 'bellman.gpu.lock'];
@@ -26,12 +27,20 @@ export async function checkLockDir(lockDir: string): Promise<void> {
 		await prepare(path, lockDir).catch((cause: unknown) => {
 			throw new PosterError('config-locks', `[prover] lock_dir: ${path} cannot be opened`, {
 				cause,
-				advice:
-					'lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. For a service, repeat `poster-node service --install`.',
+				advice: lockAdvice(lockDir, cause),
 				meta: { option: '[prover] lock_dir', path },
 			});
 		});
 	}
+}
+
+/** The service has its own user, who may not create files in the sealer's directory. */
+function lockAdvice(lockDir: string, cause: unknown): string {
+	if (hasCode(cause, 'EACCES')) {
+		const admit = shellCommand(['sudo', 'setfacl', '-m', `u:${process.geteuid?.()}:rwx`, lockDir]);
+		return `The node's user must be able to create and read the lock files. To admit it, run \`${admit}\`.`;
+	}
+	return 'lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. For a service, repeat `poster-node service --install`.';
 }
 
 async function prepare(path: string, folder: string): Promise<void> {

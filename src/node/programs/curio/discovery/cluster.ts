@@ -21,7 +21,7 @@ import { listCurioHosts } from './hosts.ts';
 
 export const SAVE_LAYER = `Save Curio's settings with \`${GET_BASE_LAYER}\`, and add --from base.toml.`;
 const NAME_ADDRESS =
-	'Start Curio, or run `export CURIO_LISTEN=HOST:12300` with the address of one of its machines, and repeat this command.';
+	'Start Curio, or run `export CURIO_LISTEN=HOST:12300` with the address of one of its machines, and repeat this command. With sudo, use `sudo --preserve-env=CURIO_LISTEN`.';
 
 const LISTEN = { flags: ['listen'], variables: ['CURIO_LISTEN'] };
 const DEFAULT_LISTEN = '0.0.0.0:12300';

@@ -9,7 +9,7 @@ import type { Endpoint, Findings } from '../../common/findings.ts';
 import { refusesAdminToken } from './api.ts';
 
 const ADMIN_ADVICE =
-	'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.';
+	'Pass --from with the repo of a running lotus-miner, or first run `export $(lotus-miner auth api-info --perm admin)`. With sudo, then use `sudo --preserve-env=MINER_API_INFO`.';
 
 async function adminApi(api: Endpoint | undefined, findings: Findings): Promise<{ href: string; token: string }> {
 	const info = api && parseApiInfo(api.url, 'v0');

@@ -46,3 +46,14 @@ test('no lock file is created in a sticky directory, but the directory must exis
 	await check(slots);
 	assert.deepEqual(await readdir(join(root, 'sticky')), []);
 });
+
+test('a user who may not create the lock files is told how to get access', async (t) => {
+	await mkdir(join(root, 'closed'), { mode: 0o555 });
+	if (process.getuid() === 0) {
+		await chmod(root, 0o755);
+		process.seteuid(65_534);
+		t.after(() => process.seteuid(0));
+	}
+	const advice = new RegExp(`sudo setfacl -m u:${process.geteuid()}:rwx ${root}/closed`);
+	await assert.rejects(check('[{ kind = "gpu", lock_dir = "closed" }]'), { code: 'config-locks', advice });
+});

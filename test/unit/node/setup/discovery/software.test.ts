@@ -312,7 +312,7 @@ test('a Curio that cannot be asked is named with the reason, and no address is g
 		assert.equal(config.miner_software[0].api.length, apis);
 		assert.match(notes, note);
 	};
-	await check(curio.layerFile, 0, /no Curio runs on this machine.*export CURIO_LISTEN=/);
+	await check(curio.layerFile, 0, /no Curio runs on this machine.*export CURIO_LISTEN=.*--preserve-env/);
 	await machine.listProcess('curio run', [`CURIO_LISTEN=${near.hostPort}`]);
 	const other = await startCurio(t, { miners: [1001], machines: [] });
 	await check(other.layerFile, 0, /refused the token.*StorageRPCSecret/);
