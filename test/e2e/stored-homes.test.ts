@@ -137,14 +137,12 @@ for (const [release, source] of STORED) {
 			];
 			// The new devnet has not funded the stored sender keys.
 			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
-			// The machine that waits to join has no mesh key yet.
-			const keyless = stored.byAddress && `mesh-key-missing ${stored.byAddress.waiting.folder}`;
 			const incidents = Object.values<{ code: string }>(release.read('home').incidents ?? {}).map(({ code }) => code);
 			const raised = async () =>
 				(await onHome('status')).alarms
 					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents].includes(code))
 					.map(({ code, subject }) => `${code} ${subject}`)
-					.filter((alarm) => !unfunded.includes(alarm) && alarm !== keyless);
+					.filter((alarm) => !unfunded.includes(alarm));
 			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
 			assert.deepEqual(new Set(await raised()), new Set(losses));
 		});
