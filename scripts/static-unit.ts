@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { DEFAULT_UNIT, unitText } from '../src/cli/service/unit.ts';
 import { defaultParams } from '../src/node/base/config/config.ts';
 import { SERVICE_HOME, SERVICE_USER } from '../src/node/base/home/location.ts';
-import { secretFiles } from '../src/node/programs/common/secret-files.ts';
+import { secretFiles } from '../src/node/programs/index.ts';
 
 const HEADER = `# The unit for a node with the default paths. \`poster-node service\` writes one that fits your config.
 # See docs/service.md#the-static-unit. \`npm run docs\` generates this file.
