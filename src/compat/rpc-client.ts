@@ -1,10 +1,11 @@
-/** Calls a go-jsonrpc server: lotus-miner, Curio or a Damocles manager. */
+/** Calls the go-jsonrpc server of a miner program. */
 import type { z } from 'zod';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/json-rpc.ts';
 import type { Http, Post, Posted } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
+import { MINER_API, type RpcApi } from './miner-api.ts';
 import { errorText } from './ports.ts';
 
 export interface RpcTarget {
@@ -16,24 +17,19 @@ export interface RpcTarget {
 
 type Poster = Pick<Http, 'post'>;
 
-const WRONG_SERVER = {
-	Filecoin: "Check that this is the miner's API (MINER_API_INFO, usually port 2345) and not the full node's.",
-	Venus: 'Check that this is a damocles-manager (usually port 1789) that runs with --poster --worker-prover.',
-};
-
 export class RpcClient {
 	readonly label: string;
 	/** This machine's address in the last call. */
 	localAddress: string | undefined;
 	readonly http: Poster;
 	readonly #target: RpcTarget;
-	readonly #namespace: keyof typeof WRONG_SERVER;
+	readonly #api: RpcApi;
 
-	constructor(target: RpcTarget, http: Poster = { post }, namespace: keyof typeof WRONG_SERVER = 'Filecoin') {
+	constructor(target: RpcTarget, http: Poster = { post }, api: RpcApi = MINER_API) {
 		this.label = target.label;
 		this.http = http;
 		this.#target = target;
-		this.#namespace = namespace;
+		this.#api = api;
 	}
 
 	/** A reload can renew the target's token. */
@@ -44,7 +40,7 @@ export class RpcClient {
 	/** A client with the same token, for the machine of the cluster that serves this URL. */
 	on(url: string): RpcClient {
 		const href = `${new URL(url).origin}/rpc/v0`;
-		return new RpcClient({ href, label: href, token: this.#target.token }, this.http, this.#namespace);
+		return new RpcClient({ href, label: href, token: this.#target.token }, this.http, this.#api);
 	}
 
 	/** Rejects `adapter-unreachable`, `adapter-token`, `adapter-protocol`, or `adapter-rpc` if the method failed. */
@@ -54,7 +50,7 @@ export class RpcClient {
 
 	/** Returns the response undecoded. */
 	async send(method: string, params: readonly unknown[], signal: AbortSignal, maxBytes?: number): Promise<string> {
-		const json = rpcCall(`${this.#namespace}.${method}`, params);
+		const json = rpcCall(`${this.#api.namespace}.${method}`, params);
 		const posted = await postJson({ url: this.#target.href, headers: this.headers, json, maxBytes }, signal, this.http);
 		this.localAddress = posted.localAddress;
 		if (posted.status === 401 || posted.status === 403) throw this.#badToken('refused the token');
@@ -74,15 +70,12 @@ export class RpcClient {
 		if (envelope !== undefined && !error && result.success) return result.data;
 		const problem = error ? 'has no method' : 'sent an invalid response to';
 		throw new PosterError('adapter-protocol', `${this.label} ${problem} ${method}`, {
-			advice: WRONG_SERVER[this.#namespace],
+			advice: this.#api.wrongServerAdvice,
 		});
 	}
 
 	#badToken(problem: string): PosterError {
-		return new PosterError('adapter-token', `${this.label} ${problem}`, {
-			advice:
-				'Replace the token that this node has for that address with the output of `lotus-miner auth api-info --perm admin`, or for Curio see docs/setup.md#tokens. Then run `poster-node reload`. A token in an environment variable needs a restart.',
-		});
+		return new PosterError('adapter-token', `${this.label} ${problem}`, { advice: this.#api.tokenAdvice });
 	}
 }
 

@@ -12,7 +12,7 @@ export const monitoringLimits = {
 	storeRelayMs: 2_000,
 	/** An absent member is down after this time, unless `[alerts] member_down_ms` is set. At most `restartEpochs`. */
 	memberDownMs: 45_000,
-	/** The time that a restart of a member, a full node or a caller may take before it is notified. */
+	/** The time that a restart of a member, a full node or the miner software may take before it is notified. */
 	restartEpochs: 10,
 	/** A notification waits only while the operator would still have this long to act. */
 	actingEpochs: 40,

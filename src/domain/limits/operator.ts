@@ -140,7 +140,7 @@ export const operatorLimits = {
 	// Lotus, Curio and Damocles.
 	/** Open WindowPoSt requests per node. Their list takes 11 KiB. */
 	openRequests: 128,
-	/** Vanilla proofs that a node holds for its callers: 36 full partitions. */
+	/** Vanilla proofs that a node holds for the miner software: 36 full partitions. */
 	requestVanillaBytes: 2 * KIB * KIB * KIB,
 	/** How long open requests delay a shutdown by signal. The service manager's stop timeout must be longer. */
 	requestStopMs: 600_000,

@@ -2,7 +2,6 @@
 
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
-import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
@@ -18,6 +17,7 @@ import { type Origin, originsOf } from './origins.ts';
 import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
 import { walletsOf } from './served-miners.ts';
+import { damoclesPaths, lotusPaths } from './storage-files.ts';
 import { readToken } from './token-file.ts';
 
 /** Config errors to print. The rest are only counted. */

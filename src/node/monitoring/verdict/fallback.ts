@@ -15,9 +15,9 @@ import type { MinerPath } from './path/miner-path.ts';
 
 /** `stopping` are the incidents that stop whole proofs. Lotus's prover helps only if one is the fault of a member. */
 export function fallbackOf(path: MinerPath, stopping: readonly Incident[]): Verdict['fallback'] {
-	const caller = path.attached().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
-	if (caller === undefined) return undefined;
-	if (caller.hasLeft) return 'in-use';
+	const software = path.attached().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
+	if (software === undefined) return undefined;
+	if (software.hasLeft) return 'in-use';
 	return stopping.some((one) => stoppedRoles(one) !== undefined) ? 'available' : undefined;
 }
 

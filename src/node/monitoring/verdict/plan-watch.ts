@@ -147,8 +147,8 @@ function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
 /** lotus-miner prefers a connected worker to its own prover. If the mesh is too slow, detaching it may help. */
 function detachAdvice(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): readonly string[] {
 	if (!misfits.some(({ problems }) => problems.includes('too-slow'))) return [];
-	const callers = new MinerPath(situation, parseMiner(miner)).attached();
-	return callers.flatMap(({ needsWindow, provesItself, program, adapters }) => {
+	const attached = new MinerPath(situation, parseMiner(miner)).attached();
+	return attached.flatMap(({ needsWindow, provesItself, program, adapters }) => {
 		const nodes = adapters.map(({ member }) => member.name).join(', ');
 		return needsWindow && provesItself
 			? `Until then, detach the mesh if the prover of ${program.name} is on and faster: set lotus_worker.window = false on ${nodes}, and restart the node.`

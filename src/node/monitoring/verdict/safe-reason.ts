@@ -25,26 +25,26 @@ export function safeReason(
 	canProve: boolean,
 	isOnReserve: boolean,
 ): Pick<Verdict, 'reason' | 'awaitsRequest'> {
-	const callers = path.attached().filter(({ needsWindow }) => needsWindow);
-	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
+	const attached = path.attached().filter(({ needsWindow }) => needsWindow);
+	const software = attached.find(({ isUntested }) => isUntested) ?? attached[0];
 	const faultySectors = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
 	// Each part after the first is empty or begins with a space.
 	const reason = [
 		abilityText(path, canProve),
-		attachedText(path, caller),
+		attachedText(path, software),
 		...unwatchedParts(path.situation, path.miner).map((sentence) => ` ${sentence}`),
 		isOnReserve ? ON_RESERVE : '',
 		...faultySectors,
 	].join('');
-	return { reason, ...(caller?.isUntested && { awaitsRequest: true }) };
+	return { reason, ...(software?.isUntested && { awaitsRequest: true }) };
 }
 
 /** Says what the mesh cannot check about the miner software before a deadline. */
-function attachedText(path: MinerPath, caller: AttachedSoftware | undefined): string {
-	if (caller === undefined) return path.situation.modeOf(path.miner) === 'active' ? '' : softwareText(path);
-	const { name } = caller.program;
-	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
-	const unread = hasConfig(caller.setup) ? '' : ` Its settings are unknown.${unreadText(caller.setup)}`;
+function attachedText(path: MinerPath, software: AttachedSoftware | undefined): string {
+	if (software === undefined) return path.situation.modeOf(path.miner) === 'active' ? '' : softwareText(path);
+	const { name } = software.program;
+	if (software.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
+	const unread = hasConfig(software.setup) ? '' : ` Its settings are unknown.${unreadText(software.setup)}`;
 	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
 }
 

@@ -67,9 +67,9 @@ export function canHarm(path: MinerPath, incident: Incident): boolean {
 	// sends its proof.
 	const isForSender = dependenciesOf(incident).isForSender && incident.code !== 'deadline-at-risk';
 	// A mesh that sends needs no adapter to take WindowPoSt requests.
-	const isForCaller = incident.component === 'capacity' && incident.code === 'adapter-disconnected';
+	const isForSoftware = incident.component === 'capacity' && incident.code === 'adapter-disconnected';
 	if (summary?.live === 0) return false;
-	return isSubmitting(situation, miner) ? !isForCaller : !isForSender;
+	return isSubmitting(situation, miner) ? !isForSoftware : !isForSender;
 }
 
 /** True if the incident stops whole proofs. False if it costs only the unreadable sectors, or only blocks. */

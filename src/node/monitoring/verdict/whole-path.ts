@@ -202,6 +202,6 @@ function winningCheck(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
 	const dependentSoftware = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
 	const check = (member: Member): Check =>
-		failedBy(dependentSoftware.flatMap((caller) => path.cutFrom(caller, member))) ?? path.slot(member, WINNING);
+		failedBy(dependentSoftware.flatMap((software) => path.cutFrom(software, member))) ?? path.slot(member, WINNING);
 	return anyOf(members.map((member) => (member.state === 'up' ? check(member) : path.presence(member))));
 }

@@ -132,13 +132,13 @@ export async function startStatus(
 			const miners = roster().miners.map((entry): ModeRow => {
 				const row = modes.row(entry, roster());
 				const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
-				const caller = findSoftware(all, setups, entry.miner);
-				const off = provingOff(caller);
+				const software = findSoftware(all, setups, entry.miner);
+				const off = provingOff(software);
 				return {
 					...row,
 					...(senderRefused && { senderRefused }),
 					...(rescue && { needsRescue: true }),
-					...(caller.kind && { tool: TOOLS[caller.kind] }),
+					...(software.kind && { tool: TOOLS[software.kind] }),
 					...(off && { provingOff: `${off.reason} ${off.advice}` }),
 				};
 			});

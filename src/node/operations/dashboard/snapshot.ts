@@ -1,4 +1,5 @@
 /** The data behind the dashboard. */
+
 import { limits } from '../../../domain/limits.ts';
 import { isLossEvent } from '../../monitoring/alarms/faults.ts';
 import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
@@ -10,6 +11,7 @@ import type { NodeRow } from '../../monitoring/observations/members/report.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { type FleetPath, fleetPaths } from '../../monitoring/observations/sectors/fleet-paths.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
+import { PROGRAMS } from '../../programs/index.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
 import { type Connections, connectionsOf } from '../control/connections.ts';
@@ -75,6 +77,8 @@ export interface Snapshot
 	/** Those that are unavailable, or on a node that is down. */
 	readonly brokenPaths: number;
 	readonly partitions: readonly PartitionBar[];
+	/** The name to show for each kind of miner software. */
+	readonly programNames: Readonly<Record<string, string>>;
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
@@ -116,6 +120,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		nodes,
 		modes,
 		...connectionsOf(members, incidents),
+		programNames: Object.fromEntries(Object.entries(PROGRAMS).map(([kind, { name }]) => [kind, name])),
 		partitions: claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null)),
 	};
 }

@@ -38,6 +38,7 @@ const Reserve = Slot.omit({ device: true }).extend({
 
 /** An adapter, through which miner software requests proofs from this node. */
 const Adapter = z.object({
+	/** The miner software that the adapter serves. */
 	caller: z.enum(PROGRAM_KINDS),
 	/** The subject of its `adapter-disconnected` alarm. */
 	name: text,

@@ -23,8 +23,9 @@ import { STALL_EPOCHS } from './progress.ts';
 import type { RequestLog } from './request-log.ts';
 
 const SilentProgram = z.object({
+	/** The miner software. Stored notes have this key. */
 	caller: z.enum(KINDS),
-	/** The first deadline that was not requested. It may be that of another miner of the same caller. */
+	/** The first deadline that was not requested. It may be that of another miner of the same program. */
 	miner: z.string(),
 	deadline: z.int(),
 	close: z.int(),
@@ -89,8 +90,8 @@ export class SilentSoftware {
 	#begin(own: Watched, watched: ByMiner<Watched>, activeCloses: ByMiner<number>): void {
 		const { miner: id, deadline, close } = (unprovenIn(own.view) as ChallengeView).challenge;
 		const miner = minerAddress(id);
-		const caller = own.offers[0]?.caller;
-		if (caller === undefined) return;
+		const kind = own.offers[0]?.caller;
+		if (kind === undefined) return;
 		const all = withSameSoftware(own, watched);
 		const isIdle = own.view.epoch - lastBusyEpoch(this.#requests, own) >= STALL_EPOCHS;
 		const known = this.#silences.list();
@@ -99,7 +100,13 @@ export class SilentSoftware {
 			// An entry keeps its first deadline. Only a miner's own silence replaces one that was inferred.
 			const isRecorded = view === own.view ? known.get(id)?.miner === miner : known.has(view.miner);
 			if (isRecorded) continue;
-			this.#silences.set(view.miner, { caller, miner, deadline, close, isStandby: view.mode?.mode === 'standby' });
+			this.#silences.set(view.miner, {
+				caller: kind,
+				miner,
+				deadline,
+				close,
+				isStandby: view.mode?.mode === 'standby',
+			});
 		}
 	}
 }

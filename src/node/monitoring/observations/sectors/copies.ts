@@ -262,7 +262,7 @@ export function copyAt({ member, paths, outage }: Inventory, index: number): Cop
 }
 
 /** Equal for paths that are the same storage, such as one NFS export on two nodes. */
-export function storageKey({ id, node, path }: Copy): string {
+function storageKey({ id, node, path }: Copy): string {
 	return id ?? `${node}:${path}`;
 }
 

@@ -60,15 +60,15 @@ export function findAttached(path: Path): readonly AttachedSoftware[] {
 	const kinds: readonly ProofKind[] = isSubmitting(situation, miner) ? ['winning'] : ['window', 'winning'];
 	return kinds.flatMap((kind) => {
 		const offered = offers.filter((offer) => offer[kind]);
-		const byCaller = Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name));
-		return [...byCaller].map(([name, group]) => describeAttached(path, kind, name, group));
+		const bySoftware = Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name));
+		return [...bySoftware].map(([name, group]) => describeAttached(path, kind, name, group));
 	});
 }
 
 function describeAttached(path: Path, kind: ProofKind, name: string, offers: readonly Offer[]): AttachedSoftware {
-	const caller = offers[0]?.caller as ProgramKind;
-	const program = PROGRAMS[caller];
-	const setup = path.situation.setupOf(caller, path.miner);
+	const programKind = offers[0]?.caller as ProgramKind;
+	const program = PROGRAMS[programKind];
+	const setup = path.situation.setupOf(programKind, path.miner);
 	const used = offers.filter(({ lastRequestWallMs }) => !program.callsOneAddress || lastRequestWallMs !== null);
 	const counted = used.length > 0 ? used : offers;
 	const adapters = counted.map((offer) => ({ member: offer.member, check: adapterCheck(path, offer) }));

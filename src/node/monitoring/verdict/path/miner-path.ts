@@ -178,7 +178,7 @@ export class MinerPath {
 		return sectorsLostWith(this.summary, names);
 	}
 
-	/** Only the callers on which the miner depends. A mesh that submits needs none for its deadlines. */
+	/** Only the programs on which the miner depends. A mesh that submits needs none for its deadlines. */
 	attached(): readonly AttachedSoftware[] {
 		this.#attached ??= findAttached(this);
 		return this.#attached;
@@ -212,12 +212,12 @@ export class MinerPath {
 		return this.situation.modeOf(this.miner) !== 'watch' && !this.attached().some(({ needsWindow }) => needsWindow);
 	}
 
-	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
+	/** True if the miner software supplies the vanilla proofs that the storage nodes cannot. */
 	isReadBySoftware(): boolean {
 		return this.#suppliers('always', 'on-demand').length > 0;
 	}
 
-	/** The faults that separate every adapter of the caller from the member. */
+	/** The faults that separate every adapter of the miner software from the member. */
 	cutFrom({ adapters }: AttachedSoftware, member: Member): readonly Incident[] {
 		const faults = adapters.map((adapter) => this.#faultsBetween(adapter.member, member));
 		return faults.every((some) => some.length > 0) ? faults.flat() : [];
@@ -252,7 +252,7 @@ export class MinerPath {
 		);
 		return [
 			...this.#suppliers('always').flatMap((one) => this.#faultsBetween(prover, one)),
-			...direct.flatMap((caller) => this.cutFrom(caller, prover)),
+			...direct.flatMap((software) => this.cutFrom(software, prover)),
 		];
 	}
 
@@ -265,10 +265,10 @@ export class MinerPath {
 
 	/** The running members whose adapter gets vanilla proofs from the miner software in one of these ways. */
 	#suppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
-		const callers = this.attached().filter(
-			(caller) => when.includes(caller.program.suppliesVanilla) && caller.needsWindow,
+		const attached = this.attached().filter(
+			(software) => when.includes(software.program.suppliesVanilla) && software.needsWindow,
 		);
-		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
+		return attached.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 
 	/**

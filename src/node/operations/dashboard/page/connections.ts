@@ -5,18 +5,16 @@ import type { Connection, Snapshot } from '../api.ts';
 import { count, duration } from './format.ts';
 import { card, table, tag, tally, useFolded } from './parts.ts';
 
-const PROGRAM_NAMES = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
-
 export const isFailing = ({ state }: Connection): boolean => state !== 'ready';
 const stateText = ({ state }: Connection): string => state.replace('-', ' ');
 
-export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
+export function Adapters({ adapters, programNames, wallMs }: Snapshot): VNode | null {
 	const [shown, more] = useFolded(failingFirst(adapters), isFailing);
 	if (adapters.length === 0) return null;
 	const rows = table('Adapter table', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: stateTag,
-		Software: ({ caller }) => PROGRAM_NAMES[caller],
+		Software: ({ caller }) => programNames[caller],
 		Adapter: ({ name }) => name,
 		Miners: ({ miners }) =>
 			miners === null ? 'any' : miners.length > 3 ? count(miners.length, 'miner') : miners.join(', '),

@@ -1,4 +1,5 @@
 /** Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker). */
+
 import { z } from 'zod';
 import type { Adapter } from '../../../../compat/adapter-list.ts';
 import { minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
@@ -8,6 +9,7 @@ import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { MANAGER_API } from '../manager-api.ts';
 import { proveBatch, splitPartitions } from './partitions.ts';
 import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
 
@@ -44,7 +46,7 @@ export class DamoclesWorker {
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
-		this.#rpc = new RpcClient(manager, ports.http, 'Venus');
+		this.#rpc = new RpcClient(manager, ports.http, MANAGER_API);
 		this.#name = `poster-node-${name}`;
 		this.#adapter = ports.adapters.add('damocles', `damocles/${new URL(manager.label).host}`, ['window']);
 		poll(ports, this.#adapter, () => this.#allocate(), this.#closing.signal);
