@@ -163,7 +163,8 @@ test('the interface of every release', async (t) => {
 
 	await t.test('the mode changes, and a recovery is reported', async () => {
 		await onHome('mode', 'f01000', 'active');
-		await onHome('mode MINERS', 'f01002,f01003', 'watch');
+		// Release 0.10 recorded this form under both names.
+		record('mode', await onHome('mode MINERS', 'f01002,f01003', 'watch'));
 		await cluster.chain.call('Devnet.Mine', [2, 0]);
 		await onHome('recover', '3', ...miner);
 	});
