@@ -15,6 +15,7 @@ import { type EarlierSetting, wayBack } from '../../../../domain/rescue.ts';
 import { minerIds } from '../../../../domain/roster.ts';
 import { countOf } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { rescueMeansIn } from '../members/rescue-means.ts';
 import { MinerNotes } from './miner-notes.ts';
 
 const Landing = z.object({
@@ -26,7 +27,7 @@ const Landing = z.object({
 type Landing = z.infer<typeof Landing>;
 
 export class RescueWatch {
-	readonly #node: Needs<'core' | 'roster'>;
+	readonly #node: Needs<'core' | 'values' | 'roster'>;
 	readonly #landings: MinerNotes<Landing>;
 	/** The rescued miners. `sinceEpoch` keeps the proofs of an earlier rescue from counting for this one. */
 	readonly #rescued = new Map<ActorId, EarlierSetting & { readonly sinceEpoch: number }>();
@@ -45,11 +46,21 @@ export class RescueWatch {
 		const landings = [...this.#landings.list()].filter(([miner]) => this.#rescued.has(miner));
 		if (landings.length === 0) return [];
 		const rescued = minerIds(this.#node.roster()).flatMap((miner) => this.#rescued.get(miner) ?? []);
-		const { advice } = wayBack(rescued, (args) => `poster-node ${args}`);
+		const command = this.#needsSudo() ? 'sudo poster-node' : 'poster-node';
+		const { advice } = wayBack(rescued, (args) => `${command} ${args}`);
 		return landings.map(([miner, landing]) => [
 			`${minerAddress(miner)} (rescue)`,
 			landingFacts(miner, landing, advice),
 		]);
+	}
+
+	/** The commands run beside an operator key, or else with a spare key on a chain node. */
+	#needsSudo(): boolean {
+		const { core, values } = this.#node;
+		const meansOf = rescueMeansIn(values);
+		const running = core.members().flatMap(({ id, isUp }) => (isUp ? (meansOf(id) ?? []) : []));
+		const operators = running.filter(({ hasOperatorKey }) => hasOperatorKey);
+		return (operators.length > 0 ? operators : running).some(({ needsSudo }) => needsSudo);
 	}
 
 	/** A miner whose mode is unknown for now stays as it was. */
