@@ -30,9 +30,9 @@ export async function loanTokens(
 ): Promise<{ token?: string; tokens: LoanToken[] }> {
 	if (file === undefined) return { tokens: await tokensInReach(wallets) };
 	const { token: given, address } = await readGivenToken(file);
-	const named = wallets.filter(
-		({ label, isFirst }) => !isFirst && address !== undefined && isSameServer(label, address),
-	);
+	const matching = wallets.filter(({ label }) => address !== undefined && isSameServer(label, address));
+	// One member's fallback can be another's first full node. Both then get the token.
+	const named = matching.some(({ isFirst }) => !isFirst) ? matching : [];
 	const issuer = named.length > 0 ? named.find(isReachable) : wallets.find(({ self }) => self);
 	const token = issuer === undefined ? given : await weakenGivenToken(given, issuer.label, 'sign');
 	const found = await tokensInReach(wallets);

@@ -17,7 +17,7 @@ import { forecastWarnings } from '../forecast-warnings.ts';
 import { deliveryText, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
-import { type Borrowing, borrowKeys, needsKey } from './roster-borrow.ts';
+import { type Borrowing, borrowKeys } from './roster-borrow.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly beforeClose?: number;
@@ -58,7 +58,8 @@ export async function mode(options: ModeOptions, words: readonly string[]): Prom
 async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
 	const borrowing = await borrowKeys({ ...options, miner: rows.map(({ miner }) => actorIdOfAddress(miner)) });
 	if (!options.json) for (const line of borrowing.lines) printText(line);
-	const ready = borrowing.rows.filter((row) => !needsKey(row));
+	// A miner that keeps a refused sender changes its mode too, so that it sends as soon as that sender is repaired.
+	const ready = borrowing.rows.filter(({ sender }) => sender !== null);
 	if (ready.length > 0) await change(options, ready, name, borrowing);
 	if (borrowing.failure !== undefined) throw borrowing.failure;
 }

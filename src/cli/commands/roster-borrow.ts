@@ -61,7 +61,7 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 }
 
 /** A refused sender counts as none. A borrowed key must go back before the miner can borrow another. */
-export function needsKey({ sender, senderRefused, borrowed }: ModeRow): boolean {
+function needsKey({ sender, senderRefused, borrowed }: ModeRow): boolean {
 	return sender === null || (senderRefused !== undefined && borrowed === undefined);
 }
 

@@ -94,6 +94,23 @@ test('a key is borrowed from a fallback, if only that has it', async () => {
 	await lands(world);
 });
 
+test("a token with an address works at the first full node, although that is another member's fallback", async () => {
+	using world = await start('shadow', { fullNodes: [1, 0] }, [{ name: 'chain-0', roles: ['chain'], fullNodes: [0] }]);
+	const token = await signToken(world, `:${world.chain.fullNodes[0].url}`);
+	const { stdout } = await world.machine('chain-0').cli('mode', 'active', '--borrow', ...token);
+	assert.match(stdout, /borrows \S+ on chain-0/);
+});
+
+test('a miner with a refused sender changes its mode even if no key can be borrowed', async () => {
+	using world = await start('standby', { roles: ['chain', 'submitter', 'storage', 'prover'] });
+	const node = world.machine('chain-1');
+	await world.chain.call('Devnet.SetAddresses', `f0${MINER}`, world.chain.workerOf(MINER), []);
+	await world.epochs(12);
+	world.chain.fullNodes[0].answers = { WalletHas: { result: false } };
+	assert.match((await node.cli('mode', 'active', '--borrow')).stderr, /cannot borrow a key/);
+	assert.equal((await modeOf(node)).mode, 'active');
+});
+
 for (const mode of ['shadow', 'standby'] as const) {
 	test(`in ${mode} mode, a sender that is no control address counts as none, and returns after the rescue`, async () => {
 		using world = await start('standby', { roles: ['chain', 'submitter', 'storage', 'prover'] });
