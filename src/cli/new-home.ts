@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import type { Role, Roster } from '../domain/roster.ts';
 import { saveConfig } from '../node/entry/config.ts';
-import { writesForService } from '../node/entry/home.ts';
+import { homePaths, writeFileAtomic, writesForService } from '../node/entry/home.ts';
 import { type Draft, type Survey, type SurveyFlags, tokenNotes } from '../node/entry/setup.ts';
 import { withWeakTokens } from '../node/entry/tokens.ts';
 import { type Choice, choicesOf } from './render/choices.ts';
@@ -40,16 +40,27 @@ export async function writeConfig(
 	{ findings, flags }: Survey,
 ): Promise<{ chosen: Choice[]; notes: string[] }> {
 	if (hasOwnConfig(file)) {
+		await recordWeakTokens(dirname(file), flags);
 		const chosen = choicesOf(roster, draft.config, findings);
 		return {
 			chosen: chosen.filter(({ setting }) => ['network', 'miners', 'senders'].includes(setting)),
 			notes: [`${file} already exists. It is unchanged, so no flag or discovered value is saved in it.`],
 		};
 	}
-	const isWeak = flags.weakTokens || writesForService(dirname(file));
+	const isWeak = wantsWeakTokens(dirname(file), flags);
 	const { layer, config, notes } = isWeak ? await withWeakTokens(draft, file, flags) : draft;
+	await recordWeakTokens(dirname(file), flags);
 	await saveConfig(file, layer);
 	return { chosen: choicesOf(roster, config, findings), notes: [...notes, ...(await tokenNotes(config))] };
+}
+
+function wantsWeakTokens(root: string, { weakTokens }: Survey['flags']): boolean {
+	return weakTokens || writesForService(root);
+}
+
+/** Forbids the node of a home with weak tokens to search for stronger ones. */
+export async function recordWeakTokens(root: string, flags: Survey['flags']): Promise<void> {
+	if (wantsWeakTokens(root, flags)) await writeFileAtomic(homePaths(root).weakTokens, '', 0o644);
 }
 
 /** The host name, reduced to a valid member name. */

@@ -9,7 +9,7 @@ import { createHome, type HomePaths, homePaths, MESH_SOURCE, makeFolder, servedM
 import { ownEntry, saveRoster } from '../node/entry/roster.ts';
 import { type Draft, draftConfig, MAX_SLOTS, type Survey, type Welcome } from '../node/entry/setup.ts';
 import { usageError } from './exit.ts';
-import { hasOwnConfig, type NewHomeOptions, writeConfig } from './new-home.ts';
+import { hasOwnConfig, type NewHomeOptions, recordWeakTokens, writeConfig } from './new-home.ts';
 import { type Choice, renderChoices } from './render/choices.ts';
 
 export interface JoinOptions extends NewHomeOptions {
@@ -86,6 +86,7 @@ export async function createMember(
 	const draft = await draftMember(survey, paths, welcome, { id, roles: drafted, sources });
 	const { chosen, notes } =
 		options.config === undefined ? await writeConfig(paths.config, draft, roster, survey) : { chosen: [], notes: [] };
+	if (options.config !== undefined) await recordWeakTokens(paths.root, survey.flags);
 	const home = await createHome(paths.root, { identity, ...meshKeyOf(welcome), operator: { id: welcome.operator } });
 	await saveRoster(home, welcome.roster);
 	await rm(paths.pendingKey);

@@ -66,7 +66,7 @@ async function held(home: string): Promise<string[]> {
 }
 
 async function start(home: string): Promise<AsyncDisposable> {
-	// The node can see the daemon's repo, and must not take its token.
+	// Every node can see the daemon's repo. One with weak tokens must not take its token.
 	const env = { ...process.env, ...NOTHING_TO_DISCOVER, LOTUS_PATH: at('lotus'), POSTER_NATIVE: await ensureNative() };
 	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', at(home)], { env, stdio: 'ignore' });
 	const ended = once(child, 'exit');
@@ -83,7 +83,7 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 	await run(VARIABLE, 'weak', ...INIT, '--miner', 'f01000', '--weak-tokens');
 	assert.deepEqual(await held('weak'), []);
 	await using _node = await start('weak');
-	assert.match(await run({}, 'weak', 'doctor'), /a rescue of f01000 will need a token.*--token-file/);
+	assert.match(await run({}, 'weak', 'doctor'), /a rescue of f01000 will need a token.*none here\. Add --token-file/);
 	assert.match(await run(SUDO, 'weak', 'doctor'), /a rescue of f01000 borrows a key.*the command finds/);
 	await assert.rejects(run({}, 'weak', 'mode', 'active', '--borrow'), /--token-file FILE/);
 
@@ -115,6 +115,17 @@ test('a released init line keeps the admin token, and doctor says how to give it
 	await write({ 'old/config.toml': (await readFile(at('old/config.toml'), 'utf8')).replace(/^token_file.*/m, '') });
 	await run({}, 'old', 'reload');
 	assert.match(await run({}, 'old', 'doctor'), /ok +token .* grants read/);
+});
+
+test('the node of a released init line finds the token for a command that brings none', async () => {
+	await run({ FULLNODE_API_INFO: devnet.url }, 'searching', ...INIT, '--miner', 'f01000');
+	assert.deepEqual(await held('searching'), []);
+	await using _node = await start('searching');
+	assert.match(await run({}, 'searching', 'doctor'), /a rescue of f01000 .* will then search its own machine/);
+	await run({}, 'searching', 'mode', 'active', '--borrow');
+	assert.deepEqual(await held('searching'), ['sign']);
+	await run({}, 'searching', 'mode', 'shadow');
+	await until('the token is gone', async () => (await held('searching')).length === 0, 120_000, 200);
 });
 
 test("Damocles's token, which can spend through sophon-messager, is not saved", async (t) => {

@@ -38,8 +38,9 @@ function needOf(miner: number, wallets: readonly WalletRow[], tokens: readonly L
 	const doubt = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
 	if (!hasToken(wallet)) {
 		const advice = tokenFileAdvice(wallet, 'sign');
+		const search = wallet.searches ? ` ${member} will then search its own machine. If that fails too:` : '';
 		return skip(
-			`will need a token that can sign at ${label} of ${member}, and this user finds none here. ${advice}${doubt}`,
+			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${doubt}`,
 		);
 	}
 	const source = wallet.canSign ? `${member} holds` : 'the command finds on this machine';

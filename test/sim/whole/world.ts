@@ -1,6 +1,6 @@
 /** A whole provider in one process and in virtual time: the chain, the mesh, its callers and the operator's webhooks. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { limits } from '../../../src/domain/limits.ts';
@@ -208,7 +208,10 @@ export class World implements Disposable {
 		for (const layout of this.layout.machines) {
 			const operator = this.machines.length === 0 ? { key: this.#operator } : { id: this.#operator.id };
 			const keys = { identity: Ed25519Identity.generate(this.#keys.bytes(32)), meshKey, operator };
-			this.machines.push(new Machine(this, layout, await createHome(join(this.folder, 'homes', layout.name), keys)));
+			const home = await createHome(join(this.folder, 'homes', layout.name), keys);
+			// A simulated node must not search the real machine for tokens.
+			writeFileSync(home.paths.weakTokens, '');
+			this.machines.push(new Machine(this, layout, home));
 		}
 		const listed = this.layout.miners.filter(({ isUnlisted }) => !isUnlisted);
 		const entryOf = (miner: MinerLayout) =>

@@ -46,6 +46,8 @@ export interface HomePaths {
 	readonly testParameters: string;
 	/** Where `roster miner senders` creates keys by default. */
 	readonly senderKeys: string;
+	/** An empty file. While it exists, the node never searches its machine for a token. */
+	readonly weakTokens: string;
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
@@ -108,6 +110,7 @@ export function homePaths(folder: string): HomePaths {
 		savedFlags: join(root, 'saved-flags'),
 		testParameters: join(root, 'test-params'),
 		senderKeys: join(root, 'keys'),
+		weakTokens: join(root, 'weak-tokens'),
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),
 		spool: join(root, 'spool'),
@@ -116,6 +119,11 @@ export function homePaths(folder: string): HomePaths {
 		control: join(root, 'control.json'),
 		lock: join(root, 'lock'),
 	};
+}
+
+/** A home that was not set up with weak tokens may take one from its own machine for a rescue. */
+export function searchesForTokens({ weakTokens }: HomePaths): boolean {
+	return !existsSync(weakTokens);
 }
 
 /** True if the directory is initialized. */

@@ -1,4 +1,4 @@
-/** Makes a running chain node sign with the wallet of a full node. It uses its own tokens, and those that the command brings. */
+/** Makes a running chain node sign with the wallet of a full node. */
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -9,10 +9,12 @@ import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { tokenPower } from '../../base/config/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
+import { searchesForTokens } from '../../base/home/home.ts';
 import type { FullNodeAccess } from '../../proving/chain/loan-file.ts';
 import { endpointOptions } from '../../proving/chain/open-full-node.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { addWallet } from '../senders/submitter-config.ts';
+import { searchMachine } from '../tokens/search.ts';
 import { chooseKey, keysOf } from './choose-key.ts';
 import type { Lender, Loan, LoanParts } from './loan.ts';
 
@@ -50,12 +52,18 @@ interface Signing extends Lender {
 	readonly granted: readonly string[];
 }
 
+/** A full node that cannot sign. */
+interface Obstacle {
+	readonly label: string;
+	readonly lacksToken: boolean;
+	readonly advice: string;
+}
+
 /** The node changes only if some miner gets a key. */
 export async function lendKeys(parts: LendParts, loan: Loan, request: LendRequest): Promise<Choice[]> {
-	const access = parts.loanFile.accessOf(parts.settings.current);
-	const tested = await Promise.all(access.map((entry, index) => testTokens(parts, entry, index === 0, request)));
-	const signing = tested.filter((one) => typeof one !== 'string');
-	const obstacles = tested.filter((one) => typeof one === 'string').join(' ');
+	const tested = await testFullNodes(parts, request);
+	const signing = tested.filter((one) => 'endpoint' in one);
+	const obstacles = tested.flatMap((one) => ('advice' in one ? one.advice : [])).join(' ');
 	if (signing.length === 0) return request.miners.map((miner) => ({ miner, sender: null, reason: obstacles }));
 
 	await using trials = new AsyncDisposableStack();
@@ -83,24 +91,45 @@ export async function lendKeys(parts: LendParts, loan: Loan, request: LendReques
 	return choices.map((choice) => ({ ...choice, power, fullNodes }));
 }
 
-/** If the full node cannot sign, the result is a text that says what the operator can do. */
+/**
+ * Tries the node's own tokens, and then those of the command. A command on another machine, or of a release before 0.11,
+ * may bring none. The last resort is then a token from this machine, if the home permits that.
+ */
+async function testFullNodes(parts: LendParts, { tokens }: LendRequest): Promise<(Signing | Obstacle)[]> {
+	const access = parts.loanFile.accessOf(parts.settings.current);
+	const tested = await Promise.all(access.map((entry, index) => testTokens(parts, entry, index === 0, tokens)));
+	// The node's own token for a fallback is not enough, because the keys are usually in the first full node.
+	const hasToken = tested.some((one, index) => 'endpoint' in one && (index === 0 || one.lentToken !== undefined));
+	const lacking = tested.flatMap((one) => ('advice' in one && one.lacksToken ? one.label : []));
+	if (hasToken || lacking.length === 0 || !searchesForTokens(parts.home.paths)) return tested;
+
+	const found = (await searchMachine(parts, lacking)).map(({ url, token }) => ({ label: url, token }));
+	const retested = tested.map(async (one, index) =>
+		lacking.includes(one.label) ? testTokens(parts, access[index] as FullNodeAccess, index === 0, found) : one,
+	);
+	return Promise.all(retested);
+}
+
 async function testTokens(
 	parts: LendParts,
 	entry: FullNodeAccess,
 	isFirst: boolean,
-	{ tokens }: LendRequest,
-): Promise<Signing | string> {
+	tokens: LendRequest['tokens'],
+): Promise<Signing | Obstacle> {
 	const { url, label } = entry;
 	const offered = tokens.filter((one) => one.label === label).map(({ token }) => token);
 	for (const lentToken of [undefined, ...offered]) {
 		const endpoint = lentToken === undefined ? await endpointOptions(entry).catch(expected) : { url, token: lentToken };
 		if (isPosterError(endpoint)) continue;
 		const granted = await askPermissions(parts, endpoint).catch(expected);
-		if (isUnreachable(granted))
-			return `${label} does not answer. If it has the miner's keys, start it and repeat the command.`;
+		if (isUnreachable(granted)) {
+			const advice = `${label} does not answer. If it has the miner's keys, start it and repeat the command.`;
+			return { label, lacksToken: false, advice };
+		}
 		if (!isPosterError(granted) && granted.includes('sign')) return { label, lentToken, endpoint, granted };
 	}
-	return `No token for ${label} can sign. ${tokenFileAdvice({ program: parts.chain?.programAt(label), label, isFirst }, 'sign')}`;
+	const fix = tokenFileAdvice({ program: parts.chain?.programAt(label), label, isFirst }, 'sign');
+	return { label, lacksToken: true, advice: `No token for ${label} can sign. ${fix}` };
 }
 
 async function askPermissions(parts: LendParts, endpoint: EndpointOptions): Promise<readonly string[]> {

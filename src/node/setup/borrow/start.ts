@@ -64,7 +64,8 @@ export interface WalletRow {
 	readonly label: string;
 	readonly isFirst: boolean;
 	readonly program: FullNodeProgram | undefined;
-	/** These three are as in `RescueMeans`. */
+	/** These four are as in `RescueMeans`. */
+	readonly searches: boolean;
 	readonly canSign: boolean;
 	readonly miners: readonly number[];
 	readonly guessed: readonly number[];
@@ -99,8 +100,10 @@ function walletRows(node: Parts): WalletRow[] {
 	const running = node.core.members().filter(({ isUp }) => isUp);
 	return running.flatMap(({ id, name, self }) => {
 		const program = setupOf([name]).fullNode;
-		return (meansOf(id)?.fullNodes ?? []).map((one, index) => ({
+		const { fullNodes = [], searches = false } = meansOf(id) ?? {};
+		return fullNodes.map((one, index) => ({
 			...one,
+			searches,
 			member: name,
 			self,
 			isFirst: index === 0,

@@ -1,4 +1,4 @@
-/** Finds the tokens of full nodes that the operator's command can read on this machine. */
+/** Finds the tokens of full nodes that this user can read on this machine. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';

@@ -1,4 +1,4 @@
-/** Has a full node create a weaker token. Only commands do this, so that the node never sees the stronger one. */
+/** Has a full node create a weaker token. The node's own process never does this, so it never sees the stronger one. */
 import { z } from 'zod';
 import { parseJson, readBytes } from '../../../codec/json-read.ts';
 import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';

@@ -18,6 +18,7 @@ import { isSameServer } from '../../../../io/chain/same-server.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { servedMiners, walletsOf } from '../../../base/config/served-miners.ts';
+import { searchesForTokens } from '../../../base/home/home.ts';
 import { SERVICE_HOME } from '../../../base/home/location.ts';
 import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -31,6 +32,8 @@ const WALLET_CHECK_MS = 600_000;
 const RescueMeans = z.object({
 	hasOperatorKey: z.boolean(),
 	needsSudo: z.boolean(),
+	/** It looks for a token on its own machine if the command brings none. */
+	searches: z.boolean(),
 	/** In order of preference. */
 	fullNodes: z.array(
 		z.object({
@@ -78,7 +81,12 @@ export function publishRescueMeans(node: Parts, modes: MinerModes, client: Chain
 	const publish = (): void => {
 		const hasOperatorKey = existsSync(home.paths.operatorKey);
 		if (!hasOperatorKey && client === undefined && rescueMeansIn(values)(core.self) === undefined) return;
-		values.publish(RESCUE_MEANS, '', { hasOperatorKey, needsSudo: home.paths.root === SERVICE_HOME, fullNodes });
+		values.publish(RESCUE_MEANS, '', {
+			hasOperatorKey,
+			needsSudo: home.paths.root === SERVICE_HOME,
+			searches: searchesForTokens(home.paths),
+			fullNodes,
+		});
 	};
 	tasks.onChange('rescue-means', limits.operationsPollMs, publish);
 	if (client === undefined) return;
