@@ -113,7 +113,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	// No system proves here, so evaluate would wait for the reads of deadline 0.
 	await mineTo(33);
 	const [init] = /poster-node init .*/.exec(await type(started.evaluate));
-	await type(`${init.replace('token-read', 'token-sign')} --name chain-1 --listen 127.0.0.1:0`);
+	await type(`${init} --name chain-1 --listen 127.0.0.1:0`);
 	await type('poster-node params fetch\nposter-node start &', /is running/);
 	await shows('poster-node status', /f01000: safe/);
 	await shows('poster-node status', /f01000: watch, until the mesh has a prover/);
