@@ -195,7 +195,7 @@ test("the guides' commands work as written", async (t) => {
 		await run(next('bench prove --self-test'), '--home ~/mesh/prover --repeat 1');
 		await run(next('roster remove'));
 		await run(next('roster miner sender'));
-		await run(next('stop'));
+		await run('poster-node stop');
 		await firstNode.closed;
 		await run(next('start'));
 		assert.match((await run(next('roster network'), '', 1)).stderr, /full node .* not on calibrationnet/);
