@@ -79,7 +79,7 @@ interface PlayOptions {
 }
 
 /**
- * With `hasDeadlines`, each host's turn starts too close to a challenge for a restart. The deadline lands only after the
+ * With `hasDeadlines`, each host's turn starts nine epochs before a challenge. The deadline lands only after the
  * playbook has started to wait. Ansible is paused while the chain skips ahead, and during `onRestart`.
  */
 async function play(archive: string, { hasDeadlines = false, flags = [], onRestart }: PlayOptions = {}) {
@@ -191,7 +191,12 @@ async function repeat(archive: string) {
 	assert.equal((await cli('roster show')).hash, hash);
 }
 
+/**
+ * Release 0.9 answers for the first node, and wants it back by the challenge. This release answers for the others, and
+ * wants them back in time to prove. That leaves them at most 39 minutes, and about 47 once the deadline has landed.
+ */
 async function upgrade() {
+	for (const { name } of [gpu, disks]) variables[name].poster_down_minutes = 40;
 	pages.length = 0;
 	const { outcome, waited, output } = await play(newArchive, { hasDeadlines: true });
 	assert.deepEqual(outcome, { ok: true, restarted: ['disks', 'gpu', 'main'] });
