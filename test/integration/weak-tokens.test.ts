@@ -107,6 +107,14 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 	assert.deepEqual(await held('weak'), ['write', 'write']);
 });
 
+test('init does not list a token file that it does not keep', async () => {
+	const env = { LOTUS_PATH: at('lotus') };
+	const init = [...INIT, '--miner', 'f01000'];
+	assert.match(await run(env, 'listed', ...init), /^ +token file /m);
+	assert.doesNotMatch(await run(env, 'unlisted', ...init, '--weak-tokens'), /^ +token file /m);
+	assert.deepEqual(await held('unlisted'), []);
+});
+
 test('a released init line keeps the admin token, and doctor says how to give it up', async () => {
 	await run({ LOTUS_PATH: at('lotus') }, 'old', ...INIT, '--miner', 'f01000');
 	assert.deepEqual(await held('old'), ['admin']);
