@@ -107,3 +107,26 @@ test('standby covers no downtime of the miner software while its sender cannot p
 	await expectAmong(world, 'critical sender-refused');
 	assert.equal((await endedBy())?.deadline, 2);
 });
+
+test('lost sectors leave more time only if the miner software cannot run without their machine', async () => {
+	const host: MachineLayout = { ...STORE, name: 'host', disks: { '/b': { 1000: [2] } }, runs: ['miner-software'] };
+	const other: MachineLayout = { ...STORE, name: 'other', disks: { '/c': { 1000: [4] } } };
+	using world = await start('shadow', [ONE, host, other], 'lotus');
+	const { challenge } = world.chain.deadline(1000, 2);
+	const endOfTimeLeft = async (): Promise<number> => {
+		await world.epochs(7);
+		const { verdicts } = await world.machine('one').get('/verdicts');
+		return world.chain.height + (verdicts[0].epochsLeft ?? Infinity);
+	};
+	world.machine('host').kill();
+	assert.ok((await endOfTimeLeft()) <= challenge, 'lotus-miner still runs');
+	world.machine('host').switchOff();
+	const end = await endOfTimeLeft();
+	assert.ok(end > challenge + 10 && end < close, `it ends ${end - challenge} epochs after the challenge`);
+	world.machine('other').switchOff();
+	assert.ok((await endOfTimeLeft()) <= challenge, 'lotus-miner could return before the other machine');
+	await world.machine('other').switchOn();
+	await world.runTo(end - 1);
+	await world.machine('host').switchOn();
+	await assertNothingLost(world);
+});

@@ -10,7 +10,7 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
-import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, membersAtFault, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
@@ -97,7 +97,8 @@ function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, has
 			);
 		if (!hidesSectors(path, cause)) return toProve();
 		const hit = due.filter((window) => window.summary.index === named || lacksSectors(window));
-		const toRead = soonest(forecast, hit, (window) => readingStep(path, cause, window));
+		const step = stepWithoutSectors(path, keepsSoftwareStopped(forecast, miner, cause));
+		const toRead = soonest(forecast, hit, (window) => (step === 'reading' ? readingStep(path, cause, window) : step));
 		return stopsAll && brokenBy(cause) !== null ? Math.min(toRead, toProve()) : toRead;
 	});
 	return Math.min(...lastEpochs);
@@ -133,10 +134,22 @@ function soonest(forecast: Forecast, windows: readonly Window[], stepOf: (window
 	return Math.min(...lastEpochs.take(DEADLINES_COMPARED));
 }
 
+/**
+ * True if the fault is a dead machine that the miner software cannot run without. Software that is down on another
+ * machine may return before the sectors do, and would then skip them.
+ */
+function keepsSoftwareStopped({ situation, machineOf }: Forecast, miner: ActorId, cause: Incident): boolean {
+	// A silent member alone does not show that its machine is off.
+	const probed = situation.probedMachines(miner);
+	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return false;
+	const names = membersAtFault(cause);
+	const members = situation.members.filter(({ name }) => names.includes(name));
+	return members.length > 0 && members.every((one) => one.state !== 'up' && machineOf(one).software(miner).isStopped);
+}
+
 /** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */
 function readingStep(path: PlannedPath, { component, error, node }: Incident, { summary }: Window): Step {
-	const step = stepWithoutSectors(path);
-	if (step !== 'reading' || component !== 'sectors') return step;
+	if (component !== 'sectors') return 'reading';
 	const few = Math.min(
 		limits.manySkips * summary.duePartitions,
 		(dueSectors(summary) * limits.manySkipsPermille) / 1000,

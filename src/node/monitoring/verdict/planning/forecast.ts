@@ -13,9 +13,10 @@
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
+import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import type { Situation } from '../path/situation.ts';
-import { type Absence, NOTHING } from './absence.ts';
+import { type Absence, machineOf, NOTHING } from './absence.ts';
 import { memoize } from './memoize.ts';
 import { MeshTime } from './mesh-time.ts';
 import { PlannedPath } from './planned-path.ts';
@@ -52,6 +53,7 @@ export class Forecast {
 	readonly software: SoftwareTime;
 	readonly pathOf = memoize((miner: ActorId): PlannedPath => new PlannedPath(this.situation, miner, this.absence));
 	readonly windowsOf = memoize((miner: ActorId) => this.windows.filter((window) => window.miner === miner));
+	readonly machineOf = memoize((member: Member): Absence => machineOf(this.situation, member));
 	/** A judgment asks these two for each incident of each miner. */
 	readonly #starts = memoize((step: Step) => memoize((window: Window) => this.#latestStart(window, step)));
 	readonly #queued = memoize((step: Step) => memoize((window: Window) => this.#lastBehindOthers(window, step)));

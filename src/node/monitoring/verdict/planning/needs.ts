@@ -79,7 +79,7 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 			return 'software';
 		case 'slow-storage':
 		case 'sectors-lost':
-			return stepWithoutSectors(path);
+			return stepWithoutSectors(path, path.absence.software(path.miner).isStopped);
 	}
 }
 
@@ -96,9 +96,9 @@ export function stepWithoutAdapter(path: PlannedPath): Step {
 }
 
 /** The miner software reads each sector once, and skips it if that fails. It skips nothing while it is stopped too. */
-export function stepWithoutSectors({ situation, miner, absence }: PlannedPath): Step {
+export function stepWithoutSectors({ situation, miner }: PlannedPath, isSoftwareStopped: boolean): Step {
 	if (situation.modeOf(miner) === 'active') return 'reading';
-	if (!absence.software(miner).isStopped) return 'start';
+	if (!isSoftwareStopped) return 'start';
 	return isSubmitting(situation, miner) ? 'reading' : 'software';
 }
 
