@@ -17,11 +17,6 @@ export interface Stage {
 	readonly needs?: Need | undefined;
 	/** It has the machine to itself, before the stages that share it. */
 	readonly isAlone?: boolean;
-	/**
-	 * It runs at the lowest priority beside all later stages, on the CPU time that they leave unused. It can starve for
-	 * minutes, so it must have no real timeout.
-	 */
-	readonly isBackground?: boolean;
 }
 
 /** What a stage needs beyond `npm ci` and Rust. */
@@ -67,7 +62,7 @@ export function tests(files: string, concurrency = 1): Stage {
 export function simulations(files: readonly string[]): Stage {
 	const node = 'node --max-semi-space-size=32 --import ./test/support/no-async-hooks.ts';
 	return {
-		command: `${node} --test --test-force-exit --test-timeout=3600000 --test-concurrency=${TEST_PROCESSES}`,
+		command: `${node} --test --test-force-exit --test-timeout=1800000 --test-concurrency=${TEST_PROCESSES}`,
 		files,
 	};
 }
@@ -87,31 +82,25 @@ export async function runStages(
 	const startedMs = performance.now();
 	const outcomes: Record<string, Outcome> = {};
 	const logs = new Map<string, string[]>();
-	const runLogged = async (known: string, stage: Stage): Promise<void> => {
-		const lines: string[] = [];
-		logs.set(known, lines);
-		output.started(known);
-		const command = stage.isBackground ? `nice -n 19 ${stage.command}` : stage.command;
-		const outcome = await run(known, { ...stage, command }, [], (text) => {
-			lines.push(text);
-			output.line(known, text);
-		});
-		output.ended(known, outcome.ok, lines);
-		outcomes[known] = outcome;
+	const runAll = async (queue: Iterable<[string, Stage]>): Promise<void> => {
+		for (const [known, stage] of queue) {
+			const lines: string[] = [];
+			logs.set(known, lines);
+			output.started(known);
+			const outcome = await run(known, stage, [], (text) => {
+				lines.push(text);
+				output.line(known, text);
+			});
+			output.ended(known, outcome.ok, lines);
+			outcomes[known] = outcome;
+		}
 	};
-	const background: Promise<void>[] = [];
-	const sharing: [string, Stage][] = [];
-	for (const [known, stage] of Object.entries(stages)) {
-		if (stage.isBackground) background.push(runLogged(known, stage));
-		else if (stage.isAlone) await runLogged(known, stage);
-		else sharing.push([known, stage]);
-	}
+	await runAll(Object.entries(stages).filter(([, { isAlone }]) => isAlone));
 	// The lanes share one iterator, so each takes the next stage when it becomes free.
-	const queue = sharing.values();
-	const runLane = async (): Promise<void> => {
-		for (const [known, stage] of queue) await runLogged(known, stage);
-	};
-	await Promise.all([...background, ...Array.from({ length: lanes }, runLane)]);
+	const queue = Object.entries(stages)
+		.filter(([, { isAlone }]) => !isAlone)
+		.values();
+	await Promise.all(Array.from({ length: lanes }, () => runAll(queue)));
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
 	const failed = [...logs].flatMap(([known, lines]) => (outcomes[known]?.ok ? [] : failedTests(lines)));
 	logs.set('total', [...logs.values()].flat());

@@ -7,21 +7,17 @@ import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, WORKER }
 /** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
 const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-unit.ts';
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
-const types = { command: 'npm run --silent check --', isBackground: true };
-/** No command of the CLI talks to a node in these simulations, so they have no real timeout. */
-const SEED_FILES = ['test/sim/*.test.ts', 'test/sim/{whole,short-faults}/*.test.ts'];
+const types = { command: 'npm run --silent check --' };
 
 /** The stages with real timeouts run alone. Of the others, the longest comes first. */
 export const STAGES: Stages = {
 	worker: WORKER,
-	types,
-	'native-build': { command: 'node scripts/test-native.ts --list', isBackground: true },
-	seeds: { ...simulations(SEED_FILES), isBackground: true },
 	unit: { command: UNIT, files: [UNIT_FILES], isAlone: true },
 	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
 	integration: { ...tests('test/integration/**/*.test.ts', 2), isAlone: true },
-	sim: simulations(globSync('test/sim/**/*.test.ts', { cwd: REPOSITORY, exclude: SEED_FILES })),
+	sim: simulations(['test/sim/**/*.test.ts']),
 	native: { command: 'node scripts/test-native.ts' },
+	types,
 };
 
 const SLOW_UNIT_FILES = [
@@ -37,13 +33,13 @@ const sample = CATCHERS.map(testOf).filter(({ file }) => !quickFiles.includes(fi
 /** The short suite has every test that a mutant names, so it catches them all. */
 const SHORT: Stages = {
 	worker: WORKER,
-	types,
 	unit: { command: UNIT, files: quickFiles, isAlone: true },
 	e2e: { ...tests('test/e2e/demo.test.ts'), options: ['--test-name-pattern=survives a killed prover'], isAlone: true },
 	sim: {
 		...simulations([...new Set(sample.map(({ file }) => file))]),
 		options: sample.map(({ option }) => option),
 	},
+	types,
 };
 
 const LEFT_OUT = `Left out: the integration and Rust tests, most e2e and simulator tests, and ${SLOW_UNIT_FILES.length} slow files of unit tests.

@@ -57,17 +57,6 @@ test('two lanes run two stages at once after the one that runs alone, and label 
 	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
 });
 
-test('a background stage runs beside a later one at the lowest priority, and its failure counts', (t) => {
-	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
-	t.after(() => rmSync(folder, { recursive: true }));
-	const wait = `timeout 120 sh -c 'until test -e ${folder}/later; do sleep 0.1; done; nice; false'`;
-	const { status, stdout } = runTable(
-		{ early: { command: wait, isBackground: true }, later: { command: `touch ${folder}/later`, isAlone: true } },
-		[],
-	);
-	assert.deepEqual([status, stdout.match(/^\[.*/gm)], [1, ['[early] 19']]);
-});
-
 test('an unhandled rejection fails a simulation, although the runner tracks no promises', (t) => {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
 	t.after(() => rmSync(folder, { recursive: true }));
