@@ -138,9 +138,11 @@ for (const [release, source] of STORED) {
 			// The new devnet has not funded the stored sender keys.
 			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
 			const incidents = Object.values<{ code: string }>(release.read('home').incidents ?? {}).map(({ code }) => code);
+			// A backup has no proofs. If its deadline is inside the safety margin, the node is late until it has proven again.
+			const late = source === 'backup' ? ['infeasible'] : [];
 			const raised = async () =>
 				(await onHome('status')).alarms
-					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents].includes(code))
+					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents, ...late].includes(code))
 					.map(({ code, subject }) => `${code} ${subject}`)
 					.filter((alarm) => !unfunded.includes(alarm));
 			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
