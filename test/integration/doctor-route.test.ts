@@ -43,7 +43,12 @@ test('POST /doctor finds the one empty sender and the one missing path of a flee
 		peers: [{ id: 'self', name: 'one', roles: ['chain', 'storage', 'submitter'], slots: 0, miners: [] }],
 	};
 	const routes = new Hono();
-	const node = { home: { identity: { id: 'self' } }, settings: { current }, roster: () => roster, clock };
+	const node = {
+		home: { identity: { id: 'self' }, paths: { root } },
+		settings: { current },
+		roster: () => roster,
+		clock,
+	};
 	const workers = { keys: [{ proofType: 10 }], proofTypes: [], workers: { slots: [], builtIn: new Map() } };
 	startDoctor({ ...node, ...workers, control: { routes } }, { summaries: () => [] });
 
