@@ -88,12 +88,8 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 	const host = await status(first);
 	const guestKey = (await openHome(second)).identity.toProtobuf();
 	const call = { guestKey, host: host.id, addresses: host.addresses };
-	await until('the identity of a member that runs no longer fetches the mesh key', () =>
-		callAsGuest(call, encodeCbor({}), new AbortController().signal).then(
-			() => false,
-			({ meta }) => meta.wasReached,
-		),
-	);
+	const fetchMeshKey = () => callAsGuest(call, encodeCbor({}), new AbortController().signal);
+	await assert.doesNotReject(fetchMeshKey, 'a listed member may fetch the mesh key');
 
 	const hungUp = () => [operator, newcomer].map((child) => child.told().split('peer disconnected').length);
 	const before = hungUp();
@@ -104,6 +100,7 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 	await succeeds('roster', 'remove', 'prover-1', '--home', first);
 	await until('the expelled node is hung up', async () => (await status(first)).connected === 0);
 	await until('the log shows it', () => hungUp().join() !== before.join());
+	await assert.rejects(fetchMeshKey, 'a removed member may not');
 
 	for (const [home, child] of [
 		[first, operator],
