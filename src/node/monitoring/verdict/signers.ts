@@ -30,6 +30,9 @@ export function signersOf(path: MinerPath): readonly Signer[] {
 export function senderRefusal(path: MinerPath): Pick<Verdict, 'senderRefused'> {
 	if (!path.situation.hasSender(path.miner) || withSender(path).length > 0) return {};
 	const [fault] = [...path.faults('sender'), ...path.faults('submitter')];
+	// The profiles list a new sender only after a moment. `role-missing` waits for them, so it decides that no key exists.
+	const isKeyMissing = path.incidents.some(({ component }) => component === 'signers');
+	if (fault === undefined && path.members('submitter').length === 0 && !isKeyMissing) return {};
 	return { senderRefused: fault?.detail ?? 'No submitter that works has its key.' };
 }
 
