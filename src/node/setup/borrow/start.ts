@@ -44,7 +44,7 @@ const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
 			sender: text.nullable(),
 			reason: shownText,
 			power: shownText.optional(),
-			fullNodes: z.array(text).readonly().optional(),
+			fullNodes: list(text, limits.queryItems).optional(),
 		}),
 		limits.rosterMiners,
 	),
