@@ -137,6 +137,8 @@ test('a mesh of two processes rotates its key', async (t) => {
 	});
 
 	await t.test('a removed member says that it is refused', async () => {
+		// A node believes a refusal only from all its neighbours, so none may be down.
+		await run('remove', 'readmitted');
 		await run('remove', 'b');
 		const own = await connectControl(at('b'));
 		await soon('b notices', async () => /refuse this node/.test((await own.get('/alerts')).verdicts[0].reason));

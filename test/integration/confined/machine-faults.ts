@@ -1,7 +1,7 @@
 /** Faults that only a real kernel can stage. The drill shows what follows from each of these alarms. */
 import assert from 'node:assert/strict';
-import { execFileSync, execSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { execFileSync, execSync, spawnSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -100,17 +100,22 @@ test('a forbidden parameter file is named, and passes after its fix', async (t) 
 	assert.equal(await found(step), '');
 });
 
-test('a forbidden storage path gets advice about permissions', async (t) => {
+const needsAcl = { skip: spawnSync('setfacl', ['--version']).status !== 0 && 'needs setfacl' };
+
+test('a forbidden storage path gets advice about permissions', needsAcl, async (t) => {
 	const path = join(root, 'storage');
+	for (const name of ['update', 'update-cache']) mkdirSync(join(path, name), { recursive: true });
 	cpSync((await ensureSectors(1000, 4)).dir, path, { recursive: true });
 	const source = new NativeVanillaSource(await nativeChild('vanilla', '--storage', path), systemClock);
 	t.after(() => source.close());
-	t.after(() => chmodSync(path, 0o700));
+	t.after(() => execFileSync('chmod', ['-R', 'u+rwX', path]));
 	const alarm = async () => pathAlarms('node-1', new Map([[1000, await source.holdings(1000)]])).unavailable.get(path);
 	assert.equal(await alarm(), undefined);
 	chmodSync(path, 0);
 	await until('the path is unavailable', async () => (await alarm()) !== undefined);
-	runPrintedChmod((await alarm()).advice);
+	// This namespace has one user, who owns the path. So the entry for the service's user becomes that of the owner.
+	const [, grant] = /run `([^`]+)`/.exec((await alarm()).advice);
+	execSync(grant.replaceAll('sudo ', '').replaceAll('u:poster-node:', 'u::'));
 	await until('the path is available', async () => (await alarm()) === undefined);
 });
 

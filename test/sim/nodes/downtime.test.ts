@@ -83,7 +83,7 @@ test('work on Curio that overruns pages in time, and the page starts its machine
 	const { text } = await expectAmong(world, 'critical miner-software-down');
 	await world.runTo(open + 1);
 	for (const [host] of /^Fix: .*/m.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
-		await curio.machines.find((machine) => machine.host === host).start();
+		curio.machines.find((machine) => machine.host === host).start();
 		await world.epochs(4);
 	}
 	await assertNothingLost(world);
