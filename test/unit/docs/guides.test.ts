@@ -75,7 +75,7 @@ test('every config snippet can be applied to a config that init wrote', async (t
 	const files = {
 		'mnt/sectors/sectorstore.json': '{}',
 		'home/lotus/.lotusminer/storage.json': '{"StoragePaths":[{"Path":"/lotus"}]}',
-		'.damocles-manager/sector-manager.cfg': '[[Common.PersistStores]]\nPath = "/damocles"',
+		'srv/damocles/sector-manager.cfg': '[[Common.PersistStores]]\nPath = "/damocles"',
 		'opt/my-prover': '',
 		'usr/local/bin/poster-native-gpu': '',
 	};
@@ -99,7 +99,7 @@ test('every config snippet can be applied to a config that init wrote', async (t
 		assert.ok(ours.length > 10);
 		for (const { name, text } of ours) {
 			await t.test(`${name}.md, ${text.split(/\s/)[0]}, roles ${roles}`, async () => {
-				const local = text.replaceAll(/"(?:~|(?=\/(?:home|mnt|opt|usr)\/))/g, `"${root}`);
+				const local = text.replaceAll(/"(?:~|(?=\/(?:home|mnt|opt|srv|usr)\/))/g, `"${root}`);
 				// A config with `extends` is a whole file, and init wrote the one below it.
 				await writeFile(file, local.startsWith('extends') ? local : applySnippet(written, local));
 				assert.notDeepEqual(await loadConfig(file), before);
