@@ -270,6 +270,8 @@ async function loseCurio(site: Site): Promise<void> {
 	await meshProves(site, DEADLINE.outage);
 	const { acceptedPartitions } = await chain.stats();
 	await bench.mineTo(close - STANDBY_EPOCHS - 1);
+	// The alarm needs to see the message in the mpool, where a real chain leaves it for an epoch. `mineUntil` does not.
+	await waitForAlarm(site, 'standby-sending');
 	const hasLanded = async () => (await chain.stats()).acceptedPartitions === acceptedPartitions + 2;
 	await bench.mineUntil('both partitions have landed', hasLanded, close - STANDBY_EPOCHS + 4);
 	await waitForAlarm(site, 'standby-sending');
