@@ -84,7 +84,7 @@ for (const kind of sweep(2, [
 		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');
 		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
 		assert.notEqual(pages.length, 0);
-		for (const { text } of pages) assert.match(text, /lotus-miner.*its own prover/);
+		for (const { text } of pages) assert.match(text, /your miner software.*its own prover/i);
 	});
 }
 
