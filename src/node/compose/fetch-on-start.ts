@@ -11,7 +11,7 @@ import { createMetrics } from '../../io/observe/metrics.ts';
 import { folderSource, gatewaySource } from '../../io/params/source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isUrl, MESH_SOURCE } from '../base/config/config.ts';
-import type { StartOptions } from '../base/config/start-options.ts';
+import type { StartOptions } from '../base/config/reload/start-options.ts';
 import { addressFile } from '../base/home/address-file.ts';
 import { lockHome } from '../base/home/lock.ts';
 import { loadRoster } from '../base/membership/roster-file.ts';

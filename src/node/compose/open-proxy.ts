@@ -7,11 +7,11 @@ import { ProxySource } from '../../compat/storage/proxy-source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
-import { minerTargets, readClusterSecret } from '../base/config/compat-targets.ts';
 import type { Config } from '../base/config/config.ts';
-import type { LiveConfig } from '../base/config/live-config.ts';
-import { followTokens } from '../base/config/live-targets.ts';
-import type { StartOptions } from '../base/config/start-options.ts';
+import type { LiveConfig } from '../base/config/reload/live-config.ts';
+import { followTokens } from '../base/config/reload/live-targets.ts';
+import type { StartOptions } from '../base/config/reload/start-options.ts';
+import { minerTargets, readClusterSecret } from '../base/config/resolve/compat-targets.ts';
 import type { Workers } from '../proving/workers/workers.ts';
 
 export async function openProxy(

@@ -6,7 +6,7 @@ import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { VerifyingKey } from '../../ports/verifier.ts';
-import type { StartOptions } from '../base/config/start-options.ts';
+import type { StartOptions } from '../base/config/reload/start-options.ts';
 import {
 	NO_KEYS,
 	type ProofKeys,

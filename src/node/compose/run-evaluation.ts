@@ -11,7 +11,7 @@ import { createClock } from '../../io/observe/clock.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { type Config, parseConfig } from '../base/config/config.ts';
-import type { StartOptions } from '../base/config/start-options.ts';
+import type { StartOptions } from '../base/config/reload/start-options.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';

@@ -19,7 +19,7 @@ import type { Http } from '../../ports/http.ts';
 import type { Machine } from '../../ports/machine.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Store } from '../../ports/store.ts';
-import type { StartOptions } from '../base/config/start-options.ts';
+import type { StartOptions } from '../base/config/reload/start-options.ts';
 import { addressFile } from '../base/home/address-file.ts';
 import { lockHome } from '../base/home/lock.ts';
 import { openNodeStore } from '../base/home/store.ts';

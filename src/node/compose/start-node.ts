@@ -4,7 +4,7 @@ import { addAbortListener } from 'node:events';
 import { PosterError } from '../../domain/errors.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { isolateMounts } from '../../mounts/index.ts';
-import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
+import type { RunningNode, StartOptions } from '../base/config/reload/start-options.ts';
 import { eventRoute } from '../base/control/events.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { publishAddresses } from '../base/membership/links.ts';

@@ -12,9 +12,8 @@ export {
 	MESH_SOURCE,
 	parseConfig,
 } from '../base/config/config.ts';
-export { gpuSlots } from '../base/config/gpus.ts';
-export { readLayer, withBases } from '../base/config/layers.ts';
-export { compact, isTable, type Table } from '../base/config/normalize.ts';
+export { readLayer, withBases } from '../base/config/load/layers.ts';
+export { compact, isTable, type Table } from '../base/config/load/normalize.ts';
 export {
 	flagOf,
 	type Origin,
@@ -22,13 +21,14 @@ export {
 	overridesOf,
 	overrideText,
 	variableReferences,
-} from '../base/config/origins.ts';
-export { Redaction } from '../base/config/redaction.ts';
-export { PATH_KEYS } from '../base/config/reloadable.ts';
-export { grantedPeers, notGranted, ownRoles, requiredRoles, takesRequests } from '../base/config/roles.ts';
-export { listSettings, type Setting, type SettingsReport } from '../base/config/settings.ts';
-export type { ConfigSource, RunningNode, StartOptions } from '../base/config/start-options.ts';
-export { optionLine } from '../base/config/template.ts';
+} from '../base/config/load/origins.ts';
+export { PATH_KEYS } from '../base/config/reload/reloadable.ts';
+export type { ConfigSource, RunningNode, StartOptions } from '../base/config/reload/start-options.ts';
+export { gpuSlots } from '../base/config/resolve/gpus.ts';
+export { grantedPeers, notGranted, ownRoles, requiredRoles, takesRequests } from '../base/config/resolve/roles.ts';
+export { Redaction } from '../base/config/show/redaction.ts';
+export { listSettings, type Setting, type SettingsReport } from '../base/config/show/settings.ts';
+export { optionLine } from '../base/config/show/template.ts';
 export { addressFile, readAddresses } from '../base/home/address-file.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';
 export { CARDS_FILE } from '../proving/workers/card-numbers.ts';

@@ -1,9 +1,9 @@
 /** The files of a home, and the parsers of flags. Every command loads this, so it must stay small. */
 
-export { MESH_SOURCE, parseParameterSource, parseWallet } from '../base/config/fields.ts';
-export { parsePath } from '../base/config/paths.ts';
-export { parseListenAddress, parsePeerAddress } from '../base/config/peer-address.ts';
+export { MESH_SOURCE, parseParameterSource, parseWallet } from '../base/config/schema/fields.ts';
 export { chooseMiner, servedMinerIds, servedMiners, walletsOf } from '../base/config/served-miners.ts';
+export { parsePath } from '../base/config/values/paths.ts';
+export { parseListenAddress, parsePeerAddress } from '../base/config/values/peer-address.ts';
 export { ControlErrorBody, ControlFile } from '../base/control/bodies.ts';
 export {
 	fileError,

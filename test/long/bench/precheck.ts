@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import { runNative } from '../../../src/io/native/worker/one-shot.ts';
-import { precheck } from '../../../src/node/base/config/health-schema.ts';
+import { precheck } from '../../../src/node/base/config/schema/precheck.ts';
 import { ensureNative } from '../../support/native-fixtures.ts';
 import { until } from '../../support/until.ts';
 import { writeZeroSectors, ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';

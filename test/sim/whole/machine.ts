@@ -7,7 +7,7 @@ import type { SectorChallenge } from '../../../src/codec/mesh/vanilla.ts';
 import { decodeBulk } from '../../../src/io/chain/responses.ts';
 import { PrometheusMetrics } from '../../../src/io/observe/metrics.ts';
 import { loadWithOrigins } from '../../../src/node/base/config/config.ts';
-import type { RunningNode } from '../../../src/node/base/config/start-options.ts';
+import type { RunningNode } from '../../../src/node/base/config/reload/start-options.ts';
 import { type Home, openHome } from '../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../src/node/base/membership/roster-file.ts';
 import { Quarantine } from '../../../src/node/base/runtime/quarantine.ts';

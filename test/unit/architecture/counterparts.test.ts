@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALARMS } from '../../../src/domain/alarms.ts';
-import { PATH_KEYS, RELOADABLE } from '../../../src/node/base/config/reloadable.ts';
+import { PATH_KEYS, RELOADABLE } from '../../../src/node/base/config/reload/reloadable.ts';
 import { sourceOf } from '../docs/source.ts';
 
 const node = sourceOf('src/node/**/*.ts');
@@ -17,7 +17,7 @@ test('a feature applies each option that the manual calls reloadable', () => {
 	const followed = new Set([
 		...captured([...calls].join(), /'([\w.]+)'/g),
 		...(calls.has('PATH_KEYS') ? PATH_KEYS : []),
-		...captured(sourceOf('src/node/base/config/live-targets.ts'), /const key = '([\w.]+)'/g),
+		...captured(sourceOf('src/node/base/config/reload/live-targets.ts'), /const key = '([\w.]+)'/g),
 	]);
 	assert.deepEqual(followed, new Set(Object.keys(RELOADABLE)));
 });

@@ -59,3 +59,15 @@ test('monitoring flows one way: observations, alarms, verdict, notifications', (
 		for (const imported of importsOf(file)) assert.ok(stageOf(imported) <= stageOf(file), `${file}: ${imported}`);
 	}
 });
+
+test('the folders of the config import only downwards', () => {
+	const jobs = ['show', 'reload', 'resolve', '.', 'load', 'schema', 'values'];
+	const inConfig = (file: string) => file.startsWith('node/base/config/');
+	const jobOf = (file: string) => jobs.indexOf(file.split('/').slice(3, -1)[0] ?? '.');
+	const files = [...sources.keys()].filter(inConfig);
+	assert.deepEqual(new Set(files.map(jobOf)), new Set(jobs.keys()));
+	for (const file of files) {
+		for (const imported of importsOf(file).filter(inConfig))
+			assert.ok(jobOf(imported) >= jobOf(file), `${file}: ${imported}`);
+	}
+});

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { program } from '../../../src/cli/program.ts';
-import { unwrap } from '../../../src/node/base/config/issues.ts';
-import { configSchema } from '../../../src/node/base/config/schema.ts';
+import { unwrap } from '../../../src/node/base/config/load/issues.ts';
+import { configSchema } from '../../../src/node/base/config/schema/schema.ts';
 import { METRICS } from '../../../src/ports/metric-catalogue.ts';
 import { RELEASES } from '../../support/release.ts';
 

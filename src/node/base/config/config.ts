@@ -7,23 +7,23 @@ import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { mounts } from '../../../mounts/index.ts';
-import type { EndpointEntry } from './compat-schema.ts';
-import { endpointsFromEnv, fromEnv } from './environment.ts';
-import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from './fields.ts';
-import { defaultMessage, explainIssues, redact } from './issues.ts';
-import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
-import type { Table } from './normalize.ts';
-import { type Origin, originsOf } from './origins.ts';
-import { parsePath } from './paths.ts';
-import { configSchema } from './schema.ts';
+import { defaultMessage, explainIssues, redact } from './load/issues.ts';
+import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './load/layers.ts';
+import type { Table } from './load/normalize.ts';
+import { type Origin, originsOf } from './load/origins.ts';
+import { damoclesPaths, lotusPaths } from './load/storage-files.ts';
+import { readToken } from './load/token-file.ts';
+import type { EndpointEntry } from './schema/compat.ts';
+import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from './schema/fields.ts';
+import { configSchema } from './schema/schema.ts';
 import { walletsOf } from './served-miners.ts';
-import { damoclesPaths, lotusPaths } from './storage-files.ts';
-import { readToken } from './token-file.ts';
+import { endpointsFromEnv, fromEnv } from './values/environment.ts';
+import { parsePath } from './values/paths.ts';
 
 /** Config errors to print. The rest are only counted. */
 const CONFIG_ISSUES = 10;
 
-export { isUrl, MESH_SOURCE } from './fields.ts';
+export { isUrl, MESH_SOURCE } from './schema/fields.ts';
 
 type CamelKey<S extends string> = S extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelKey<Tail>>}` : S;
 type Camel<T> = T extends string | number | bigint | boolean | undefined

@@ -10,7 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { StartOptions } from '../config/start-options.ts';
+import type { StartOptions } from '../config/reload/start-options.ts';
 import { coreVersion } from './core-version.ts';
 import type { SegmentHeader } from './format.ts';
 import { type SegmentFile, SegmentFiles, type SegmentFolder } from './segment-files.ts';

@@ -5,7 +5,7 @@ import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
 import { loadConfig } from '../../base/config/config.ts';
-import { isTable } from '../../base/config/normalize.ts';
+import { isTable } from '../../base/config/load/normalize.ts';
 import { readSmallFile, unlessMissing } from '../../base/home/files.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { headerOf, type Item } from './archive.ts';

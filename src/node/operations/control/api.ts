@@ -1,7 +1,7 @@
 import type { View } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
-import type { OwnRoles } from '../../base/config/roles.ts';
+import type { OwnRoles } from '../../base/config/resolve/roles.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';

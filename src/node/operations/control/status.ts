@@ -6,7 +6,7 @@ import { TOOLS } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { monitorLoop } from '../../../io/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../io/observe/metrics.ts';
-import { ownRoles } from '../../base/config/roles.ts';
+import { ownRoles } from '../../base/config/resolve/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import { serve } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -18,7 +18,7 @@ import type { Http } from '../../../ports/http.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { duration } from '../../../text/format.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
-import { minerPower, signingPower } from '../../base/config/powers.ts';
+import { minerPower, signingPower } from '../../base/config/resolve/powers.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';

@@ -1,5 +1,5 @@
 /** The one list of the checks of a node's settings. A running node runs it itself, and `doctor` runs it for a config file. */
-import type { OwnRoles } from '../../base/config/roles.ts';
+import type { OwnRoles } from '../../base/config/resolve/roles.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import type { ChainChecks } from './chain.ts';
 import { type CheckResult, type ExaminedNode, ok, run } from './finding.ts';

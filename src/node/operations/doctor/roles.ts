@@ -1,7 +1,7 @@
 /** Compares the roles in the config with those that the roster grants. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import { missingRoles, type OwnRoles, ownRoles } from '../../base/config/roles.ts';
+import { missingRoles, type OwnRoles, ownRoles } from '../../base/config/resolve/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import { ownEntry } from '../../base/membership/roster-file.ts';
 import { type ExaminedNode, type Findings, fail, ok, warn } from './finding.ts';

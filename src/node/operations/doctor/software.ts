@@ -5,7 +5,7 @@ import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
 import type { Http } from '../../../ports/http.ts';
 import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
-import { programIn } from '../../base/config/miner-software.ts';
+import { programIn } from '../../base/config/resolve/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
 import { probeProgram } from '../../monitoring/observations/miner-software/probe.ts';
 import {

@@ -3,11 +3,11 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Config } from '../../base/config/config.ts';
-import type { Changes } from '../../base/config/live-config.ts';
-import { type Origin, overridesOf } from '../../base/config/origins.ts';
-import { covers } from '../../base/config/reloadable.ts';
-import { listSettings, type SettingsReport } from '../../base/config/settings.ts';
-import type { ConfigSource } from '../../base/config/start-options.ts';
+import { type Origin, overridesOf } from '../../base/config/load/origins.ts';
+import type { Changes } from '../../base/config/reload/live-config.ts';
+import { covers } from '../../base/config/reload/reloadable.ts';
+import type { ConfigSource } from '../../base/config/reload/start-options.ts';
+import { listSettings, type SettingsReport } from '../../base/config/show/settings.ts';
 import type { Needs } from '../../base/node-base.ts';
 
 export interface ReloadReport extends Changes {

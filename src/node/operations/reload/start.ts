@@ -1,7 +1,7 @@
 /** Serves `reload` and `config show`, answers SIGHUP, and applies the log level. */
 import type { NodeLog } from '../../../io/observe/log.ts';
 import { loadWithOrigins } from '../../base/config/config.ts';
-import type { ConfigSource } from '../../base/config/start-options.ts';
+import type { ConfigSource } from '../../base/config/reload/start-options.ts';
 import { serve } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';

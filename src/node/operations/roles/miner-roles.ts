@@ -5,7 +5,13 @@ import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds, type Role } from '../../../domain/roster.ts';
-import { grantedPeers, notGranted, type RoleFault, requiredRoles, takesRequests } from '../../base/config/roles.ts';
+import {
+	grantedPeers,
+	notGranted,
+	type RoleFault,
+	requiredRoles,
+	takesRequests,
+} from '../../base/config/resolve/roles.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -6,7 +6,7 @@ import { SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../io/chain/rpc-endpoint.ts';
 import { createClock } from '../../../io/observe/clock.ts';
 import { createMetrics } from '../../../io/observe/metrics.ts';
-import { readToken } from '../../base/config/token-file.ts';
+import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from './findings.ts';
 
 export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;

@@ -2,7 +2,7 @@
 
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
-import type { Table } from '../../base/config/normalize.ts';
+import type { Table } from '../../base/config/load/normalize.ts';
 import type { Endpoint, Findings, Software, Source } from './findings.ts';
 import type { ForeignFile } from './foreign-file.ts';
 import type { MinerProcess } from './processes.ts';

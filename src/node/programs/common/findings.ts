@@ -6,8 +6,8 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import { parseFil } from '../../../input/values.ts';
-import { parsed } from '../../base/config/fields.ts';
-import type { Table } from '../../base/config/normalize.ts';
+import type { Table } from '../../base/config/load/normalize.ts';
+import { parsed } from '../../base/config/schema/fields.ts';
 
 /** Checks an amount, and keeps its spelling for the new config. */
 export const feeLimit = parsed((text) => {

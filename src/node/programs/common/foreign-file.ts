@@ -4,8 +4,8 @@ import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
-import { parseToml } from '../../base/config/layers.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
+import { parseToml } from '../../base/config/load/layers.ts';
+import { isTable, type Table } from '../../base/config/load/normalize.ts';
 import { readSmallFile } from '../../base/home/files.ts';
 
 export interface ForeignFile {

@@ -1,8 +1,8 @@
 /** Finds a program's repo, which a variable or a flag can move. */
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
-import { fromEnv } from '../../base/config/environment.ts';
-import { expandPath } from '../../base/config/paths.ts';
+import { fromEnv } from '../../base/config/values/environment.ts';
+import { expandPath } from '../../base/config/values/paths.ts';
 import { type MinerProcess, type SettingNames, serversOf, settingOf } from './processes.ts';
 
 export interface Repo extends SettingNames {

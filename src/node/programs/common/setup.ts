@@ -18,7 +18,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
-import { type MinerSoftware, minerSoftwareOf } from '../../base/config/miner-software.ts';
+import { type MinerSoftware, minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { bitfield } from '../../base/messaging/fields.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';

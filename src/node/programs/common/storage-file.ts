@@ -1,6 +1,6 @@
 /** Reads a storage.json. */
 
-import { lotusPaths } from '../../base/config/storage-files.ts';
+import { lotusPaths } from '../../base/config/load/storage-files.ts';
 import type { Findings, Source } from './findings.ts';
 
 /** Lotus and Curio have the same storage.json. */

@@ -19,9 +19,9 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText, parseFil, parseMiner } from '../../../input/values.ts';
 import { mounts } from '../../../mounts/index.ts';
-import { rpcTargets } from '../../base/config/compat-targets.ts';
 import type { Config } from '../../base/config/config.ts';
-import { minerSoftwareOf } from '../../base/config/miner-software.ts';
+import { rpcTargets } from '../../base/config/resolve/compat-targets.ts';
+import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import {

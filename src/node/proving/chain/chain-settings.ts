@@ -10,7 +10,7 @@ import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-c
 import { isStronger } from '../../../io/chain/permissions.ts';
 import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import type { Config } from '../../base/config/config.ts';
-import type { Commit } from '../../base/config/live-config.ts';
+import type { Commit } from '../../base/config/reload/live-config.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { FullNodeAccess, LoanFile } from './loan-file.ts';
 import { endpointOptions } from './open-full-node.ts';

@@ -6,7 +6,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
-import { grantedPeers } from '../../base/config/roles.ts';
+import { grantedPeers } from '../../base/config/resolve/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
 const rescue = {

@@ -4,11 +4,11 @@ import { PosterError } from '../../../domain/errors.ts';
 import { pathsWithReplicas } from '../../../io/native/storage/probe-storage.ts';
 import { NativeVanillaSource } from '../../../io/native/storage/vanilla-source.ts';
 import type { NativeComponents } from '../../../io/native/worker/native-child.ts';
-import { localMinerPaths } from '../../base/config/compat-targets.ts';
 import { type Config, checkReadable, storagePaths } from '../../base/config/config.ts';
-import type { LiveConfig } from '../../base/config/live-config.ts';
-import { PATH_KEYS } from '../../base/config/reloadable.ts';
-import { readToken } from '../../base/config/token-file.ts';
+import { readToken } from '../../base/config/load/token-file.ts';
+import type { LiveConfig } from '../../base/config/reload/live-config.ts';
+import { PATH_KEYS } from '../../base/config/reload/reloadable.ts';
+import { localMinerPaths } from '../../base/config/resolve/compat-targets.ts';
 import { type ListPaths, LocalSource, type LocalSourceParts } from './local-source.ts';
 
 type StorageConfig = NonNullable<Config['storage']>;

@@ -9,7 +9,7 @@ import { NativeProverSlot } from '../../../io/native/proving/prover.ts';
 import type { NativeComponents } from '../../../io/native/worker/native-child.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
-import { coresOf } from '../../base/config/cpu-list.ts';
+import { coresOf } from '../../base/config/values/cpu-list.ts';
 import { CardNumbers } from './card-numbers.ts';
 import type { OpenChild } from './external-provers.ts';
 import { checkLockDir } from './gpu-locks.ts';

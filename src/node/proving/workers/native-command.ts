@@ -3,8 +3,8 @@ import { resolve } from 'node:path';
 import { binaryVariable, defaultCacheDir, ensureNative, type GpuBackend } from '../../../io/native/build/build.ts';
 import type { Log } from '../../../ports/log.ts';
 import { type Config, configuredRoles } from '../../base/config/config.ts';
-import { fromEnv } from '../../base/config/environment.ts';
-import { parsePath } from '../../base/config/paths.ts';
+import { fromEnv } from '../../base/config/values/environment.ts';
+import { parsePath } from '../../base/config/values/paths.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import { attachedPrograms } from '../../programs/index.ts';
 

@@ -14,7 +14,7 @@ import { tooSmall } from '../../../io/native/gpu/gpu-texts.ts';
 import type { GpuNeed, MemoryMode, ProverSlot } from '../../../ports/prover.ts';
 import { bytesText } from '../../../text/format.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
-import { coreList } from '../../base/config/cpu-list.ts';
+import { coreList } from '../../base/config/values/cpu-list.ts';
 import { unlessMissing } from '../../base/home/files.ts';
 import { hasSpareSlot, slotName } from './builtin-provers.ts';
 

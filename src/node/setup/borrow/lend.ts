@@ -7,7 +7,7 @@ import { isUnreachable } from '../../../io/chain/errors.ts';
 import { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
-import { tokenPower } from '../../base/config/powers.ts';
+import { tokenPower } from '../../base/config/resolve/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { searchesForTokens } from '../../base/home/home.ts';
 import type { FullNodeAccess } from '../../proving/chain/loan-file.ts';

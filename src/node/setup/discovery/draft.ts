@@ -7,10 +7,10 @@ import { hasSender, type Role, type RosterMiner } from '../../../domain/roster.t
 import { pathsWithReplicas } from '../../../io/native/storage/probe-storage.ts';
 import { minersText } from '../../../text/lists.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
-import { RESERVE_SLOT } from '../../base/config/gpus.ts';
-import { overlay } from '../../base/config/layers.ts';
-import { minerSoftwareOf } from '../../base/config/miner-software.ts';
-import { compact, isTable, type Table } from '../../base/config/normalize.ts';
+import { overlay } from '../../base/config/load/layers.ts';
+import { compact, isTable, type Table } from '../../base/config/load/normalize.ts';
+import { RESERVE_SLOT } from '../../base/config/resolve/gpus.ts';
+import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { procFolder } from '../../programs/common/processes.ts';
 import { hasRoomForReserve } from '../../proving/workers/reserve-memory.ts';
 import { type Machine, thisMachine } from '../../proving/workers/resources.ts';

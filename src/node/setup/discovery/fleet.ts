@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { parseFil } from '../../../input/values.ts';
-import { compact } from '../../base/config/normalize.ts';
+import { compact } from '../../base/config/load/normalize.ts';
 import type { PathContent } from '../../programs/common/discovery.ts';
 import type { Facts, Findings, Source } from '../../programs/common/findings.ts';
 import { listSectorMiners } from '../../programs/common/sector-files.ts';

@@ -1,7 +1,7 @@
 /** Lets several nodes share a machine without a flag. */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
-import { DEFAULT_PORT } from '../../base/config/peer-address.ts';
+import { DEFAULT_PORT } from '../../base/config/values/peer-address.ts';
 
 /** Below the ephemeral range, where an outgoing connection could take the port before a restart. */
 const FALLBACK_PORTS = [14_101, 24_101] as const;

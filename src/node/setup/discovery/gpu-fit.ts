@@ -6,8 +6,8 @@ import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../io/nat
 import type { Card } from '../../../io/native/gpu/cards.ts';
 import { mib } from '../../../io/native/gpu/gpu-texts.ts';
 import type { Config } from '../../base/config/config.ts';
-import { RESERVE_SLOT, readCards } from '../../base/config/gpus.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
+import { isTable, type Table } from '../../base/config/load/normalize.ts';
+import { RESERVE_SLOT, readCards } from '../../base/config/resolve/gpus.ts';
 import { shareLocks } from './gpu-sharing.ts';
 import { NVIDIA_SMI, type Survey } from './survey.ts';
 

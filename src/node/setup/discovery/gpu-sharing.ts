@@ -6,8 +6,8 @@ import { isAbsolute, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { limits } from '../../../domain/limits.ts';
 import type { Card } from '../../../io/native/gpu/cards.ts';
-import { isVisible } from '../../base/config/gpus.ts';
-import type { Table } from '../../base/config/normalize.ts';
+import type { Table } from '../../base/config/load/normalize.ts';
+import { isVisible } from '../../base/config/resolve/gpus.ts';
 import { minerProcesses } from '../../programs/common/processes.ts';
 import { PROCESS_NAMES, PROGRAMS } from '../../programs/index.ts';
 

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { isLoopback } from '../../../compat/listen.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import type { Table } from '../../base/config/normalize.ts';
-import { toml } from '../../base/config/template.ts';
+import type { Table } from '../../base/config/load/normalize.ts';
+import { toml } from '../../base/config/show/template.ts';
 import { repoPath } from '../../programs/common/repos.ts';
 import { DISCOVERIES } from '../../programs/index.ts';
 import type { Survey } from './survey.ts';

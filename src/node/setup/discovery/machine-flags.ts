@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
-import { gpuSlots, RESERVE_SLOT } from '../../base/config/gpus.ts';
-import { compact, type Table } from '../../base/config/normalize.ts';
+import { compact, type Table } from '../../base/config/load/normalize.ts';
+import { gpuSlots, RESERVE_SLOT } from '../../base/config/resolve/gpus.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 
 export interface MachineFlags {

@@ -12,7 +12,7 @@ import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../io/chain/errors.ts';
 import { permissionsOf } from '../../../io/chain/permissions.ts';
 import { programOf } from '../../../io/chain/rpc-endpoint.ts';
-import type { TokenFacts } from '../../base/config/powers.ts';
+import type { TokenFacts } from '../../base/config/resolve/powers.ts';
 import { type Call, connect, open } from '../../programs/common/connect.ts';
 import type { Endpoint, Source } from '../../programs/common/findings.ts';
 

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { badValue, decodeText } from '../../../input/values.ts';
-import { parseToml } from '../../base/config/layers.ts';
+import { parseToml } from '../../base/config/load/layers.ts';
 import { fileError } from '../../base/home/files.ts';
 import type { PathContent } from '../../programs/common/discovery.ts';
 import type { Findings, Source } from '../../programs/common/findings.ts';

@@ -1,8 +1,8 @@
 /** Writes the config of a new home. */
 import { dirname, join } from 'node:path';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
-import { configText } from '../../base/config/template.ts';
+import { isTable, type Table } from '../../base/config/load/normalize.ts';
+import { configText } from '../../base/config/show/template.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 
 /** A hosted endpoint's URL or an external prover's environment can hold a secret. */

@@ -4,7 +4,7 @@ import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import type { Permission } from '../../../io/chain/permissions.ts';
 import type { Config } from '../../base/config/config.ts';
-import { minerPower, signingPower } from '../../base/config/powers.ts';
+import { minerPower, signingPower } from '../../base/config/resolve/powers.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { requiredPermission } from '../../proving/chain/wallets.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText, unquote } from '../../../input/values.ts';
-import { parsePath } from '../../base/config/paths.ts';
+import { parsePath } from '../../base/config/values/paths.ts';
 import { readSmallFile } from '../../base/home/files.ts';
 import { type Invite, readInvite } from '../../base/membership/invite.ts';
 import { decodeTicket, isTicket, type Ticket } from './ticket.ts';

@@ -5,7 +5,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
-import { parseLayer } from '../../base/config/layers.ts';
+import { parseLayer } from '../../base/config/load/layers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import { readText } from '../../programs/common/foreign-file.ts';

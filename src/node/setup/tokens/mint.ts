@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { parseJson, readBytes } from '../../../codec/json-read.ts';
 import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
 import { PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
-import { readToken } from '../../base/config/token-file.ts';
+import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { connectFullNode } from '../discovery/probes.ts';
 

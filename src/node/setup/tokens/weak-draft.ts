@@ -7,8 +7,8 @@ import { expected, isPosterError, PosterError } from '../../../domain/errors.ts'
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isStronger, type Permission } from '../../../io/chain/permissions.ts';
 import { resolveConfig } from '../../base/config/config.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
-import { tokenPower, weakTokenSource } from '../../base/config/powers.ts';
+import { isTable, type Table } from '../../base/config/load/normalize.ts';
+import { tokenPower, weakTokenSource } from '../../base/config/resolve/powers.ts';
 import { requiredPermission } from '../../proving/chain/wallets.ts';
 import type { Draft } from '../discovery/draft.ts';
 import type { MachineFlags } from '../discovery/machine-flags.ts';

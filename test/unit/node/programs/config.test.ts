@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { allowList, isLoopback, parseListen } from '../../../../src/compat/listen.ts';
-import { minerTargets } from '../../../../src/node/base/config/compat-targets.ts';
 import { loadConfig, parseConfig } from '../../../../src/node/base/config/config.ts';
+import { minerTargets } from '../../../../src/node/base/config/resolve/compat-targets.ts';
 import { RECORDINGS } from '../../../support/lotus-recordings.ts';
 
 test("storage paths come from Lotus's and Damocles' own files, which errors never quote", async (t) => {

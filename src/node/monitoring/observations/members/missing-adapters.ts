@@ -13,7 +13,7 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
 import { LAST_RESORT } from '../../../../text/fix.ts';
-import { notGranted } from '../../../base/config/roles.ts';
+import { notGranted } from '../../../base/config/resolve/roles.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { Member } from './members.ts';

@@ -9,7 +9,7 @@
  */
 import { limits } from '../../../../domain/limits.ts';
 import { minerIds } from '../../../../domain/roster.ts';
-import { type Enabled, missingRoles } from '../../../base/config/roles.ts';
+import { type Enabled, missingRoles } from '../../../base/config/resolve/roles.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from './members.ts';

@@ -13,7 +13,7 @@ import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import { TOOLS, type Tool } from '../../../../domain/program-kinds.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
-import { programIn } from '../../../base/config/miner-software.ts';
+import { programIn } from '../../../base/config/resolve/miner-software.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { type Setups, setupsIn } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';

@@ -7,7 +7,7 @@
 import type { RpcTarget } from '../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { MinerSoftware } from '../../../base/config/miner-software.ts';
+import type { MinerSoftware } from '../../../base/config/resolve/miner-software.ts';
 import { fitStatement } from '../../../base/messaging/bounds.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROGRAMS } from '../../../programs/index.ts';

@@ -15,8 +15,8 @@ import { limits } from '../../../../domain/limits.ts';
 import { decodeResponse } from '../../../../io/chain/responses.ts';
 import { postToFullNode } from '../../../../io/chain/rpc-request.ts';
 import type { Http } from '../../../../ports/http.ts';
-import { rpcTargets } from '../../../base/config/compat-targets.ts';
-import type { MinerSoftware } from '../../../base/config/miner-software.ts';
+import { rpcTargets } from '../../../base/config/resolve/compat-targets.ts';
+import type { MinerSoftware } from '../../../base/config/resolve/miner-software.ts';
 import type { ApiAnswer, Problem } from '../../../programs/common/probe-api.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 

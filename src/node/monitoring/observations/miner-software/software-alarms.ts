@@ -12,7 +12,7 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { countOf } from '../../../../text/format.ts';
-import type { MinerSoftware } from '../../../base/config/miner-software.ts';
+import type { MinerSoftware } from '../../../base/config/resolve/miner-software.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { Skips } from './outages.ts';
 import type { Fault, Part, PartState } from './software-faults.ts';

@@ -16,7 +16,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
 import { minersText } from '../../../../text/lists.ts';
 import type { Config } from '../../../base/config/config.ts';
-import { type MinerSoftware, minerSoftwareOf } from '../../../base/config/miner-software.ts';
+import { type MinerSoftware, minerSoftwareOf } from '../../../base/config/resolve/miner-software.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';

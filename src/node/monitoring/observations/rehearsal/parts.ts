@@ -6,7 +6,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { sectorSizeOf } from '../../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';
-import type { LiveConfig } from '../../../base/config/live-config.ts';
+import type { LiveConfig } from '../../../base/config/reload/live-config.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { ProofKeys, WinningTypes } from '../../../proving/params/proof-keys.ts';

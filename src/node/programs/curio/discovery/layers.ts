@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { minersText } from '../../../../text/lists.ts';
 import { registerSecret } from '../../../../text/safe-text.ts';
-import { apiInfo, miner } from '../../../base/config/fields.ts';
-import type { Table } from '../../../base/config/normalize.ts';
-import { compact } from '../../../base/config/normalize.ts';
+import type { Table } from '../../../base/config/load/normalize.ts';
+import { compact } from '../../../base/config/load/normalize.ts';
+import { apiInfo, miner } from '../../../base/config/schema/fields.ts';
 import { type Findings, feeLimit, type Source } from '../../common/findings.ts';
 import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../../common/foreign-file.ts';
 

@@ -3,7 +3,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { minersText } from '../../../../text/lists.ts';
-import { endpointsFromEnv } from '../../../base/config/environment.ts';
+import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import type { Search } from '../../common/discovery.ts';
 import { serversOf } from '../../common/processes.ts';
 import { addCurioPaths, curioAddresses, findCurioCluster } from './cluster.ts';

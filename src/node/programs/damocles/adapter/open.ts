@@ -1,7 +1,7 @@
 /** Starts a worker for each manager in [damocles_worker]. An ext-prover needs no section. */
 import type { CompatPorts } from '../../../../compat/ports.ts';
-import { rpcTargets } from '../../../base/config/compat-targets.ts';
-import { liveTargets } from '../../../base/config/live-targets.ts';
+import { liveTargets } from '../../../base/config/reload/live-targets.ts';
+import { rpcTargets } from '../../../base/config/resolve/compat-targets.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 import { watchExtProvers } from './routes.ts';
 import { BUDGET_MS } from './task.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { parseList } from '../../../../input/values.ts';
-import type { Table } from '../../../base/config/normalize.ts';
+import type { Table } from '../../../base/config/load/normalize.ts';
 import type { Source } from '../../common/findings.ts';
 
 export interface Processor {

@@ -1,6 +1,6 @@
 /** Starts the worker that [lotus_worker] configures. */
 import type { CompatPorts } from '../../../../compat/ports.ts';
-import { lotusWorkerMiners } from '../../../base/config/live-targets.ts';
+import { lotusWorkerMiners } from '../../../base/config/reload/live-targets.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 import { setupsIn } from '../../common/setup.ts';
 import { whyNoFallback } from '../workers.ts';

@@ -3,7 +3,7 @@
 import { isLoopback } from '../../../../compat/listen.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
-import { readToken } from '../../../base/config/token-file.ts';
+import { readToken } from '../../../base/config/load/token-file.ts';
 import type { Attachment } from '../../common/discovery.ts';
 import type { Endpoint, Findings } from '../../common/findings.ts';
 import { refusesAdminToken } from './api.ts';

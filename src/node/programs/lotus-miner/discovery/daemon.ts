@@ -1,6 +1,6 @@
 /** Finds the Lotus daemons that a shell or a running lotus-miner uses. */
 
-import { endpointsFromEnv } from '../../../base/config/environment.ts';
+import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import { type Endpoint, Findings } from '../../common/findings.ts';
 import type { MinerProcess } from '../../common/processes.ts';
 import { repoOf, repoPath } from '../../common/repos.ts';

@@ -1,6 +1,6 @@
 /** How `init` finds lotus-miner, its workers and its daemon. */
 
-import { endpointsFromEnv } from '../../../base/config/environment.ts';
+import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import type { Discovery } from '../../common/discovery.ts';
 import type { Source } from '../../common/findings.ts';
 import { UNWATCHED_STORAGE_WORKERS } from '../workers.ts';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { apiInfo } from '../../../base/config/fields.ts';
+import { apiInfo } from '../../../base/config/schema/fields.ts';
 import type { PathContent, Search } from '../../common/discovery.ts';
 import { type Findings, feeLimit, type Source } from '../../common/findings.ts';
 import {

@@ -14,7 +14,7 @@ import {
 	loadConfig,
 	parseConfig,
 } from '../../../../../src/node/base/config/config.ts';
-import { configReference, configText } from '../../../../../src/node/base/config/template.ts';
+import { configReference, configText } from '../../../../../src/node/base/config/show/template.ts';
 
 const repository = resolve(import.meta.dirname, '../../../../..');
 const root = await mkdtemp(join(tmpdir(), 'poster-config-'));

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { RpcClient } from '../../../../../src/compat/rpc-client.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
-import { followClusterSecret, lotusWorkerMiners } from '../../../../../src/node/base/config/live-targets.ts';
+import { LiveConfig } from '../../../../../src/node/base/config/reload/live-config.ts';
+import { followClusterSecret, lotusWorkerMiners } from '../../../../../src/node/base/config/reload/live-targets.ts';
 import { ADMIN_TOKEN, READ_TOKEN } from '../../../../support/fakes/lotus-miner.ts';
 
 const config = (text: string) => parseConfig(text, '/home/config.toml');

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { actorId } from '../../../../../src/domain/ids.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../../../../src/domain/roster.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { missingRoles, ownRoles } from '../../../../../src/node/base/config/roles.ts';
+import { missingRoles, ownRoles } from '../../../../../src/node/base/config/resolve/roles.ts';
 import { other, self } from '../../../../support/views.ts';
 
 const allInOne = parseConfig(

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { loadWithOrigins } from '../../../../../src/node/base/config/config.ts';
-import { flagOf, optionsOf, overridesOf, overrideText } from '../../../../../src/node/base/config/origins.ts';
-import { Redaction } from '../../../../../src/node/base/config/redaction.ts';
-import { listSettings } from '../../../../../src/node/base/config/settings.ts';
+import { flagOf, optionsOf, overridesOf, overrideText } from '../../../../../src/node/base/config/load/origins.ts';
+import { Redaction } from '../../../../../src/node/base/config/show/redaction.ts';
+import { listSettings } from '../../../../../src/node/base/config/show/settings.ts';
 import { flagLayer } from '../../../../../src/node/setup/discovery/machine-flags.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-settings-'));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { post } from '../../../../../src/io/chain/json-rpc.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { minerSoftwareOf, programIn } from '../../../../../src/node/base/config/miner-software.ts';
+import { minerSoftwareOf, programIn } from '../../../../../src/node/base/config/resolve/miner-software.ts';
 import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probe.ts';
 import { processState } from '../../../../../src/node/monitoring/observations/miner-software/software-faults.ts';
 import { startCurio } from '../../../../support/fakes/curio/cluster.ts';

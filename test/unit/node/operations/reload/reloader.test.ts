@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
+import { LiveConfig } from '../../../../../src/node/base/config/reload/live-config.ts';
 import { Reloader } from '../../../../../src/node/operations/reload/reloader.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';

@@ -9,7 +9,7 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../../src/io/chain/rpc-endpoint.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
+import { LiveConfig } from '../../../../../src/node/base/config/reload/live-config.ts';
 import { followChainSettings } from '../../../../../src/node/proving/chain/chain-settings.ts';
 import { LoanFile } from '../../../../../src/node/proving/chain/loan-file.ts';
 import { startChain } from '../../../../support/chain-bench.ts';

@@ -6,7 +6,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { bulkReaders } from '../../../../../src/io/chain/responses.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { missingRoles } from '../../../../../src/node/base/config/roles.ts';
+import { missingRoles } from '../../../../../src/node/base/config/resolve/roles.ts';
 import { MinerModes } from '../../../../../src/node/proving/modes/miner-modes.ts';
 import { withModes } from '../../../../../src/node/proving/modes/mode-views.ts';
 import { PendingPosts } from '../../../../../src/node/proving/modes/pending-posts.ts';

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { coresOf } from '../../../../../src/node/base/config/cpu-list.ts';
+import { coresOf } from '../../../../../src/node/base/config/values/cpu-list.ts';
 import {
 	checkCores,
 	checkResources,

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { configText } from '../../../../../src/node/base/config/template.ts';
+import { configText } from '../../../../../src/node/base/config/show/template.ts';
 import { attachmentFor } from '../../../../../src/node/setup/discovery/attach.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { checkImport, readImport } from '../../../../../src/node/setup/discovery/import.ts';

@@ -1,0 +1,110 @@
+/** Turns schema violations into messages that name the option. They never quote a value, which could be a secret. */
+import { z } from 'zod';
+import { configSchema } from '../schema/schema.ts';
+
+type Issue = z.core.$ZodIssue;
+
+export function explainIssues(issues: readonly Issue[]): string[] {
+	return issues.flatMap(explain);
+}
+
+function explain(issue: Issue): string[] {
+	if (issue.code !== 'unrecognized_keys') return [`${z.core.toDotPath(issue.path)}: ${issue.message}`];
+	const known = knownKeys(issue.path);
+	return issue.keys.map((key) => {
+		const near = nearest(key, known);
+		const homes = knownKeys([]).filter((section) => knownKeys([section]).includes(key));
+		let hint = `expected one of ${known.join(', ')}`;
+		if (near !== undefined) hint = `did you mean "${near}"?`;
+		else if (homes.length === 1) hint = `it belongs under [${homes[0]}]; add that line above it`;
+		else if (knownKeys([]).includes(key)) hint = 'it belongs above the first section';
+		const what =
+			issue.path.length === 0 ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
+		return `${what} "${redact(key)}"; ${hint}`;
+	});
+}
+
+/** The message for a violation that the schema has no text for. */
+export function defaultMessage(issue: z.core.$ZodRawIssue): string | undefined {
+	switch (issue.code) {
+		case 'invalid_type':
+			return issue.input === undefined
+				? 'is missing'
+				: `expected ${TOML_TYPES[issue.expected] ?? `a ${issue.expected}`}`;
+		case 'invalid_value':
+			return `expected one of ${issue.values.map(String).join(', ')}`;
+		case 'too_small':
+			return `${issue.origin === 'number' ? 'must' : 'length must'} be at least ${issue.minimum}`;
+		case 'too_big':
+			return `${issue.origin === 'number' ? 'must' : 'length must'} be at most ${issue.maximum}`;
+		default:
+			return undefined;
+	}
+}
+
+const TOML_TYPES: Readonly<Record<string, string>> = {
+	int: 'an integer',
+	array: 'an array',
+	tuple: 'an array',
+	object: 'a table',
+};
+
+/** Hides a path or name that looks like a pasted token, API info string or exported key. */
+export function redact(text: string): string {
+	return /[^/]{32}|[{=]|:\//.test(text) ? '(hidden: looks like a secret)' : text;
+}
+
+function knownKeys(path: readonly PropertyKey[]): string[] {
+	let schema: unknown = configSchema;
+	for (const key of path) {
+		const inner = unwrap(schema);
+		if (inner instanceof z.ZodArray) schema = inner.element;
+		else if (inner instanceof z.ZodObject) schema = inner.shape[String(key)];
+	}
+	const inner = unwrap(schema);
+	return inner instanceof z.ZodObject ? Object.keys(inner.shape) : [];
+}
+
+/** Strips defaults, optionals and transforms. Of a union, returns the array option, unless `value` is a number. */
+export function unwrap(schema: unknown, value?: unknown): unknown {
+	if (schema instanceof z.ZodUnion) {
+		const list = schema.options.find((option) => option instanceof z.ZodArray);
+		const isNumber = typeof value === 'number' || (typeof value === 'string' && /^\s*\d+\s*$/.test(value));
+		const number = list && isNumber ? schema.options.find((option) => option instanceof z.ZodNumber) : undefined;
+		const table =
+			typeof value === 'object' ? schema.options.find((option) => option instanceof z.ZodObject) : undefined;
+		return number ?? list ?? table ?? schema;
+	}
+	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
+		return unwrap(schema.unwrap(), value);
+	}
+	if (!(schema instanceof z.ZodPipe)) return schema;
+	return unwrap(schema.in instanceof z.ZodTransform ? schema.out : schema.in, value);
+}
+
+/** The closest known name, if at most a third of its letters differ. */
+export function nearest(text: string, known: readonly string[]): string | undefined {
+	const ranked = known
+		.map((item) => ({ item, distance: editDistance(text, item) }))
+		.sort((a, b) => a.distance - b.distance);
+	const best = ranked[0];
+	return best !== undefined && best.distance <= Math.max(1, Math.floor(best.item.length / 3)) ? best.item : undefined;
+}
+
+/** Optimal string alignment distance: Levenshtein with adjacent transpositions. */
+function editDistance(a: string, b: string): number {
+	let above = Array.from({ length: b.length + 1 }, (_, j) => j);
+	let twoAbove = above;
+	for (let i = 1; i <= a.length; i++) {
+		const row = [i];
+		for (let j = 1; j <= b.length; j++) {
+			const replace = (above[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
+			const swapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+			const swap = swapped ? (twoAbove[j - 2] as number) + 1 : replace;
+			row.push(Math.min(replace, swap, (above[j] as number) + 1, (row[j - 1] as number) + 1));
+		}
+		twoAbove = above;
+		above = row;
+	}
+	return above[b.length] as number;
+}

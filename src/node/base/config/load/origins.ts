@@ -1,0 +1,123 @@
+/** Where each setting comes from. A flag wins over the files, and the files win over a variable or a default. */
+import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/compat.ts';
+import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from '../schema/fields.ts';
+import { endpointsFromEnv, fromEnv } from '../values/environment.ts';
+import type { Layer } from './layers.ts';
+import { isTable, type Table } from './normalize.ts';
+
+export interface Origin {
+	/** A dotted TOML key. */
+	readonly key: string;
+	readonly source: 'file' | 'variable' | 'flag';
+	/** The file, the variable or the flag. */
+	readonly origin: string;
+	/** The file whose different value has no effect. */
+	readonly overrides: string | null;
+}
+
+/** The keys that the machine flags set. */
+const FLAGS: Readonly<Record<string, string>> = {
+	extends: '--conf-dir',
+	epoch_ms: '--epoch',
+	'network.listen': '--listen',
+	'network.announce': '--announce',
+	'chain.url': '--full-node',
+	'chain.fallback': '--full-node',
+	'chain.token_file': '--token-file',
+	'storage.paths': '--storage',
+	'prover.slots': '--gpus or --slots',
+	'submitter.wallets': '--wallet',
+	'submitter.miners': '--wallet',
+	'proofs.params': '--params',
+	'proofs.test_parameters': '--test-parameters',
+	'proofs.sector_sizes': '--sector-size',
+};
+
+export function flagOf(key: string): string {
+	return FLAGS[key] ?? 'a flag';
+}
+
+/** The values of a table by dotted key, such as `chain.url`. */
+export function optionsOf(table: Table): Map<string, unknown> {
+	const entries = Object.entries(table).flatMap(([name, value]): [string, unknown][] =>
+		isTable(value) ? Object.entries(value).map(([key, item]) => [`${name}.${key}`, item]) : [[name, value]],
+	);
+	return new Map(entries.filter(([, value]) => value !== undefined));
+}
+
+export function tomlKey(camelKey: string): string {
+	return camelKey.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}
+
+/** `layers` are the files, topmost first. `config` is the result of the layers, the flags and `env`. */
+export function originsOf(config: Table, layers: readonly Layer[], flags: Table, env: NodeJS.ProcessEnv): Origin[] {
+	const origins = new Map<string, Origin>();
+	const values = new Map<string, unknown>();
+	for (const { file, table } of layers.toReversed()) {
+		for (const [key, value] of optionsOf(table)) {
+			origins.set(key, { key, source: 'file', origin: file, overrides: null });
+			values.set(key, value);
+		}
+	}
+	for (const [key, value] of optionsOf(flags)) {
+		const isOther = JSON.stringify(value) !== JSON.stringify(values.get(key));
+		const overrides = (isOther && origins.get(key)?.origin) || null;
+		origins.set(key, { key, source: 'flag', origin: flagOf(key), overrides });
+		values.set(key, value);
+	}
+	// The files of Lotus and Damocles add to the paths.
+	const options = optionsOf(config);
+	const files = ['storage.lotusStorage', 'storage.damoclesConfig'].flatMap((key) => options.get(key) ?? []);
+	const { source = 'file', origin: given = [] } = origins.get('storage.paths') ?? {};
+	if (files.length > 0 && source === 'file')
+		origins.set('storage.paths', {
+			key: 'storage.paths',
+			source,
+			origin: [given, files].flat().map(String).join(', '),
+			overrides: null,
+		});
+	for (const [key, origin] of variablesOf(config, values, env))
+		origins.set(key, { key, source: 'variable', origin, overrides: null });
+	return [...origins.values()];
+}
+
+/** The keys whose value comes from the environment, wholly or in part. `given` has the values of the files and flags. */
+function* variablesOf(
+	config: Table,
+	given: ReadonlyMap<string, unknown>,
+	env: NodeJS.ProcessEnv,
+): Generator<[key: string, variables: string]> {
+	const isSet = (name: string): boolean => fromEnv(env, name, String) !== undefined;
+	if (config['chain'] !== undefined && !given.has('chain.url')) {
+		yield ['chain.url', 'FULLNODE_API_INFO'];
+		if (endpointsFromEnv(env, 'FULLNODE_API_INFO')?.[1]) yield ['chain.fallback', 'FULLNODE_API_INFO'];
+	}
+	if (!given.has('proofs.params') && isSet('FIL_PROOFS_PARAMETER_CACHE'))
+		yield ['proofs.params', 'FIL_PROOFS_PARAMETER_CACHE'];
+	const sources: unknown[] = [given.get('proofs.sources') ?? PUBLIC_GATEWAYS].flat();
+	if ([...PUBLIC_GATEWAYS, RETIRED_GATEWAY].some((gateway) => sources.includes(gateway)) && isSet('IPFS_GATEWAY'))
+		yield ['proofs.sources', 'IPFS_GATEWAY'];
+	for (const [key, references] of Map.groupBy(variableReferences(config), (one) => one.key))
+		yield [key, references.map(({ name }) => name).join(', ')];
+}
+
+/** Each `$NAME` in a `Config` or in a file's table, with the dotted TOML key of its option. */
+export function variableReferences(value: unknown, keys: readonly string[] = []): { key: string; name: string }[] {
+	if (Array.isArray(value)) return value.flatMap((item) => variableReferences(item, keys));
+	if (isTable(value))
+		return Object.entries(value).flatMap(([key, item]) => variableReferences(item, [...keys, tomlKey(key)]));
+	const name = typeof value === 'string' ? ENV_REFERENCE.exec(value.trim())?.[1] : undefined;
+	if (name === undefined || !ENDPOINT_OPTIONS.some((option) => tomlKey(option) === keys.at(-1))) return [];
+	return [{ key: keys.join('.'), name }];
+}
+
+/** The settings that the config files do not decide. */
+export function overridesOf(origins: readonly Origin[]): Origin[] {
+	return origins.filter(({ source }) => source !== 'file');
+}
+
+/** It never quotes a value, which can be secret. */
+export function overrideText({ key, source, origin, overrides }: Origin): string {
+	if (overrides !== null) return `${origin} on the node's command line overrides ${key} in ${overrides}`;
+	return `${key} comes from ${origin} ${source === 'flag' ? "on the node's command line" : "in the node's environment"}`;
+}

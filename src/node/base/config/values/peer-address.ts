@@ -1,0 +1,53 @@
+/** Addresses of mesh nodes. The peer id is optional, because the roster decides who may answer. */
+
+import { createRequire } from 'node:module';
+import { isIP } from 'node:net';
+import type * as multiaddrs from '@multiformats/multiaddr';
+import { badValue, unquote } from '../../../../input/values.ts';
+import { publicKeyOf } from '../../../../io/identity/ed25519.ts';
+
+const require = createRequire(import.meta.url);
+
+export const DEFAULT_PORT = 4101;
+const EXPECTED = `expected a multiaddr such as "/ip4/192.0.2.1/tcp/${DEFAULT_PORT}", or host:port`;
+
+/** Accepts a multiaddr, `host:port` or an IP address, and returns a multiaddr. Throws `bad-value`. */
+export function parsePeerAddress(text: string): string {
+	const address = toMultiaddr(unquote(text));
+	const parts = address?.getComponents() ?? [];
+	if (address === undefined || !parts.some(({ name }) => name === 'tcp' || name === 'dnsaddr' || name === 'unix')) {
+		throw badValue(EXPECTED);
+	}
+	if (parts.some(({ name }) => /^(http|ws)s?$/.test(name))) {
+		throw badValue(`this is the address of an API, not of a mesh node; ${EXPECTED}`);
+	}
+	if (parts.some(({ name, value = '' }) => name === 'p2p' && publicKeyOf(value) === undefined)) {
+		throw badValue('the peer id is incomplete; copy the whole address that the node prints when it starts');
+	}
+	return address.toString();
+}
+
+/** Also accepts a port alone, which means all interfaces. */
+export function parseListenAddress(text: string): string {
+	return parsePeerAddress(
+		unquote(text)
+			.replace(/^:?(?=\d+$)/, '0.0.0.0:')
+			.replace(/^localhost:/i, '127.0.0.1:'),
+	);
+}
+
+function toMultiaddr(text: string): multiaddrs.Multiaddr | undefined {
+	// Every command loads this file, but few parse an address, and the library loads slowly.
+	const { multiaddr }: typeof multiaddrs = require('@multiformats/multiaddr');
+	const [, host, port] =
+		isIP(text) === 0 ? (/^(?:tcp:\/\/)?\[?([\w.:-]+?)\]?:(\d+)$/i.exec(text) ?? []) : [text, text, DEFAULT_PORT];
+	try {
+		if (host !== undefined) return multiaddr(`/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}`);
+		return multiaddr(
+			text.replace(/\/$/, '').replace(/\/(ip[46]|dns[46]?|tcp|p2p)(?=\/)/gi, (name) => name.toLowerCase()),
+		);
+	} catch (error) {
+		if (error instanceof Error) return undefined;
+		throw error;
+	}
+}
