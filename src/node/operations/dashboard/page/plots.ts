@@ -45,7 +45,7 @@ export function Plots({ theme }: { theme: string }): VNode {
 	return card(
 		'History',
 		ranges,
-		html`<p class="muted">${number(totals.landed + totals.posted)} on chain · ${number(totals.missed)} missed · ${COMPACT.format(feeFil)} FIL in fees</p>
+		html`<p class="muted">${number(totals.landed + totals.posted)} on chain · ${number(totals.missed)} missed · ${COMPACT.format(feeFil)} FIL in fees for the proofs that the mesh sent</p>
 		<div class="plots">${MEASURES.map((measure) => plot(measure, points, theme))}</div>`,
 	);
 }
