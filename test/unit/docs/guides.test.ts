@@ -31,7 +31,7 @@ test('the README leads through the guides in order, and they have under 6,000 wo
 });
 
 test('among the pages for operators, only the compatibility page names a release', () => {
-	const naming = pages.filter((name) => /\b(releases?|before|older than) 0\.\d\b(?! ?(s|FIL|GB)\b)/i.test(page(name)));
+	const naming = pages.filter((name) => /\b(releases?|before|older than) 0\.\d+\b(?! ?(s|FIL|GB)\b)/i.test(page(name)));
 	assert.deepEqual(naming, ['compatibility']);
 });
 
