@@ -85,7 +85,7 @@ function startStages(
 	const alerts: Alerts = startNotifications(node, {
 		latest,
 		inTurn: (key, ids) => observers.members.inTurn(key, ids),
-		// The members ignore a node that was removed from the roster, so it would wrongly report them all as down.
+		// A node that was removed from the roster still sees its own faults, but they no longer concern the mesh.
 		maySend: (receiver) => isInRoster() && !relay.hasOtherSender(receiver),
 	});
 	const notify = tasks.guard('alerts', () => alerts.notify().then(() => deadMan.notified()));

@@ -184,14 +184,18 @@ test('a member whose clock is an hour behind leaves the miner safe', async () =>
 });
 
 test('a node that is not in its roster neither calls the miner safe nor notifies', async () => {
-	using world = await startHealthy([ALONE, { name: 'relay', roles: ['bootstrap'], receivers: ['relay'] }]);
-	const [node, relay] = world.machines;
-	await relay.stop();
-	await world.editRoster((roster) => withoutPeer(roster, 'relay'));
-	await saveRoster(relay.home, await loadRoster(node.home));
-	await relay.start();
+	const follower = { name: 'removed', roles: ['chain'], fullNodes: [1], receivers: ['removed'] } as const;
+	using world = await startHealthy([ALONE, follower]);
+	const [node, removed] = world.machines;
+	await removed.stop();
+	await world.editRoster((roster) => withoutPeer(roster, 'removed'));
+	await saveRoster(removed.home, await loadRoster(node.home));
+	await removed.start();
+	// It calls no member down, so only a fault of its own gives it something to send.
+	await inject(world, 'full-node-killed lotus-2');
 	await expectNone(world, 2 * NOTICE_EPOCHS);
-	const { verdicts } = await relay.get('/verdicts');
+	const { verdicts, incidents } = await removed.get('/alerts');
+	assert.partialDeepStrictEqual(incidents, [{ code: 'chain-lost' }]);
 	assert.deepEqual([verdicts[0].state, verdicts[0].cause], ['unknown', 'not-synced']);
 });
 
