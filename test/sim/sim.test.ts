@@ -4,6 +4,8 @@ import { FAULT_CLASSES, type Fault, type FaultClass } from './faults.ts';
 import { challengeEpoch, dealSectors, drawPlan, type Kind, WINDOW } from './plan.ts';
 import { Random } from './random.ts';
 import { simulate } from './simulate.ts';
+import { sweep } from './sweep.ts';
+import { range } from './whole/layout.ts';
 
 /** Sizes and seeds of the sample; campaigns run through the command line. */
 const SAMPLE: readonly { readonly nodes: number; readonly classes: readonly FaultClass[]; readonly seeds: number }[] = [
@@ -16,7 +18,7 @@ const SAMPLE: readonly { readonly nodes: number; readonly classes: readonly Faul
 for (const { nodes, classes, seeds } of SAMPLE) {
 	const faults = classes.length === FAULT_CLASSES.length ? 'all' : classes.join() || 'none';
 	test(`${nodes} nodes, faults: ${faults}: no provable partition is missed and no invariant is violated`, () => {
-		for (let seed = 1; seed <= seeds; seed++) {
+		for (const seed of sweep(Math.ceil(seeds / 3), range(seeds, 1))) {
 			const { outcome } = simulate(drawPlan({ seed, nodes, kind: 'short', classes, mainnet: true }));
 			const { missed, violations, paidTwice } = outcome;
 			const repeat = `npm run sim -- --seeds 1 --first-seed ${seed} --nodes ${nodes} --faults ${faults}`;
@@ -27,7 +29,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 }
 
 test('recoveries are declared once under all faults, and cost no proof', () => {
-	for (let seed = 1; seed <= 6; seed++) {
+	for (const seed of sweep(2, range(6, 1))) {
 		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, recoveries: true, mainnet: true });
 		const { missed, violations, recoveries } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
@@ -36,7 +38,7 @@ test('recoveries are declared once under all faults, and cost no proof', () => {
 });
 
 test('attached callers are answered under all faults, and the modes hold back messages', () => {
-	for (let seed = 1; seed <= 8; seed++) {
+	for (const seed of sweep(3, range(8, 1))) {
 		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, attached: true, mainnet: true });
 		const { missed, violations, requests } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
@@ -65,12 +67,14 @@ for (const { seed, nodes, kind } of FOUND) {
 }
 
 test('past faults do not affect later deadlines', () => {
-	let judged = 0;
-	for (let seed = 1; judged < 6; seed++) {
+	const plans = [];
+	for (let seed = 1; plans.length < 6; seed++) {
 		const drawn = drawPlan({ seed, nodes: 5, kind: 'short', classes: FAULT_CLASSES });
 		const plan = { ...drawn, deadlines: drawn.deadlines + 1, endMs: drawn.endMs + WINDOW * drawn.epochMs };
-		if (drawn.calmMs > challengeEpoch(plan, 0, drawn.deadlines) * plan.epochMs) continue;
-		judged++;
+		if (drawn.calmMs <= challengeEpoch(plan, 0, drawn.deadlines) * plan.epochMs) plans.push(plan);
+	}
+	for (const plan of sweep(2, plans)) {
+		const { seed } = plan;
 		const holdings = dealSectors(plan, Random.of(seed, 'one more deadline'));
 		const { missed, violations } = simulate({ ...plan, holdings }).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
@@ -78,7 +82,7 @@ test('past faults do not affect later deadlines', () => {
 });
 
 test('a peer that stalls sync does not prevent convergence after a split', () => {
-	for (const seed of [4, 5]) {
+	for (const seed of sweep(1, [4, 5])) {
 		const plan = drawPlan({ seed, nodes: 7, kind: 'short', classes: ['split'] });
 		for (const [node, { roles }] of plan.machines.entries()) {
 			if (roles.join() !== 'prover') continue;

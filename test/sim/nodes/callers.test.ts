@@ -1,6 +1,7 @@
 /** A watched miner depends on its miner software, the caller. Each test breaks it, and reads the notifications. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { Layout, MachineLayout } from '../whole/layout.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
@@ -246,11 +247,11 @@ test('a partition that Curio has given up is reported in time, and the printed S
 	await expectNext(world, 'resolved deadline-at-risk');
 });
 
-for (const [caller, advice] of [
+for (const [caller, advice] of sweep(1, [
 	['lotus', /lotus-miner proving workers/],
 	['damocles', /restart of damocles-manager.*first run `damocles-manager util worker wdpost reset JOB`/],
 	['curio', /\[Cuzk\]/],
-] as const) {
+] as const)) {
 	test(`${caller} requesting no proof pages in time, and its next request resolves the alarm`, async () => {
 		using world = await watching(caller);
 		const { challenge, open, close } = dueOf(world);

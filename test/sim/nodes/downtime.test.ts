@@ -60,7 +60,7 @@ const DOWNTIMES = [
 	['an attached lotus-miner', '--software', () => besideLotus('watch', { hasAdapter: true, hasProxy: true })],
 ] as const;
 
-for (const [name, part, create] of sweep(2, DOWNTIMES)) {
+for (const [name, part, create] of sweep(1, DOWNTIMES)) {
 	test(`the printed mutes keep the downtime of ${name} from paging`, async () => {
 		using world = await create();
 		await muteAsPrinted(world, part, 2);

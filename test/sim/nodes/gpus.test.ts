@@ -32,7 +32,7 @@ async function start(devices: readonly number[], more: Partial<Layout> = {}, bef
 
 const pages = ({ notifications }: World) => notifications.filter(({ status }) => status === 'firing');
 
-for (const [name, more, freeMib] of sweep(2, [
+for (const [name, more, freeMib] of sweep(1, [
 	['active', { epochMs: 30_000 }],
 	['no room for a context', {}, 100],
 	...CALLER_KINDS.map((caller) => [caller, { caller, hasNoBuiltin: caller === 'lotus' }]),
@@ -118,7 +118,7 @@ test('a node that only proves starts with a broken driver, names it, and uses th
 	await untilLanded(world, [1000], DUE);
 });
 
-for (const hasSmi of [true, false]) {
+for (const hasSmi of sweep(1, [true, false])) {
 	test(`an idle card falls off the bus, ${hasSmi ? 'with' : 'without'} nvidia-smi`, async () => {
 		using world = await start([0], { epochMs: 30_000 });
 		const { node, cards } = world;

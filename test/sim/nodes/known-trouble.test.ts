@@ -67,10 +67,10 @@ for (const [share, sectors, { caller, partitionSectors }] of sweep(1, [
 	});
 }
 
-for (const [when, epochs, code] of [
+for (const [when, epochs, code] of sweep(1, [
 	['before', 0, 'sectors-faulty'],
 	['after', 18, 'member-down'],
-] as const) {
+] as const)) {
 	test(`a server that is muted ${when} its page and then costs a partition pages once`, async () => {
 		using world = await withServer(provider({ due: [1, 30], per: 4 }), range(4));
 		world.machine('storage-2').kill();

@@ -56,7 +56,7 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 	await world.until('the worker returns', () => isWorker(world), 10);
 });
 
-for (const kind of sweep(2, [
+for (const kind of sweep(1, [
 	'proofs-invalid',
 	'prover-hangs',
 	'spool-full',

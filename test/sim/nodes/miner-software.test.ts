@@ -1,6 +1,7 @@
 /** A mesh without an adapter knows the miner software from its record, and notices within ten minutes that it has stopped. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { CallerKind, Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { Notification } from '../whole/receivers.ts';
@@ -32,7 +33,7 @@ async function expectInTenMinutes(t: TestContext, world: World, expected: string
 	return notification;
 }
 
-for (const [caller, mode, fault, text] of [
+for (const [caller, mode, fault, text] of sweep(3, [
 	['curio', 'standby', 'caller-killed', /Curio does not answer.*Start Curio on curio\.invalid.*mines no blocks/s],
 	['lotus', 'watch', 'caller-killed', /lotus-miner does not answer.*128 GiB of power/s],
 	['damocles', 'shadow', 'caller-killed', /Damocles does not answer/],
@@ -40,7 +41,7 @@ for (const [caller, mode, fault, text] of [
 	['curio', 'shadow', 'curio-window-post-off', /No Curio machine runs WindowPoSt.*EnableWindowPost/s],
 	['curio', 'shadow', 'caller-daemon-killed', /Curio cannot use its full node/],
 	['lotus', 'standby', 'caller-daemon-stalled', /full node of lotus-miner has stalled/],
-] as const) {
+] as const)) {
 	test(`${fault} beside ${caller} in ${mode} mode puts the miner at risk, and pages once`, async (t) => {
 		using world = await beside(caller, mode);
 		const repair = await inject(world, `${fault} f01000`);
@@ -54,11 +55,11 @@ for (const [caller, mode, fault, text] of [
 	});
 }
 
-for (const [fault, hasFallback] of [
+for (const [fault, hasFallback] of sweep(1, [
 	['caller-daemon-killed', true],
 	['caller-daemon-stalled', true],
 	['caller-daemon-stalled', false],
-] as const) {
+] as const)) {
 	test(`${fault} pages once if the mesh uses that daemon ${hasFallback ? 'and a second one' : 'alone'}`, async (t) => {
 		const fallback = hasFallback ? ['ws://lotus-1.invalid:1234/rpc/v1'] : [];
 		const chain = { url: 'ws://lotus-2.invalid:1234/rpc/v1', fallback };

@@ -8,6 +8,7 @@ import { Alerts } from '../../../src/node/monitoring/notifications/alerts.ts';
 import { Notifier } from '../../../src/node/monitoring/notifications/notifier.ts';
 import { Links } from '../../../src/node/monitoring/observations/rehearsal/links.ts';
 import { MinerWatch } from '../../../src/node/monitoring/observations/sectors/miner-watch.ts';
+import { sweep } from '../sweep.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, untilLanded } from './deadline-steps.ts';
 import { complete, DUE, inject, layoutOf, minersOf, startHealthy, statesOf } from './monitored.ts';
@@ -72,11 +73,11 @@ test("a node keeps running and notifying if its handler for another member's dea
 	assert.ok(mock.callCount() > 0 && world.machine('a').isRunning);
 });
 
-for (const [method, task] of [
+for (const [method, task] of sweep(1, [
 	['onChange', 'verdict'],
 	['onChange', 'callers'],
 	['every', 'health'],
-] as const) {
+] as const)) {
 	test(`if the task ${task} cannot start, the node still proves, and sends a page`, async (t) => {
 		const original = Tasks.prototype[method];
 		t.mock.method(Tasks.prototype, method, function (name, ...rest) {

@@ -60,7 +60,7 @@ async function missSecondDeadline(world: World): Promise<void> {
 	assert.partialDeepStrictEqual((await world.verdicts())[0], { state: 'at-risk', cause: 'deadline-at-risk' });
 }
 
-for (const mode of ['shadow', 'watch'] as const) {
+for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 	test(`without a prover, ${mode} mode is quiet until a proof does not land`, async () => {
 		using world = await beside([WATCHER], mode);
 		assert.match(await run(world, 'status'), /f01000: safe\. .*does not check/);
@@ -76,7 +76,7 @@ for (const mode of ['shadow', 'watch'] as const) {
 	});
 }
 
-for (const [fault, code, state] of sweep(2, [
+for (const [fault, code, state] of sweep(1, [
 	['disk-unmounted /s1/1000', 'storage-unavailable', 'at-risk'],
 	['sector-overwritten /s1/1000 f01000', 'sectors-at-risk', 'at-risk'],
 	['storage-killed s1', 'member-down', 'at-risk'],

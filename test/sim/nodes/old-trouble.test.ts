@@ -196,7 +196,7 @@ test('a mount that flaps keeps its ack', async () => {
 	assert.ok(pages(world).length <= 2, headlines(pages(world)).join(' | '));
 });
 
-for (const caller of [undefined, 'curio'] as const) {
+for (const caller of sweep(1, [undefined, 'curio'] as const)) {
 	test(`a new sector whose files are 20 epochs late pages nobody in ${caller ? 'watch' : 'active'} mode`, async () => {
 		using world = await startProvider({ caller, due: [20, 30] });
 		commit(world, 1000, 100, 30);

@@ -1,6 +1,7 @@
 /** What the operator is sent when one event has many effects, or none that matter. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { commROf, WINNING_TYPE } from '../whole/fakes/disk.ts';
 import { RECEIVER_HOST } from '../whole/receivers.ts';
 import { World } from '../whole/world.ts';
@@ -95,7 +96,7 @@ test('the maintenance of one member does not hide the death of another', async (
 	await expectNone(world);
 });
 
-for (const others of [[PROVER], []]) {
+for (const others of sweep(1, [[PROVER], []])) {
 	test(`one of ${others.length + 2} members that was cut off does not page after its return`, async () => {
 		using world = await startHealthy([complete('node'), ...others, { ...storage('copy'), receivers: ['ops'] }]);
 		const repair = await inject(world, 'cable-pulled copy');

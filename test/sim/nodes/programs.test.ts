@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { setProving } from '../whole/faults/programs.ts';
 import type { CallerKind, MachineLayout } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
@@ -102,6 +103,9 @@ const provingOff = (world: World) => inject(world, 'caller-proving-off f01000');
 
 const SETUPS: readonly Setup[] = [
 	{ caller: 'lotus', name: 'DisableWindowPoSt', arrange: provingOff, follow: switchOn(/DisableWindowPoSt.*restart/is) },
+	{ caller: 'curio', name: '2 FIL on the control address', arrange: balances(2, 100), follow: sendFunds },
+	{ caller: 'damocles', name: 'Enabled = false', arrange: provingOff, follow: switchOn(/Enabled/) },
+	{ caller: 'lotus', name: "funds only on the owner's key", arrange: fundOnlyOwner },
 	{
 		caller: 'lotus',
 		name: 'sectors moved between its stores',
@@ -111,7 +115,6 @@ const SETUPS: readonly Setup[] = [
 			(callers[0] as LotusMiner).redeclare();
 		},
 	},
-	{ caller: 'lotus', name: "funds only on the owner's key", arrange: fundOnlyOwner },
 	{
 		caller: 'lotus',
 		name: "funds only on the owner's key, which is offline",
@@ -124,16 +127,14 @@ const SETUPS: readonly Setup[] = [
 	{ caller: 'lotus', name: '2 FIL on the control address', arrange: balances(2, 100) },
 	{ caller: 'lotus', name: 'the fee limit of one message', arrange: balances(6, 0) },
 	{ caller: 'lotus', name: 'a base fee of 6 nanoFIL', arrange: baseFee(6) },
-	{ caller: 'curio', name: '2 FIL on the control address', arrange: balances(2, 100), follow: sendFunds },
 	{ caller: 'curio', name: 'an empty control address', arrange: balances(0, 100) },
-	{ caller: 'damocles', name: 'Enabled = false', arrange: provingOff, follow: switchOn(/Enabled/) },
 	{ caller: 'damocles', name: 'an empty sender and a rich worker', arrange: balances(0, 100), follow: sendFunds },
 	{ caller: 'damocles', name: '2 FIL on its sender', arrange: balances(2, 0) },
 	{ caller: 'damocles', name: 'a base fee of 1 nanoFIL', arrange: baseFee(1) },
 	{ caller: 'damocles', name: 'a base fee of 6 nanoFIL', arrange: baseFee(6), follow: raiseCaps, endsUnknown: true },
 ];
 
-for (const setup of SETUPS) {
+for (const setup of sweep(4, SETUPS)) {
 	const title = `${setup.caller} with ${setup.name}`;
 	const isHarmful = 'follow' in setup;
 	test(`${title} is ${isHarmful ? 'at risk, and loses' : 'safe, and keeps its'} power`, async () => {

@@ -4,6 +4,7 @@ import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { bannerOf } from '../../../src/node/operations/dashboard/banner.ts';
+import { sweep } from '../sweep.ts';
 import type { MachineLayout, Mode } from '../whole/layout.ts';
 import type { Machine } from '../whole/machine.ts';
 import { World } from '../whole/world.ts';
@@ -111,7 +112,7 @@ test('a miner with a refused sender changes its mode even if no key can be borro
 	assert.equal((await modeOf(node)).mode, 'active');
 });
 
-for (const mode of ['shadow', 'standby'] as const) {
+for (const mode of sweep(1, ['shadow', 'standby'] as const)) {
 	test(`in ${mode} mode, a sender that is no control address counts as none, and returns after the rescue`, async () => {
 		using world = await start('standby', { roles: ['chain', 'submitter', 'storage', 'prover'] });
 		const { chain } = world;

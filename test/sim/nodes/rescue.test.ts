@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { daemonRepoOf } from '../whole/command.ts';
 import type { Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
@@ -266,7 +267,7 @@ test('a member without an operator key cannot make a chain node sign', async () 
 	assert.match(offers[0].reason, /only the operator's node/);
 });
 
-for (const isBatch of [false, true]) {
+for (const isBatch of sweep(1, [false, true])) {
 	test(`a stuck proof for ${isBatch ? 'both partitions' : 'each partition'} is replaced, and not paid twice`, async () => {
 		using world = await attached();
 		const { chain } = world;

@@ -1,6 +1,7 @@
 /** What is lost with a machine whose disks other members read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { MachineLayout } from '../whole/layout.ts';
 import type { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, expectNone, SECTORS, startHealthy, statesOf } from './monitored.ts';
@@ -19,7 +20,7 @@ async function listed(world: World, ...filter: string[]): Promise<number[]> {
 	return JSON.parse(stdout).miners[0].deadlines.flatMap(({ sectors }) => sectors);
 }
 
-for (const [name, view] of Object.entries(VIEWS)) {
+for (const [name, view] of sweep(1, Object.entries(VIEWS))) {
 	test(`${name} is no spare for the machine that has the disk`, async () => {
 		using world = await start(view);
 		await world.epochs(1);

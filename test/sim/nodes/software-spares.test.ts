@@ -1,6 +1,7 @@
 /** A second server of the miner software counts as a spare only if the program would use it for the same job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import type { CallerKind, MachineLayout } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { World } from '../whole/world.ts';
@@ -14,11 +15,11 @@ function beside(caller: CallerKind, ...others: MachineLayout[]): Promise<World> 
 	return startHealthy([WATCHER, ...others], { caller, miners, epochMs: 4_000 });
 }
 
-for (const [caller, place, severity, state] of [
+for (const [caller, place, severity, state] of sweep(2, [
 	['lotus', 'first', 'critical', 'at-risk'],
 	['lotus', 'second', 'warning', 'safe'],
 	['curio', 'first', 'warning', 'safe'],
-] as const) {
+] as const)) {
 	test(`a miner of ${caller} is ${state} when the ${place} of its two daemons stalls`, async () => {
 		using world = await beside(caller);
 		const [program] = world.callers;

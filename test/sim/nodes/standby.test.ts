@@ -1,6 +1,7 @@
 /** Standby beside miner software with its default settings. The chain's faults show what was lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sweep } from '../sweep.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, incidentsOf, metricOf, TIMING } from './deadline-steps.ts';
@@ -36,11 +37,11 @@ async function standBy(
 const postedOf = ({ chain }: World): number[] => [...chain.miner(MINER).deadlines[1].posted];
 
 // Each program sends its three partitions in one message, 6 epochs before the close.
-for (const [caller, epochs, what, unread] of [
+for (const [caller, epochs, what, unread] of sweep(1, [
 	['lotus', 73, 'one partition', [4, 5]],
 	['lotus', 73, 'half of a partition', [5]],
 	['damocles', 63, 'one partition', [0, 1]],
-] as const) {
+] as const)) {
 	test(`a slow ${caller} lands its whole batch although the mesh cannot read ${what}`, async () => {
 		using world = await standBy(caller, 3, [...unread], epochs);
 		await world.runTo(close + 1);

@@ -36,7 +36,7 @@ test('a covered fault sends its warning', () => assertPasses('prover-killed', 'p
 test('a dead Curio is not resolved when the next deadline opens', () =>
 	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }));
 
-for (const [kind, place, caller, leftEpochs] of sweep(2, [
+for (const [kind, place, caller, leftEpochs] of sweep(1, [
 	['proofs-killed', 'prover-1', undefined, 9],
 	['proofs-killed', 'prover-1', 'curio', 9],
 	['spool-full', 'prover-1', 'curio', 9],
