@@ -14,10 +14,11 @@ import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { proofShape } from '../../../../domain/proof.ts';
-import type { WindowProgress, WindowProof } from '../../../../ports/proof-service.ts';
+import type { WindowProof } from '../../../../ports/proof-service.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { VanillaResult } from '../../../../ports/vanilla.ts';
 import type { Registration } from './registration.ts';
+import { Stall } from './stall.ts';
 
 export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
 	/** The miner that issued the caller's token. */
@@ -27,6 +28,11 @@ export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
 		Registration,
 		'yieldDeadline' | 'onFailure' | 'refuseIfHandedBack' | 'hasFallback' | 'session'
 	>;
+}
+
+interface SectorReads {
+	readonly proofs: readonly Uint8Array[];
+	readonly failures: readonly Exclude<VanillaResult, { proof: Uint8Array }>[];
 }
 
 const RANDOMNESS = z
@@ -95,8 +101,9 @@ async function proveWindow(
 }
 
 /**
- * Has the mesh prove from its storage. If that stalls, reads the partition through the miner meanwhile. A complete read
- * cancels a request that is still stalled, which would otherwise wait minutes for a storage node.
+ * Has the mesh prove from its own storage. If that stalls, the request could wait minutes for a storage node, so the
+ * partition is read through lotus-miner meanwhile. Returns whichever comes first, the mesh's answer or the vanilla
+ * proofs from lotus-miner, and cancels the other.
  */
 async function proveOrRead(
 	{ service, reader, registration: { hasFallback } }: ProveContext,
@@ -106,28 +113,37 @@ async function proveOrRead(
 ): Promise<WindowProof | { readonly vanilla: readonly Uint8Array[] }> {
 	const done = new AbortController();
 	const until = AbortSignal.any([signal, done.signal]);
+	const stall = new Stall();
+	// If the mesh lacks a sector, its request is as good as stalled from the start.
 	const numbers = sectors.map(({ number }) => number);
-	let stall = Promise.withResolvers<void>();
-	let isStalled = false;
-	const onProgress = (progress: WindowProgress): void => {
-		if (progress === 'stalled') stall.resolve();
-		else if (isStalled) stall = Promise.withResolvers();
-		isStalled = progress === 'stalled';
-	};
-	if (!service.holds(challenge.miner, numbers)) onProgress('stalled');
-	const read = stall.promise.then(async () => {
-		const { proofs, failures } = await readSectors(reader, challenge, sectors, until);
-		await stall.promise;
-		return failures.length === 0 ? { vanilla: proofs } : proving;
-	});
-	const proving = service.proveWindow({ source: 'lotus', hasFallback, ...challenge, sectors }, until, onProgress);
+	if (!service.holds(challenge.miner, numbers)) stall.onProgress('stalled');
+
+	const reading = readWhenStalled(stall, () => readSectors(reader, challenge, sectors, until));
+	const request = { source: 'lotus', hasFallback, ...challenge, sectors } as const;
+	const proving = service.proveWindow(request, until, (progress) => stall.onProgress(progress));
 	try {
-		return await Promise.race([proving, read.catch(() => proving)]);
+		const first = await Promise.race([proving, reading]);
+		// A failed read leaves only the mesh's answer to wait for.
+		return first ?? (await proving);
 	} finally {
 		done.abort();
 		// An equal request would join this one until it has ended.
 		await Promise.allSettled([proving]);
 	}
+}
+
+/** Resolves with the vanilla proofs of all sectors, or with null if any could not be read. */
+async function readWhenStalled(
+	stall: Stall,
+	read: () => Promise<SectorReads>,
+): Promise<{ readonly vanilla: readonly Uint8Array[] } | null> {
+	await stall.whenStalled();
+	const reads = await read().catch(() => null);
+	if (reads === null || reads.failures.length > 0) return null;
+	// The mesh's storage may have come back during the read. Its proof is then under way, and is given up only if it
+	// stalls again.
+	await stall.whenStalled();
+	return { vanilla: reads.proofs };
 }
 
 export async function generateWinning(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
@@ -151,7 +167,7 @@ async function readSectors(
 	challenge: SectorChallenge,
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
-): Promise<{ proofs: Uint8Array[]; failures: Exclude<VanillaResult, { proof: Uint8Array }>[] }> {
+): Promise<SectorReads> {
 	const permits = new Semaphore(limits.remoteReads);
 	setMaxListeners(0, signal);
 	const results = await Promise.all(
