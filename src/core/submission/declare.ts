@@ -1,6 +1,15 @@
 /**
  * Decides when to sign DeclareFaultsRecovered. The chain accepts and charges for a repeated declaration, so the nonce
- * serves as a compare-and-swap: the faults and the nonce are read from one state, and the message takes that nonce.
+ * serves as a compare-and-swap: the faults and the nonce are read from one state, and the message takes that nonce
+ * (docs/development/adr/0017).
+ *
+ * Invariant: a recovery is signed only if no other recovery of the sender can land between the state that was read and
+ * its own nonce. The full node assigns a borrowed sender's nonces, so there the submitters also take one epoch each
+ * (turns.ts).
+ *
+ * Example: across a network split, alpha finds sectors 3 and 4 good, and beta finds 4 and 5. Both read nonce 7 and sign
+ * at it, and alpha's message lands. Then beta reads the state again, sees that 4 is recovering, and declares only 5 at
+ * nonce 8.
  */
 
 import { findShortfall, max, STAYS_FAULTY } from '../../domain/fees.ts';
@@ -17,7 +26,8 @@ import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { signNew } from './sign.ts';
 import { progressOf, type Recovery, type SubmissionContext, senderAt, type Uses } from './state.ts';
 import { carriesProof } from './targets.ts';
-import { mayLand, stepsSince, submittersOnTurn, whyNotStart } from './turns.ts';
+import { mayLand, stepsSince } from './timing.ts';
+import { submittersOnTurn, whyNotStart } from './turns.ts';
 
 /** How long a recovery waits for the sender's pending messages before it queues behind them. */
 const RECOVERY_WAIT_EPOCHS = 10;
@@ -66,9 +76,9 @@ function whyNotDeclare(state: SubmissionContext, recovery: Recovery, view: Chain
 	// A recovery's messages go one at a time, so each cannot wait for both a rank and the epoch of `whyNotStart`.
 	if (!isBorrowed(view) && !onTurn.includes(state.config.self)) return 'better-ranked';
 	const sender = senderAt(state, view.sender.address);
-	return sender.busy !== null || dueProofs(state, view, sender).length > 0 || isProofUrgent(state, view)
-		? 'proofs-first'
-		: null;
+	const isNeededForProofs =
+		sender.busy !== null || dueProofs(state, view, sender).length > 0 || isProofUrgent(state, view);
+	return isNeededForProofs ? 'proofs-first' : null;
 }
 
 /** An executed message counts until its receipt is known, but a failing search must not block the next one. */
@@ -121,17 +131,19 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 }
 
 /**
- * True if no other recovery can land between the state that was read and `nonce`. A busy sender may never be idle, so
- * after a wait it is enough that all messages in between are known to be something else.
+ * True if no other recovery can land between `from`, the nonce of the state that was read, and `nonce`. A busy sender
+ * may never be idle, so after a wait it is enough that all messages in between are known to be something else.
  */
 function isFenced(state: Uses<'messages'>, recovery: Recovery, view: ChainView, from: number, nonce: number): boolean {
 	if (nonce <= from) return nonce === from;
-	const wait = RECOVERY_WAIT_EPOCHS;
-	if (view.epoch < Math.min((recovery.dueEpoch ?? view.epoch) + wait, recovery.item.close - wait)) return false;
+	const hasWaited = view.epoch >= (recovery.dueEpoch ?? view.epoch) + RECOVERY_WAIT_EPOCHS;
+	const isCutoffNear = view.epoch >= recovery.item.close - RECOVERY_WAIT_EPOCHS;
+	if (!hasWaited && !isCutoffNear) return false;
 	const known = messagesFrom(state, view.sender.address).map(({ submission }) => submission);
 	const between = [...known, ...(view.sender.pool ?? [])].filter(
 		({ signed: { message } }) => message.nonce >= from && message.nonce < nonce,
 	);
 	const nonces = new Set(between.map(({ signed }) => signed.message.nonce));
-	return nonces.size === nonce - from && between.every(({ call }) => call?.kind !== 'declare-recovered');
+	const areAllKnown = nonces.size === nonce - from;
+	return areAllKnown && between.every(({ call }) => call?.kind !== 'declare-recovered');
 }

@@ -1,7 +1,17 @@
 /**
- * The chain verifies a proof that covers a recovering sector, for many times the gas. If the fee limit or the
- * balance may not pay for that, the submitter requests a fallback proof that skips the recovering sectors. Sending it
- * retracts the recovery, and the healthy sectors keep their power (docs/development/adr/0023).
+ * The chain verifies a proof that covers a recovering sector, for many times the gas. If the fee limit or the balance
+ * may not pay for that, the submitter requests a fallback proof that skips the recovering sectors. Sending it retracts
+ * the recovery, and the healthy sectors keep their power (docs/development/adr/0023).
+ *
+ * Invariant: the fallback is sent only if the full proof cannot pay the market price, or is still missing near the
+ * close.
+ *
+ * Example: the full proof needs 310 million gas, the fallback 24 million, and the fee limit is 1 FIL.
+ *
+ *     market price    the full proof costs
+ *     1 nanoFIL       0.31 FIL                the full proof is sent
+ *     2 nanoFIL       0.62 FIL                it is sent too, but a fallback is requested in case the price doubles
+ *     4 nanoFIL       1.24 FIL                the fallback is sent
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -14,31 +24,32 @@ import { bestResult } from '../proofs/index.ts';
 import { emit, longEpochMs } from '../runtime/index.ts';
 import { paysMarket } from './funds.ts';
 import { estimatedGas, expectedGas, recoveringIn } from './gas.ts';
-import { liveMessageOf } from './messages.ts';
+import { isNonceUsed, liveMessageOf } from './messages.ts';
 import { maySend } from './modes.ts';
 import { nextNonce } from './nonces.ts';
 import { type Proof, progressOf, type SubmissionContext, type Uses } from './state.ts';
 import { recentOf } from './targets.ts';
-import { mayLand } from './turns.ts';
+import { isUrgent, mayLand } from './timing.ts';
 
 /** The best result, unless only the fallback can pay. Near the close, the fallback is also better than no proof. */
 export function proofToSend(state: SubmissionContext, view: ChainView, partition: Partition): Proof | null {
 	const best = bestResult(state, partition)?.result ?? null;
 	const { fallback, rejections } = progressOf(state, partition);
-	const skipped = fallback && fallbackSkips(state, view, partition);
-	if (fallback === null || skipped === null) return best;
-	const isUrgent = view.epoch >= partition.item.close - limits.hurryEpochs;
+	if (fallback === null) return best;
+	const skipped = fallbackSkips(state, view, partition);
+	if (skipped === null) return best;
+	const isNearClose = isUrgent(view.epoch, partition.item.close);
 	// A healthy sector that the fallback skips has become readable, and a new fallback is on its way.
-	if (!isUrgent && !fallback.skipped.isSubsetOf(skipped)) return best;
+	if (!isNearClose && !fallback.skipped.isSubsetOf(skipped)) return best;
 	// The model errs upwards, so only the full node's estimate rules the best result out.
 	if (best !== null && rejections === 0 && estimatedGas(state, partition, best.skipped) === undefined) return best;
 	if (!paysForVerification(state, view, partition, 1n)) return fallback;
-	return best ?? (isUrgent ? fallback : null);
+	return best ?? (isNearClose ? fallback : null);
 }
 
 /**
- * The expected gas limit of the proof that a hold must not make unpayable. That is the verified proof while it is payable
- * and recovers more sectors than it skips, and otherwise the cheapest proof of the readable sectors.
+ * The expected gas limit of the proof that a hold must not make unpayable. That is the verified proof while it is
+ * payable and recovers more sectors than it skips, and otherwise the cheapest proof of the readable sectors.
  */
 export function gasAtStake(
 	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
@@ -50,7 +61,8 @@ export function gasAtStake(
 	const bestGas = expectedGas(state, view, partition, best);
 	if (fallback === null) return bestGas;
 	const isPayable = findShortfall({ what: 'the proof', gas: bestGas }, view, view.sender) === null;
-	return isPayable && fallback.size > 2 * best.size ? bestGas : expectedGas(state, view, partition, fallback);
+	const recovered = fallback.size - best.size;
+	return isPayable && recovered > best.size ? bestGas : expectedGas(state, view, partition, fallback);
 }
 
 /** Keeps a request open for each fallback that may be needed. */
@@ -83,7 +95,7 @@ function wantedFallback(state: SubmissionContext, view: ChainView, partition: Pa
 	const skipped = mayLand(view.epoch, item.close) ? fallbackSkips(state, view, partition) : null;
 	if (skipped === null || progressOf(state, partition).fallback?.skipped.equals(skipped)) return null;
 	const message = liveMessageOf(state, partition);
-	if (message !== undefined && message.nonce < view.sender.nonce) return null;
+	if (message !== undefined && isNonceUsed(view, message)) return null;
 	// A request outlasts a dip in prices, because withdrawing it would discard a running proof.
 	const isRequested = state.fallbackRequests.some(({ work }) => work.id === item.id);
 	if (!isRequested && paysForVerification(state, view, partition, limits.feeRoom)) return null;
@@ -92,11 +104,15 @@ function wantedFallback(state: SubmissionContext, view: ChainView, partition: Pa
 	return { work: item, skipped, leftMs };
 }
 
-/** The recovering sectors and the best result's skips. Null if a fallback would be no cheaper, or would prove nothing. */
+/**
+ * The recovering sectors and the best result's skips. Null if a fallback would be no cheaper, or would prove nothing.
+ */
 function fallbackSkips(state: Uses<'manifests' | 'results'>, view: ChainView, partition: Partition): Bitfield | null {
 	const unreadable = bestSkips(state, partition);
 	const skipped = recoveringIn(state, view, partition).union(unreadable);
-	return skipped.size > unreadable.size && skipped.size < partition.item.sectorCount ? skipped : null;
+	const isCheaper = skipped.size > unreadable.size;
+	const provesAny = skipped.size < partition.item.sectorCount;
+	return isCheaper && provesAny ? skipped : null;
 }
 
 function paysForVerification(state: SubmissionContext, view: ChainView, partition: Partition, room: bigint): boolean {

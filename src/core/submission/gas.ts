@@ -1,4 +1,12 @@
-/** The gas limit that a partition's proof will need: the full node's estimate if there is one, and otherwise the model's. */
+/**
+ * The gas limit that a partition's proof will need, for decisions that are made before its message is prepared. It is
+ * the full node's estimate if there is one. Otherwise it comes from the model in domain/gas.ts, which errs upwards.
+ *
+ * Invariant: an estimate is used only for a proof with the same skipped sectors, because skips change the gas.
+ *
+ * Example: the model expects about 26 million gas for a proof without skips. The full node then estimates 24 million,
+ * and that figure counts from now on. For a proof of the same partition that skips a sector, the model applies again.
+ */
 
 import { Bitfield } from '../../domain/bitfield.ts';
 import { proofGas } from '../../domain/gas.ts';

@@ -1,4 +1,12 @@
-/** A result with skips is held in the hope of a better one. These rules end that wait when fees make it dangerous. */
+/**
+ * A proof that skips sectors is held in the hope of a better one (proofs/skips.ts). This file ends that wait early if
+ * fees make it dangerous.
+ *
+ * Invariant: a proof is held only while the fee limit and the balance would pay twice the present price for it.
+ *
+ * Example: a proof with many skips is held until epoch 148, 12 before its close. It needs 50 million gas, and the fee
+ * limit is 0.1 FIL. The hold ends as soon as the market price exceeds 1 nanoFIL, although the limit would pay up to 2.
+ */
 
 import { findShortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
@@ -29,12 +37,13 @@ export function currentHold(
 ): Hold | null {
 	const isSlow = view !== undefined && isLandingSlow(state, view);
 	const hold = holdOf(state, partition, isSlow, standbyEpoch(state, partition, view));
-	return hold === null || (view !== undefined && isPriceEscaping(state, view, partition)) ? null : hold;
+	if (hold === null || view === undefined) return hold;
+	return isPriceEscaping(state, view, partition) ? null : hold;
 }
 
 /**
- * True if twice the present price would leave the held proof unpaid. The base fee can double in 6 epochs. Noticing a rise
- * and landing take three, and the turn of a dead submitter takes two more.
+ * True if twice the present price would leave the held proof unpaid. The base fee can double in 6 epochs. Noticing a
+ * rise and landing take three, and the turn of a dead submitter takes two more.
  */
 export function isPriceEscaping(
 	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,

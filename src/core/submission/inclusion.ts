@@ -1,10 +1,32 @@
-/** Tracks messages until they are `limits.confirmationEpochs` deep in the chain, and handles failures and reorgs. */
+/**
+ * Follows each message until it is confirmed or dead, and schedules the retry after a failure. A view shows only that a
+ * nonce has been used, so a search must tell which message used it, and with which exit code.
+ *
+ * Invariant: a message is confirmed only when it has succeeded, has had its effect, and is 5 epochs deep. If a reorg
+ * frees its nonce, even after that, the same message is pending again.
+ *
+ * Example: a message has nonce 7.
+ *
+ *     106    the actor expects 8, and a search finds the message at height 106    included
+ *     107    after a reorg, the actor expects 7 again                             pending, and pushed again
+ *     109    a search finds it at height 109                                      included
+ *     114    another search finds it there too                                    confirmed
+ */
 
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { raisePartitionAlarm } from '../deadlines/index.ts';
 import { clearAlarm, emit, logDecision, type Runtime } from '../runtime/index.ts';
-import { isInvalid, liveMessageOf, markDead, messagesFor, messagesFrom, messagesOf, stuckSubject } from './messages.ts';
+import {
+	isInvalid,
+	isNonceUsed,
+	liveMessageOf,
+	markDead,
+	messagesFor,
+	messagesFrom,
+	messagesOf,
+	stuckSubject,
+} from './messages.ts';
 import { isOpen } from './readiness.ts';
 import { type Message, progressOf, type Sender, type Target, type Uses } from './state.ts';
 import { includedAt, isDead, PENDING, statusCode } from './status.ts';
@@ -29,31 +51,37 @@ export function trackInclusion(
 
 /** True if a deep reorg removed a confirmed message. */
 function isReverted(view: ChainView, message: Message, target: Target): boolean {
-	return view.sender.nonce <= message.nonce || (!isRecovery(target) && !target.posted && isOpen(view, target));
+	if (!isNonceUsed(view, message)) return true;
+	return !isRecovery(target) && !target.posted && isOpen(view, target);
 }
 
 function trackMessage(state: Uses<'roster' | 'messages'>, view: ChainView, message: Message, target: Target): void {
 	const { epoch } = view;
 	if (message.seenEpoch < 0) message.seenEpoch = epoch;
-	if (view.sender.nonce <= message.nonce) {
-		message.passedEpoch = null;
-		// Revive a displaced message only if its partition has no other live message. Otherwise both would land.
-		const isRevived =
-			message.status.name === 'nonce-taken' && !isRecovery(target) && liveMessageOf(state, target) === undefined;
-		if (includedAt(message) !== null || isRevived) {
-			// A reorg freed the nonce, so push the same bytes again.
-			message.status = PENDING;
-			message.pushAgainEpoch = null;
-			logDecision(state, 'reverted', 'reorg', { work: target.item.id, facts: { nonce: message.nonce } });
-		}
-		if (epoch >= target.item.close && !isDead(message)) markDead(state, message, { name: 'closed' });
+	if (!isNonceUsed(view, message)) {
+		trackUnexecuted(state, message, target, epoch);
 		return;
 	}
 	message.passedEpoch ??= epoch;
-	if (message.searching || message.searchedEpoch >= epoch || epoch > target.item.close + limits.announcementGraceEpochs)
-		return;
-	if (!isWorthSearching(state, message, target, epoch)) return;
-	searchMessage(state, message, target, epoch);
+	const isAsked = message.searching || message.searchedEpoch >= epoch;
+	const isLongClosed = epoch > target.item.close + limits.announcementGraceEpochs;
+	if (isAsked || isLongClosed) return;
+	if (isWorthSearching(state, message, target, epoch)) searchMessage(state, message, target, epoch);
+}
+
+/** The message's nonce is unused. Either it still waits, or a reorg has freed the nonce. */
+function trackUnexecuted(state: Uses<'roster' | 'messages'>, message: Message, target: Target, epoch: number): void {
+	message.passedEpoch = null;
+	// Revive a displaced message only if its partition has no other live message. Otherwise both would land.
+	const isRevived =
+		message.status.name === 'nonce-taken' && !isRecovery(target) && liveMessageOf(state, target) === undefined;
+	if (includedAt(message) !== null || isRevived) {
+		// A reorg freed the nonce, so push the same bytes again.
+		message.status = PENDING;
+		message.pushAgainEpoch = null;
+		logDecision(state, 'reverted', 'reorg', { work: target.item.id, facts: { nonce: message.nonce } });
+	}
+	if (epoch >= target.item.close && !isDead(message)) markDead(state, message, { name: 'closed' });
 }
 
 export function searchMessage(state: Runtime, message: Message, target: Target, epoch: number): void {
@@ -71,8 +99,8 @@ export function searchMessage(state: Runtime, message: Message, target: Target, 
 function isWorthSearching(state: Uses<'messages'>, message: Message, target: Target, epoch: number): boolean {
 	const { status, searchedEpoch } = message;
 	if (status.name === 'nonce-taken') {
-		const known = rivalsOf(state, message).some((rival) => includedAt(rival) !== null);
-		return !known && epoch >= searchedEpoch + limits.confirmationEpochs;
+		const isWinnerKnown = rivalsOf(state, message).some((rival) => includedAt(rival) !== null);
+		return !isWinnerKnown && epoch >= searchedEpoch + limits.confirmationEpochs;
 	}
 	if (status.name === 'included') return !isPosted(target) || epoch >= status.height + limits.confirmationEpochs;
 	return status.name === 'pending' || status.name === 'closed' || status.name === 'yielded';
@@ -184,13 +212,20 @@ function noteFailedMessage(
 	if (!isRepeated) progressOf(state, target).readyEpoch = null;
 	const hasTime = epoch + limits.confirmationEpochs < target.item.close - limits.doubtfulEpochs;
 	const pause = isRepeated ? limits.refusedRetryEpochs : 1;
-	// After a second failure every submitter is on turn. Stagger them, and rotate the order by one with each failure.
-	const order = availableSubmitters(state, target);
-	const place = (order.indexOf(state.config.self) + 1 + codes.length * (order.length - 1)) % Math.max(1, order.length);
-	const wait = limits.confirmationEpochs + (isRepeated ? place * limits.turnEpochs : 0);
-	progressOf(state, target).retryEpoch = epoch + (hasTime ? wait : pause);
+	// After a second failure every submitter is on turn, so their retries are staggered instead.
+	const rank = rotatedRank(state, target, codes.length);
+	const stagger = isRepeated ? rank * limits.turnEpochs : 0;
+	progressOf(state, target).retryEpoch = epoch + (hasTime ? limits.confirmationEpochs + stagger : pause);
 	if (!isRepeated) return;
 	const code = codes.at(-1) ?? '';
 	const reason = `${codes.length} messages landed and failed, the last with ${code.replace('exit-', 'exit code ')}`;
 	raiseTargetAlarm(state, 'submission-fails', target, { messages: codes.length, code, reason });
+}
+
+/** Each failure after the first moves the first submitter to the end: a, b, c becomes b, c, a, and then c, a, b. */
+function rotatedRank(state: Uses<'roster' | 'peers' | 'extensions'>, target: Target, failures: number): number {
+	const order = availableSubmitters(state, target);
+	const count = Math.max(1, order.length);
+	const rotations = (failures - 1) % count;
+	return (order.indexOf(state.config.self) + count - rotations) % count;
 }

@@ -1,4 +1,20 @@
-/** The table of signed messages, with its indexes and status predicates. */
+/**
+ * The table of signed messages, from this node, its peers and the mpool. Each of these terms narrows the one before:
+ *
+ *     accepted    this node has validated it, and does not withhold it
+ *     live        it is not dead (status.ts)
+ *     current     it is the best live message with its nonce
+ *     pending     the chain has not used its nonce
+ *
+ * Invariant: the order of two messages depends only on their signed bytes. So submitters that know the same live
+ * messages agree on the current one at each nonce, whichever arrived first.
+ *
+ * Example: the sender's actor expects nonce 9, and three messages are live.
+ *
+ *     nonce 8, premium 100    current
+ *     nonce 9, premium 100    only live, because it has been replaced
+ *     nonce 9, premium 126    current and pending
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { isMisencoded, readSubmissionExtension, type Submission } from '../../codec/mesh/submission.ts';
@@ -90,6 +106,11 @@ export function isInvalid({ status }: Message): boolean {
 
 export function isLive(message: Message): boolean {
 	return isAccepted(message) && !isDead(message);
+}
+
+/** True if the chain has executed a message with this nonce. It may have been another one. */
+export function isNonceUsed({ sender }: ChainView, { nonce }: Message): boolean {
+	return nonce < sender.nonce;
 }
 
 /** If the mpool cannot be read, assumes that a message once seen there still is. */

@@ -1,4 +1,14 @@
-/** Detects partitions whose deadline closed without a proof on chain. */
+/**
+ * Raises `deadline-missed` for a partition whose deadline closed without a proof on chain. The actor forgets at the
+ * close which partitions were posted, so no view shows a proof that landed in the last tipset.
+ *
+ * Invariant: the alarm is only for a partition that this node's own view showed as due and unproven. Before raising it,
+ * the node asks the chain once more.
+ *
+ * Example: a deadline closes at epoch 160, and the view of 159 shows partition 0 as unproven. At 165 the node searches
+ * for each of its messages, and reads the deadline's final PostSubmissions. It raises the alarm if neither shows a
+ * proof. If those queries keep failing, it raises the alarm from 180.
+ */
 
 import { ALARMS, CODES } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
@@ -23,17 +33,16 @@ export function detectMissed(state: Uses<'partitions' | 'submissions' | 'message
 			setWatched(state, partition, localView === 'agrees' && !posted);
 		if (!progressOf(state, partition).watched || view.epoch < item.close + limits.confirmationEpochs) continue;
 		const known = messagesFor(state, partition);
-		const isLanded = known.some((message) => includedAt(message) !== null);
-		// Start both queries together.
-		const awaited = isLanded
-			? []
-			: [awaitsLookup(state, view, partition, known), awaitsLookBack(state, view, partition)];
-		if (isLanded) {
+		if (known.some((message) => includedAt(message) !== null)) {
 			setWatched(state, partition, false);
 			clearAlarm(state, 'deadline-missed', id);
-		} else if (!awaited.includes(true)) {
-			raisePartitionAlarm(state, 'deadline-missed', id, { close: item.close, reason: whyMissed(item.close, known) });
+			continue;
 		}
+		// Each call starts its query, so both are made before either answer is awaited.
+		const isSearching = awaitsLookup(state, view, partition, known);
+		const isLookingBack = awaitsLookBack(state, view, partition);
+		if (isSearching || isLookingBack) continue;
+		raisePartitionAlarm(state, 'deadline-missed', id, { close: item.close, reason: whyMissed(item.close, known) });
 	}
 }
 

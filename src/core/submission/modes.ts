@@ -1,4 +1,17 @@
-/** Holds back the messages of a miner for which another system may still submit. */
+/**
+ * Holds back the messages of a miner whose own software may still submit. In standby mode the mesh leaves that software
+ * time to send its proofs, and sends only what is still missing.
+ *
+ * Invariant: in watch and shadow mode, and while the mode is unknown, nothing is signed or pushed.
+ *
+ * Example: a miner is in standby mode with the default of 20 epochs, and its deadline is open from epoch 100 to 160.
+ * The mesh may send a partition's proof from one of these epochs.
+ *
+ *     101    the software would skip sectors that the mesh has proven
+ *     140    the usual case
+ *     157    the mesh lacks a proof for another partition of the software's batch, which its message would void
+ *     152    the same, but the software is down
+ */
 
 import { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
@@ -10,6 +23,7 @@ import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
 import { givenUp } from '../sectors/index.ts';
 import type { Uses } from './state.ts';
+import { urgentFrom } from './timing.ts';
 
 type StandbyContext = Uses<
 	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections'
@@ -25,7 +39,7 @@ export function maySend({ mode }: ChainView): boolean {
 	return !sendsNothing(mode?.mode) && mode?.mode !== 'unknown';
 }
 
-/** True if the other system sends from the miner's sender too. */
+/** True if the sender's key belongs to the miner software, which sends its own messages from it too. */
 export function isBorrowed({ mode }: ChainView): boolean {
 	return mode?.mode !== 'unknown' && mode?.borrowed !== undefined;
 }
@@ -46,7 +60,7 @@ export function whyModeHolds(state: StandbyContext, partition: Partition, view: 
 	}
 	if (standbyTurn(state, partition, view) === 'first') return null;
 	// Near the close, the risk of a collision is better than a miss.
-	if (isEpochReached(state, item.close - limits.hurryEpochs)) return null;
+	if (isEpochReached(state, urgentFrom(item.close))) return null;
 	if (pendingPosts === undefined) return 'no-pool';
 	return isPending ? 'pending-elsewhere' : null;
 }
@@ -75,11 +89,11 @@ function signingEpochs(state: StandbyContext, { item }: Partition): number {
 
 /**
  * The chain refuses a whole message if one of its partitions is already proven, and no miner software then splits its
- * batch. So the mesh's message for one partition also voids the software's proofs of the others in that batch. Unless the
- * mesh can replace them all, it leaves the software as much time as it can.
+ * batch. So the mesh's message for one partition also voids the software's proofs of the others in that batch. Unless
+ * the mesh can replace them all, it leaves the software as much time as it can.
  *
- * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three per
- * message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
+ * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three
+ * per message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
  */
 function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
 	const { partitionsPerMessage, unreadable, suspected = Bitfield.empty } = view.software ?? UNKNOWN_SOFTWARE;
@@ -89,7 +103,8 @@ function standbyTurn(state: StandbyContext, partition: Partition, view: ChainVie
 		.filter((other) => other.localView === 'agrees' && !other.posted);
 	if (!batch.every((other) => canReplace(state, other, unreadable))) return 'last';
 
-	// The chain keeps only the first proof. So ours must be as good as the software's best case, and better than its worst.
+	// The chain keeps only the first proof. So ours must be as good as the software's best case, and better than its
+	// worst.
 	const sectors = manifestOf(state, partition) ?? Bitfield.empty;
 	const bestCase = unreadable.intersect(sectors);
 	const worstCase = bestCase.union(suspected.intersect(sectors));
@@ -98,8 +113,8 @@ function standbyTurn(state: StandbyContext, partition: Partition, view: ChainVie
 }
 
 /**
- * True if the mesh's proof is about as complete as the software's can be. A message in the last epochs may fail to land,
- * and a few sectors are not worth that risk to whole partitions.
+ * True if the mesh's proof is about as complete as the software's can be. A message in the last epochs may fail to
+ * land, and a few sectors are not worth that risk to whole partitions.
  */
 function canReplace(state: StandbyContext, partition: Partition, unreadable: Bitfield): boolean {
 	if (bestResult(state, partition) !== null)

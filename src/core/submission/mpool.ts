@@ -1,4 +1,12 @@
-/** Pushes messages to the mpool, and adopts the sender's messages found there. */
+/**
+ * Keeps the mesh's messages in the mpool, and reports pushes that fail. It also adopts the sender's proofs that it
+ * finds there, because their gossip may have been lost.
+ *
+ * Invariant: a push repeats the signed bytes. The chain executes those at most once, so any submitter may push them.
+ *
+ * Example: alpha signs and publishes a message at epoch 104, and dies before it can push it. At 106 beta's mpool still
+ * lacks the message, so beta pushes it. If that fails too, gamma pushes it at 108.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { Submission } from '../../codec/mesh/submission.ts';
@@ -11,11 +19,13 @@ import { alarmFacts, clearAlarm, emit, logDecision, type Runtime, raiseAlarm, up
 import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
 import { isBorrowed } from './modes.ts';
 import { mayUseNonce } from './nonces.ts';
+import { findMismatch } from './peer-messages.ts';
 import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
 import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
-import { landingEpochs, rankForMessage, rankStep } from './turns.ts';
-import { acceptIfValid, findMismatch, isRefuted } from './validate.ts';
+import { landingEpochs, rankStep } from './timing.ts';
+import { rankForMessage } from './turns.ts';
+import { acceptIfValid, isRefuted } from './validate.ts';
 
 export function pushMessage(state: Runtime, message: Message, why: string): void {
 	const { cid, signed, work } = message.submission;
@@ -43,6 +53,7 @@ export function onPushed(
 	else if (detail !== undefined) noteRejection(state, target, code, detail);
 }
 
+/** Counts a failure to prepare or push the target's message. A repeated one raises `submission-refused`. */
 export function noteRejection(
 	state: Uses<'partitions' | 'recoveries' | 'submissions'>,
 	target: Target,
@@ -50,26 +61,26 @@ export function noteRejection(
 	detail: string,
 	actor?: ActorRefusal,
 ): void {
-	const {
-		item: { id },
-	} = target;
-	const submission = progressOf(state, target);
-	submission.rejections++;
+	const { id } = target.item;
+	const progress = progressOf(state, target);
+	progress.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
-	if (submission.rejections < limits.refusalsAlarming) return;
-	const cause = actor
-		? {
-				...actor,
-				reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
-				advice: actor.reason.includes('consensus fault')
-					? 'The chain accepts no recovery for 900 epochs after a consensus fault. Make sure that only one system mines blocks for this miner.'
-					: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
-			}
-		: { reason: `The message could not be sent: ${detail}` };
+	if (progress.rejections < limits.refusalsAlarming) return;
+	const cause = actor ? explainRefusal(actor) : { reason: `The message could not be sent: ${detail}` };
 	// The actor's reason replaces an earlier cause, such as a timeout.
 	if (actor && alarmFacts(state, 'submission-refused', id)?.exit !== actor.exit)
 		clearAlarm(state, 'submission-refused', id);
 	raiseTargetAlarm(state, 'submission-refused', target, { code, detail, ...cause });
+}
+
+function explainRefusal(actor: ActorRefusal): ActorRefusal & { readonly advice: string } {
+	return {
+		...actor,
+		reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
+		advice: actor.reason.includes('consensus fault')
+			? 'The chain accepts no recovery for 900 epochs after a consensus fault. Make sure that only one system mines blocks for this miner.'
+			: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
+	};
 }
 
 /** Reports that the fee limit or the balance does not pay for the target's message. */
@@ -104,6 +115,7 @@ export function repushMissing(
 	}
 }
 
+/** Records which of the sender's messages the view's mpool holds. */
 export function applyMpool(state: SubmissionContext, view: ChainView): void {
 	const address = senderOf(state, view.miner);
 	const { pool } = view.sender;

@@ -1,7 +1,25 @@
-/** Fills nonces that block later proofs: unused ones, and ones occupied by a stuck external message. */
+/**
+ * A sender's messages land in nonce order, so a nonce at which nothing lands blocks every later proof. Such a gap
+ * appears when a message misses its deadline, or when an external message, which no member signed, is stuck. This file
+ * fills the gap by the cheapest means. The last resort is to sign a blocked proof again at the gap's nonce. Its first
+ * message then fails on chain, so the partition is paid for twice (docs/development/adr/0013).
+ *
+ * Invariant: an external message that may still succeed is replaced only for a proof, only in the last 8 epochs before
+ * that proof's close, and never if the sender is borrowed.
+ *
+ * Example: a proof that closes at epoch 160 waits at nonce 8. From epoch 110, the chain expects nonce 7.
+ *
+ *     what has nonce 7                                   from    the first submitter
+ *     nothing                                            112     signs the proof again at 7
+ *     its proof for a closed deadline, not in the mpool  112     pushes that message again
+ *     its proof for a closed deadline, in the mpool      115     signs the proof again at 7, with a higher premium
+ *     an external message                                152     signs the proof again at 7, with a higher premium
+ *
+ * Before epoch 152, nothing is signed again while another partition is about to get a message. That one takes nonce 7.
+ */
 
 import { limits } from '../../domain/limits.ts';
-import type { MinerCall, SignedMessage } from '../../domain/message.ts';
+import type { MinerCall } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
 import { bidAt, gasOf, mayLandAt } from './fee-policy.ts';
 import { projectedBaseFee } from './funds.ts';
@@ -9,111 +27,164 @@ import { currentMessages, isInMpool, isLive, messagesFrom } from './messages.ts'
 import { pushMessage } from './mpool.ts';
 import { mayUseNonce, mpoolNonces } from './nonces.ts';
 import { dueProofs } from './readiness.ts';
-import { signReplacement } from './replace-by-fee.ts';
-import type { Message, Sender, SubmissionContext, Uses } from './state.ts';
+import { maySignReplacement, signReplacement } from './replace-by-fee.ts';
+import type { Message, Sender, SubmissionContext, Target, Uses } from './state.ts';
 import { isDead } from './status.ts';
-import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
-import { availableSubmitters, isSigner, rankStep } from './turns.ts';
+import { carriesProof, isRecovery, isUnposted, targetOf } from './targets.ts';
+import { isUrgent, rankStep, urgentFrom } from './timing.ts';
+import { availableSubmitters, isSigner } from './turns.ts';
 
 const EMPTY_RECOVERY: MinerCall = { kind: 'declare-recovered', declarations: [] };
 
+/** What has a gap's nonce. A late message is one of the mesh's whose target closed before it landed. */
+type Occupant =
+	| { readonly kind: 'none' }
+	| { readonly kind: 'external' }
+	| { readonly kind: 'late-in-mpool' | 'late-not-in-mpool'; readonly message: Message };
+
 interface Gap {
 	readonly nonce: number;
-	/** An external message in the mpool has this nonce. */
-	readonly isOccupied: boolean;
-	/** When the gap was first seen. */
-	readonly epoch: number;
+	readonly occupant: Occupant;
+	/** The wait before the gap is filled counts from this epoch. */
+	readonly sinceEpoch: number;
 }
 
-/** Fills a gap by the cheapest means available. The last resort is to sign a blocked proof again at the gap's nonce. */
 export function fillGap(state: SubmissionContext, view: ChainView, sender: Sender): void {
-	const gap = findGap(state, view, sender);
-	if (gap === null || sender.busy !== null || view.epoch < sender.replaceFailedEpoch + limits.turnEpochs) return;
-	const next = mostUrgentBlocked(state, view, sender, gap.nonce);
-	const target = next === undefined ? undefined : targetOf(state, next.submission.work);
-	if (next === undefined || target === undefined || !isSigner(state, target)) return;
+	const gap = trackGap(state, view, sender);
+	if (gap === null || !maySignReplacement(view, sender)) return;
+	const blocked = mostUrgentBlocked(state, view, sender, gap.nonce);
+	if (blocked === undefined) return;
+	const target = targetOf(state, blocked.submission.work);
+	if (target === undefined || !isSigner(state, target) || !mayUseNonce(state, view, gap.nonce)) return;
+
+	const { occupant } = gap;
 	// A recovery is not worth replacing an external message.
-	if ((gap.isOccupied && isRecovery(target)) || !mayUseNonce(state, view, gap.nonce)) return;
-	// A message for a closed deadline still consumes its nonce, if the nonce is free and the fee cap is high enough.
-	const late = messagesFrom(state, sender.address).find(
-		({ nonce, status, submission: { signed } }) =>
-			!gap.isOccupied && nonce === gap.nonce && status.name === 'closed' && signed.message.gasFeeCap >= view.baseFee,
-	);
-	const { close } = target.item;
-	const urgentFrom = close - limits.hurryEpochs;
-	// A fault cutoff is 10 epochs before the open deadline's close, which leaves no time to wait for a late recovery.
-	const timeout = late?.inMpool === true && carriesProof(late) ? limits.stuckEpochs : limits.turnEpochs;
-	// An external message may still land. Near the close it is replaced, because it can be resent later and a proof
-	// cannot.
-	const due = gap.isOccupied ? Math.max(gap.epoch + timeout, urgentFrom) : gap.epoch + timeout;
-	const rank = Math.max(0, availableSubmitters(state, target).indexOf(state.config.self));
-	if (view.epoch < due + rank * rankStep(view.epoch, close)) return;
-	// The next new message takes the lowest free nonce and fills the gap at no extra cost.
-	if (view.epoch < urgentFrom && late?.inMpool !== false && dueProofs(state, view, sender).length > 0) return;
-	// Prefer pushing the late message. Signing a proof again means paying for its partition twice.
-	if (late?.inMpool === false) {
-		const isDue = view.epoch >= (late.pushAgainEpoch ?? 0);
-		if (isDue && !late.pushing) pushMessage(state, late, 'fills-gap');
+	if (occupant.kind === 'external' && isRecovery(target)) return;
+	if (view.epoch < ownTurnEpoch(state, view, gap, target)) return;
+	if (occupant.kind === 'late-not-in-mpool') {
+		pushLateMessage(state, view, occupant.message);
 		return;
 	}
-	// The chain would charge for a second copy of a declaration, so an empty one goes ahead of it.
-	const call = isRecovery(target) ? EMPTY_RECOVERY : next.submission.call;
-	const limit = isRecovery(target) ? Math.min(limits.postGas, gasOf(next).limit) : gasOf(next).limit;
-	const { gas, leastPremium } = bidAt(state, view, target, gap.nonce, { ...gasOf(next), limit });
-	if (gas.premium >= leastPremium && mayLandAt(view, gas))
-		signReplacement(state, next, target, { call, nonce: gap.nonce, gas }, 'fills-gap');
+	// A new proof takes the lowest free nonce, so it fills the gap at no extra cost.
+	if (!isUrgent(view.epoch, target.item.close) && dueProofs(state, view, sender).length > 0) return;
+	signAtGap(state, view, gap, blocked, target);
+}
+
+/** The epoch from which this node fills the gap. The submitters act one step apart. */
+function ownTurnEpoch(state: SubmissionContext, view: ChainView, gap: Gap, target: Target): number {
+	const { close } = target.item;
+	const rank = Math.max(0, availableSubmitters(state, target).indexOf(state.config.self));
+	return firstTurnEpoch(gap, close) + rank * rankStep(view.epoch, close);
+}
+
+function firstTurnEpoch({ occupant, sinceEpoch }: Gap, close: number): number {
+	// An external message may still land. Near the close it is replaced, because it can be sent again later and a proof
+	// cannot.
+	if (occupant.kind === 'external') return Math.max(sinceEpoch + limits.turnEpochs, urgentFrom(close));
+	// A late proof in the mpool gets more time to land. A late recovery does not, because its fault cutoff is only 10
+	// epochs before the open deadline's close.
+	if (occupant.kind === 'late-in-mpool' && carriesProof(occupant.message)) return sinceEpoch + limits.stuckEpochs;
+	return sinceEpoch + limits.turnEpochs;
+}
+
+/** The chain refuses the late message's call, but executing it uses the nonce. */
+function pushLateMessage(state: SubmissionContext, view: ChainView, late: Message): void {
+	const isDue = view.epoch >= (late.pushAgainEpoch ?? 0);
+	if (isDue && !late.pushing) pushMessage(state, late, 'fills-gap');
 }
 
 /**
- * The actor's next nonce if no mesh message has it, or else the first later nonce with an underpriced external message.
+ * Signs a blocked proof again at the gap's nonce. A blocked recovery gets an empty declaration ahead of it instead,
+ * because the chain would charge for a repeated one.
  */
-function findGap(state: Uses<'chain' | 'messages'>, view: ChainView, sender: Sender): Gap | null {
+function signAtGap(state: SubmissionContext, view: ChainView, { nonce }: Gap, blocked: Message, target: Target): void {
+	const before = gasOf(blocked);
+	const call = isRecovery(target) ? EMPTY_RECOVERY : blocked.submission.call;
+	const limit = isRecovery(target) ? Math.min(limits.postGas, before.limit) : before.limit;
+	const { gas, leastPremium } = bidAt(state, view, target, nonce, { ...before, limit });
+	if (gas.premium < leastPremium || !mayLandAt(view, gas)) return;
+	signReplacement(state, blocked, target, { call, nonce, gas }, 'fills-gap');
+}
+
+/** Finds the lowest gap. One at the actor's next nonce is kept in `sender.gap`, so that later views know its age. */
+function trackGap(state: Uses<'chain' | 'messages'>, view: ChainView, sender: Sender): Gap | null {
 	const { nonce, pool } = view.sender;
-	const isKept = (message: Message): boolean =>
-		message.nonce >= nonce && (isLive(message) || (!isDead(message) && isInMpool(view, message)));
-	const ours = new Set(
-		messagesFrom(state, sender.address)
-			.filter(isKept)
-			.map((message) => message.nonce),
-	);
-	const known = sender.gap?.nonce === nonce ? sender.gap : null;
+	const ours = meshNonces(state, view, sender);
+	const previous = sender.gap?.nonce === nonce ? sender.gap : null;
+	const wasExternal = previous !== null && previous.freeEpoch === null;
 	// If the mpool is unreadable, assume that it has not changed.
-	const isOccupied = pool === null ? known?.freeEpoch === null : mpoolNonces(state, view).includes(nonce);
-	const isGap = !ours.has(nonce) && (isOccupied || ours.size > 0);
-	const epoch = known?.epoch ?? view.epoch;
-	const freeEpoch = isOccupied ? null : (known?.freeEpoch ?? view.epoch);
-	sender.gap = isGap ? { nonce, epoch, freeEpoch } : null;
-	if (isGap) return { nonce, isOccupied, epoch: freeEpoch ?? epoch };
-	const isStuck = ({ nonce: theirs, gasFeeCap }: SignedMessage['message']): boolean =>
-		theirs > nonce && !ours.has(theirs) && gasFeeCap < projectedBaseFee(view);
-	const stuck = (pool ?? []).map(({ signed }) => signed.message).filter(isStuck);
-	return stuck.length === 0
-		? null
-		: { nonce: Math.min(...stuck.map((theirs) => theirs.nonce)), isOccupied: true, epoch: 0 };
+	const isExternal = pool === null ? wasExternal : mpoolNonces(state, view).includes(nonce);
+	const isIdle = ours.size === 0 && !isExternal;
+	if (ours.has(nonce) || isIdle) {
+		sender.gap = null;
+		return findUnderpricedExternal(view, ours);
+	}
+	const epoch = previous?.epoch ?? view.epoch;
+	if (isExternal) {
+		sender.gap = { nonce, epoch, freeEpoch: null };
+		return { nonce, occupant: { kind: 'external' }, sinceEpoch: epoch };
+	}
+	const freeEpoch = previous?.freeEpoch ?? view.epoch;
+	sender.gap = { nonce, epoch, freeEpoch };
+	return { nonce, occupant: lateOccupant(state, view, sender), sinceEpoch: freeEpoch };
+}
+
+/** The nonces, from the actor's on, of the mesh's messages that are live, or in the mpool and still being validated. */
+function meshNonces(state: Uses<'messages'>, view: ChainView, { address }: Sender): ReadonlySet<number> {
+	const keepsNonce = (message: Message): boolean => isLive(message) || (!isDead(message) && isInMpool(view, message));
+	const kept = messagesFrom(state, address).filter(
+		(message) => message.nonce >= view.sender.nonce && keepsNonce(message),
+	);
+	return new Set(kept.map(({ nonce }) => nonce));
+}
+
+/** A late message at the actor's next nonce counts only if its fee cap lets a block include it. */
+function lateOccupant(state: Uses<'messages'>, view: ChainView, { address }: Sender): Occupant {
+	const message = messagesFrom(state, address).find(
+		(other) =>
+			other.nonce === view.sender.nonce && other.status.name === 'closed' && gasOf(other).feeCap >= view.baseFee,
+	);
+	if (message === undefined) return { kind: 'none' };
+	return { kind: message.inMpool ? 'late-in-mpool' : 'late-not-in-mpool', message };
+}
+
+/** An external message further back in the queue will block it too, if the base fee may soon exceed its fee cap. */
+function findUnderpricedExternal(view: ChainView, ours: ReadonlySet<number>): Gap | null {
+	const nonces = (view.sender.pool ?? [])
+		.map(({ signed }) => signed.message)
+		.filter(({ nonce }) => nonce > view.sender.nonce && !ours.has(nonce))
+		.filter(({ gasFeeCap }) => gasFeeCap < projectedBaseFee(view))
+		.map(({ nonce }) => nonce);
+	if (nonces.length === 0) return null;
+	// Its age is not tracked, so only the close decides when it is replaced.
+	return { nonce: Math.min(...nonces), occupant: { kind: 'external' }, sinceEpoch: 0 };
 }
 
 /**
- * The blocked message whose partition closes first. A partition that already has two messages is chosen only for the
- * actor's next nonce, and only if there is no other.
+ * The message to send at the gap's nonce: proofs before recoveries, and then the earliest close. A target that already
+ * has messages at two nonces is chosen only for the actor's next nonce, and only if there is no other.
  */
 function mostUrgentBlocked(
 	state: Uses<'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
 	{ address }: Sender,
-	nonce: number,
+	gapNonce: number,
 ): Message | undefined {
 	const closeOf = ({ submission }: Message): number => targetOf(state, submission.work)?.item.close ?? 0;
-	const behind = currentMessages(state, address)
-		.filter((message) => {
-			const target = targetOf(state, message.submission.work);
-			return message.nonce > nonce && target !== undefined && !isPosted(target);
-		})
+	const blocked = currentMessages(state, address)
+		.filter((message) => message.nonce > gapNonce && isUnposted(state, message))
 		.sort((a, b) => Number(carriesProof(b)) - Number(carriesProof(a)) || closeOf(a) - closeOf(b));
-	// Also count messages still being validated, and those in the head tipset, whose partitions show as posted an epoch
-	// later.
-	const isOnly = ({ nonce: theirs, submission: { work } }: Message): boolean =>
-		!messagesFrom(state, address).some(
-			(other) => other.submission.work === work && !isDead(other) && other.nonce !== theirs,
-		);
-	return behind.find(isOnly) ?? (nonce === view.sender.nonce ? behind[0] : undefined);
+	const single = blocked.find((message) => !isSentAtOtherNonce(state, message));
+	if (single !== undefined) return single;
+	return gapNonce === view.sender.nonce ? blocked[0] : undefined;
+}
+
+/**
+ * Also counts messages that are still being validated, and those in the head tipset, whose partitions show as posted an
+ * epoch later.
+ */
+function isSentAtOtherNonce(state: Uses<'messages'>, { sender, nonce, submission }: Message): boolean {
+	return messagesFrom(state, sender).some(
+		(other) => other.submission.work === submission.work && other.nonce !== nonce && !isDead(other),
+	);
 }

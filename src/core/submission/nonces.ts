@@ -1,8 +1,19 @@
 /**
- * Nonce allocation. The nonce acts as a fencing token: the chain executes only one message for each sender and nonce.
+ * Chooses the nonce of a new message. The chain executes only one message for each sender and nonce, so the nonce is a
+ * fencing token: two submitters that sign a partition at the same nonce pay for it once.
  *
- * A borrowed sender's owner can take any free nonce between a read and a push. So the mesh never chooses a free nonce of
- * such a sender. The full node assigns it, under the lock that the owner's messages pass too.
+ * Invariant: a new message takes the lowest nonce that no useful message is known to have. It reuses the nonce of a
+ * dead message, which would otherwise block all later ones.
+ *
+ * Example: the sender's actor expects nonce 5. The next message takes 7, and the one after it 9.
+ *
+ *     5    a live message of the mesh
+ *     6    an external transfer in the mpool
+ *     7    a proof whose deadline has closed
+ *     8    a live message of the mesh
+ *
+ * A borrowed sender's owner can take any free nonce between a read and a push. So the mesh never chooses a free nonce
+ * of such a sender. The full node assigns it, under the lock that the owner's messages pass too.
  */
 
 import { minerAddress } from '../../codec/chain/address.ts';
@@ -17,39 +28,51 @@ import { isBorrowed } from './modes.ts';
 import type { Message, Sender, Uses } from './state.ts';
 import { isDead } from './status.ts';
 
+/** A message leaves the mpool one epoch before the state shows its nonce as used. */
+const GAP_EPOCHS = 2;
+
 /** Nonces in use in the mpool. A dead message's nonce is free for reuse, since it would block all later messages. */
 export function mpoolNonces(state: Uses<'chain' | 'messages'>, view: ChainView): readonly number[] {
-	const standing = (view.sender.pool ?? []).filter((waiting) => {
+	const keepsNonce = (waiting: PoolMessage): boolean => {
 		const known = state.messages.get(waiting.cid);
-		return known === undefined ? !isForClosedDeadline(state, waiting) && !isStuckProof(view, waiting) : !isDead(known);
-	});
-	return standing.map(({ signed }) => signed.message.nonce);
-}
-
-/** False if the sender is borrowed, unless the nonce is already that of a mesh message or of a proof that cannot land. */
-export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
-	if (!isBorrowed(view)) return true;
-	const { address, pool } = view.sender;
-	const isUsed =
-		pool?.some(({ signed }) => signed.message.nonce === nonce) === true ||
-		messagesFrom(state, address).some((message) => message.nonce === nonce && message.signatureCheck === 'passed');
-	return isUsed && !isLendersNonce(state, view, nonce);
-}
-
-/** True if the other system has a message at this nonce of a borrowed sender, which the mesh must not replace. */
-function isLendersNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
-	const isTheirs = ({ cid, signed }: PoolMessage): boolean =>
-		signed.message.nonce === nonce && !state.messages.has(cid);
-	return isBorrowed(view) && view.sender.pool?.some(isTheirs) === true && mpoolNonces(state, view).includes(nonce);
+		if (known !== undefined) return !isDead(known);
+		return !isForClosedDeadline(state, waiting) && !isStuckProof(view, waiting);
+	};
+	return (view.sender.pool ?? []).filter(keepsNonce).map(({ signed }) => signed.message.nonce);
 }
 
 /**
- * Detects the other system's underpriced proof that the mesh cannot adopt, such as one for several partitions. No proof
- * can queue behind it, because a gas estimate executes it first (lotus `node/impl/gasutils/gasutils.go`).
+ * True if the mesh may sign or push at a nonce of its own choice. With a borrowed sender, the nonce must already be
+ * that of a mesh message or of a proof that cannot land.
+ */
+export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
+	if (!isBorrowed(view)) return true;
+	const waiting = (view.sender.pool ?? []).filter(({ signed }) => signed.message.nonce === nonce);
+	const isSignedByMesh = messagesFrom(state, view.sender.address).some(
+		(message) => message.nonce === nonce && message.signatureCheck === 'passed',
+	);
+	const isFree = waiting.length === 0 && !isSignedByMesh;
+	const isOwners = waiting.some(({ cid }) => !state.messages.has(cid)) && mpoolNonces(state, view).includes(nonce);
+	return !isFree && !isOwners;
+}
+
+/**
+ * True if a borrowed sender's next nonce has stayed unused although the mesh's messages wait for it. The full node's
+ * counter stays ahead after its mpool loses a message, so only the operator can fill that nonce.
+ */
+export function hasOwnersGap(view: ChainView, { gap }: Sender): boolean {
+	if (!isBorrowed(view) || gap === null || gap.nonce !== view.sender.nonce) return false;
+	return gap.freeEpoch !== null && view.epoch >= gap.freeEpoch + GAP_EPOCHS;
+}
+
+/**
+ * Detects an underpriced proof of a borrowed sender's owner that the mesh cannot adopt, such as one for several
+ * partitions. No proof can queue behind it, because a gas estimate executes it first (lotus
+ * `node/impl/gasutils/gasutils.go`).
  */
 function isStuckProof(view: ChainView, { signed: { message } }: PoolMessage): boolean {
-	if (!isBorrowed(view) || message.to !== minerAddress(view.miner) || message.method !== minerMethod.submitWindowedPoSt)
-		return false;
+	const isProof = message.to === minerAddress(view.miner) && message.method === minerMethod.submitWindowedPoSt;
+	if (!isBorrowed(view) || !isProof) return false;
 	const { gasLimit: limit, gasFeeCap: feeCap, gasPremium: premium } = message;
 	return tipOf(view, { limit, feeCap, premium }) < (view.marketPremium ?? 0n);
 }
@@ -70,12 +93,12 @@ export function nextNonce(state: Uses<'chain' | 'messages'>, view: ChainView, mp
 	const { address, pool } = view.sender;
 	const taken = new Set(mpoolNonces(state, view));
 	for (const { nonce } of currentMessages(state, address)) taken.add(nonce);
-	const known = new Set(
-		[...messagesFrom(state, address), ...(pool ?? []).map(({ signed }) => signed.message)].map(({ nonce }) => nonce),
-	);
+	const known = new Set(messagesFrom(state, address).map(({ nonce }) => nonce));
+	for (const { signed } of pool ?? []) known.add(signed.message.nonce);
+	const assignedUntil = Math.min(mpoolNonce, view.sender.nonce + limits.pendingMessages);
+	const isTakenSinceView = (nonce: number): boolean => nonce < assignedUntil && !known.has(nonce);
 	let { nonce } = view.sender;
-	const foreignUntil = Math.min(mpoolNonce, nonce + limits.pendingMessages);
-	while (taken.has(nonce) || (nonce < foreignUntil && !known.has(nonce))) nonce++;
+	while (taken.has(nonce) || isTakenSinceView(nonce)) nonce++;
 	return nonce;
 }
 

@@ -1,4 +1,13 @@
-/** Follows the messages of a miner's previous sender. The mesh can no longer replace them, but they can still land. */
+/**
+ * Follows the messages of a miner's previous sender, which can still land. sender-change.ts decides how long the new
+ * sender waits for them.
+ *
+ * Invariant: such a message is only searched for. It is never pushed or replaced.
+ *
+ * Example: a message is signed at epoch 104, and the roster then names a new sender. The node searches for the message
+ * in every epoch. If the search of epoch 114 does not find it either, `submission-stuck` says when the new sender takes
+ * over.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { limits } from '../../domain/limits.ts';
@@ -19,7 +28,10 @@ export function trackOldSenders(state: Tracking, view: ChainView): void {
 	}
 }
 
-/** No view shows a previous sender's nonce, so its messages are searched for until they are confirmed, dead or forgotten. */
+/**
+ * No view shows a previous sender's nonce, so its messages are searched for until they are confirmed, dead or
+ * forgotten.
+ */
 function trackOldSender(state: Tracking, view: ChainView, first: Message, messages: readonly Message[]): void {
 	let isStuck = false;
 	for (const message of messages.filter(({ status }) => status.name !== 'confirmed')) {
@@ -28,7 +40,8 @@ function trackOldSender(state: Tracking, view: ChainView, first: Message, messag
 		const { close } = target.item;
 		const isAwaited =
 			message.status.name === 'pending' && carriesProof(message) && !isPosted(target) && view.epoch < close;
-		if (!message.searching && view.epoch >= message.searchedEpoch + (view.epoch < close ? 1 : limits.stuckEpochs))
+		const interval = view.epoch < close ? 1 : limits.stuckEpochs;
+		if (!message.searching && view.epoch >= message.searchedEpoch + interval)
 			searchMessage(state, message, target, view.epoch);
 		const epochs = message.lookedUpEpoch - message.seenEpoch;
 		if (!isAwaited || epochs < limits.stuckAlarmEpochs) continue;

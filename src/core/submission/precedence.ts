@@ -1,6 +1,14 @@
 /**
- * A sender's messages land in nonce order. So a message that cannot pay leaves its nonce to a cheaper proof, and a
- * stuck recovery leaves it to any proof. A nonce has one intent: when it changes, all earlier versions end together.
+ * A sender's messages land in nonce order, so a stuck message delays all later ones. This file decides when it yields
+ * its nonce. A message that cannot pay the market price yields to a cheaper proof, and a stuck recovery yields to any
+ * proof.
+ *
+ * Invariant: a nonce serves one call at a time. When a message yields, all its versions with other fees end too, or an
+ * older one would take its place.
+ *
+ * Example: the fee limit is 1 FIL. The proof at nonce 7 needs 310 million gas, so its fee cap is at most 3.2 nanoFIL.
+ * The base fee rises to 5 nanoFIL, and a proof of 24 million gas becomes ready, which can pay that. The first message
+ * yields at once. The cheaper proof takes nonce 7, and the other partition gets a new message when it can pay.
  */
 
 import { marketPrice } from '../../domain/fees.ts';
@@ -15,47 +23,52 @@ import { expectedGas } from './gas.ts';
 import { isLive, markDead, messagesFrom, pendingMessages } from './messages.ts';
 import { dueProofs } from './readiness.ts';
 import { type Message, progressOf, type Sender, type SubmissionContext } from './state.ts';
-import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
+import { carriesProof, isRecovery, isUnposted, targetOf } from './targets.ts';
 
 /** Frees the nonces of stuck messages. Their targets get new messages afterwards. */
 export function yieldNonces(state: SubmissionContext, view: ChainView, sender: Sender): void {
 	const byNonce = Map.groupBy(messagesFrom(state, sender.address), ({ nonce }) => nonce);
 	for (const message of pendingMessages(state, view)) {
-		const { nonce, submission, seenEpoch } = message;
-		const { limit: gasLimit, feeCap } = gasOf(message);
-		const versions = byNonce.get(nonce) ?? [];
-		// Another submitter may have changed the intent.
-		endVersions(
-			state,
-			versions.filter((other) => isDisplacedBy(other, message)),
-		);
-		const isUnderpriced = feeCap < view.baseFee;
-		if (!isUnderpriced && view.epoch < seenEpoch + limits.turnEpochs) continue;
-		const target = targetOf(state, submission.work);
-		if (target === undefined) continue;
-		// For a proof that is already signed, raising the recovery's fee is cheaper than signing the proof again.
-		const isInTheWay =
-			isRecovery(target) && (isUnderpriced || nonce === view.sender.nonce) && dueProofs(state, view, sender).length > 0;
-		// Its signer may have a higher fee limit than this node.
-		const pays = feeCap >= marketPrice(view) && !exceedsBalance(state, view, message);
-		if (!isInTheWay && (pays || !mustYield(state, view, sender, { target, nonce, gasLimit }, submission.call)))
-			continue;
-		endVersions(state, versions);
+		const versions = byNonce.get(message.nonce) ?? [];
+		// Another submitter may have given the nonce to another call.
+		const displaced = versions.filter((other) => isDisplacedBy(other, message));
+		endVersions(state, displaced);
+		if (blocksProof(state, view, sender, message)) endVersions(state, versions);
 	}
 }
 
-/** Ends those that are live. The turns of their targets start again. */
+/** True if the message is stuck, and a proof would make better use of its nonce. */
+function blocksProof(state: SubmissionContext, view: ChainView, sender: Sender, message: Message): boolean {
+	const { nonce, submission, seenEpoch } = message;
+	const { limit: gasLimit, feeCap } = gasOf(message);
+	const isBelowBaseFee = feeCap < view.baseFee;
+	const isStuck = isBelowBaseFee || view.epoch >= seenEpoch + limits.turnEpochs;
+	const target = targetOf(state, submission.work);
+	if (!isStuck || target === undefined) return false;
+	// Only unsigned proofs count here. For a signed one, raising the recovery's fee is cheaper than signing it again.
+	const holdsUpQueue = isBelowBaseFee || nonce === view.sender.nonce;
+	if (isRecovery(target) && holdsUpQueue && dueProofs(state, view, sender).length > 0) return true;
+	// Judge the message by its own fee cap first, because its signer may have a higher fee limit than this node.
+	const pays = feeCap >= marketPrice(view) && !exceedsBalance(state, view, message);
+	return !pays && mustYield(state, view, sender, { target, nonce, gasLimit }, submission.call);
+}
+
+/** Marks the live ones among the versions as yielded. The turns of their targets start again. */
 function endVersions(state: SubmissionContext, versions: readonly Message[]): void {
 	const ended = versions.filter(isLive);
 	for (const message of ended) markDead(state, message, { name: 'yielded' });
-	for (const [work, nonce] of new Map(ended.map((message) => [message.submission.work, message.nonce]))) {
+	const nonceByWork = new Map(ended.map((message) => [message.submission.work, message.nonce]));
+	for (const [work, nonce] of nonceByWork) {
 		const target = targetOf(state, work);
 		if (target !== undefined) progressOf(state, target).readyEpoch = null;
 		logDecision(state, 'displaced', 'yielded', { work, facts: { nonce } });
 	}
 }
 
-/** True if `current` makes another call, and replaces the message in every mpool. With similar premiums, either may land. */
+/**
+ * True if `current` makes another call, and replaces the message in every mpool. With similar premiums, either may
+ * land.
+ */
 function isDisplacedBy(message: Message, current: Message): boolean {
 	const isSameCall = message.submission.work === current.submission.work && message.hash === current.hash;
 	return !isSameCall && gasOf(current).premium >= replacingPremium(gasOf(message).premium);
@@ -72,22 +85,20 @@ export function mustYield(
 	if (paysMarket(state, view, spending)) return false;
 	const { target, nonce, gasLimit } = spending;
 	const skips = call.kind === 'submit-post' ? call.params.skipped.size : 0;
-	const signed = pendingMessages(state, view)
-		.filter((other) => other.nonce > nonce && carriesProof(other) && !isProven(state, other))
+	const signedGas = pendingMessages(state, view)
+		.filter((other) => other.nonce > nonce && carriesProof(other) && isUnposted(state, other))
 		.map((other) => gasOf(other).limit);
 	// The partition's own fallback counts too.
-	const unsigned = [...dueProofs(state, view, sender), ...(isRecovery(target) ? [] : [target])].flatMap((partition) => {
+	const own = isRecovery(target) ? [] : [target];
+	const unsignedGas = [...dueProofs(state, view, sender), ...own].flatMap((partition) => {
 		const proof = proofToSend(state, view, partition);
 		const isSame = partition === target && proof?.skipped.size === skips;
 		return proof === null || isSame ? [] : expectedGas(state, view, partition, proof.skipped);
 	});
+	const waitingGas = [...signedGas, ...unsignedGas];
+	if (isRecovery(target)) return waitingGas.length > 0;
 	// A proof that cannot pay the market either must need a fifth less gas to outbid the message within the same limit.
 	const paysMore = (gas: number): boolean =>
 		gas * 5 < gasLimit * 4 || paysMarket(state, view, { ...spending, gasLimit: gas });
-	return [...signed, ...unsigned].some((gas) => isRecovery(target) || paysMore(gas));
-}
-
-function isProven(state: SubmissionContext, { submission }: Message): boolean {
-	const target = targetOf(state, submission.work);
-	return target === undefined || isPosted(target);
+	return waitingGas.some(paysMore);
 }

@@ -1,4 +1,18 @@
-/** The conditions for signing a partition's message now. */
+/**
+ * Decides whether this node may sign a partition's message now. If not, it gives the reason that the operator sees.
+ *
+ * Invariant: no new message is started for a partition that is posted, or that has a live message from the miner's
+ * sender.
+ *
+ * Example: a deadline opens at epoch 100, and its proof is ready at 101. These are the reasons on beta, the second
+ * submitter.
+ *
+ *     101 to 103    'too-early'        messages start 4 epochs after the deadline opens
+ *     104 to 105    'better-ranked'    it is alpha's turn
+ *     106           null               beta signs
+ *
+ * If alpha's message has arrived by then, the reason is 'message-known' instead.
+ */
 
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -16,7 +30,8 @@ import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { isDead } from './status.ts';
 import { recentOf } from './targets.ts';
-import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
+import { isLastChance, isUrgent, mayLand, stepsSince, urgentFrom } from './timing.ts';
+import { submittersOnTurn } from './turns.ts';
 
 /** A view older than this has an outdated nonce and mpool, and is used for signing only near the close. */
 export const STALE_VIEW_EPOCHS = 2;
@@ -30,10 +45,10 @@ export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>,
 	if (!state.chain.reachable) return 'no-full-node';
 	const hasPool = view.sender.pool !== null;
 	if (hasPool && !isEpochReached(state, view.epoch + STALE_VIEW_EPOCHS + 1)) return null;
-	const isUrgent = unpostedOf(state, view).some(
-		({ item: { close } }) => isEpochReached(state, close - limits.hurryEpochs) && !isEpochReached(state, close),
+	const hasUrgentProof = unpostedOf(state, view).some(
+		({ item: { close } }) => isEpochReached(state, urgentFrom(close)) && !isEpochReached(state, close),
 	);
-	if (isUrgent) return null;
+	if (hasUrgentProof) return null;
 	return hasPool ? 'old-view' : 'no-pool';
 }
 
@@ -42,68 +57,100 @@ export function unpostedOf(state: Uses<'partitions' | 'results'>, view: ChainVie
 	return recentOf(state, view).filter((partition) => bestResult(state, partition) !== null && !partition.posted);
 }
 
-/** In the last epochs before the close, submitters stop waiting for each other. */
-export function isLastChance({ item }: Partition, epoch: number): boolean {
-	return epoch >= item.close - limits.lastEpochs;
-}
-
-/** Why this node should not start a message for the partition now, or null if it should. */
+/**
+ * Why this node should not start a message for the partition now, or null if it should. It also keeps `readyEpoch`,
+ * from which the turns count: the first epoch in which only the turns were left to wait for.
+ */
 export function whyNotSign(
 	state: SubmissionContext,
 	partition: Partition,
 	view: ChainView,
 	sender: Sender,
 ): string | null {
-	const { item } = partition;
-	const best = bestResult(state, partition);
-	const submission = progressOf(state, partition);
-	const { epoch } = view;
+	const progress = progressOf(state, partition);
+	const reason =
+		whyNotDue(state, partition, view) ??
+		whyDuplicate(state, partition, view) ??
+		whyProofWaits(state, partition, view) ??
+		whyWrongEpoch(state, partition, view);
+	if (reason !== null) return reason;
+	progress.readyEpoch ??= view.epoch;
+	return whyNotOnTurn(state, partition, view, sender, progress.readyEpoch);
+}
+
+/** This node may not sign at all, or its own view does not show the partition as open and unproven. */
+function whyNotDue(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
 	if (state.identity.cloned) return 'key-cloned';
-	if (!mayLand(epoch, item.close)) return 'closed';
+	if (!mayLand(view.epoch, partition.item.close)) return 'closed';
 	if (partition.localView !== 'agrees') return 'not-in-own-view';
 	if (partition.posted) return 'posted';
-	if (!isOpen(view, partition)) return 'not-open';
+	return isOpen(view, partition) ? null : 'not-open';
+}
+
+/** The partition has a message, or may have one. At the last chance, only a message that is certain counts. */
+function whyDuplicate(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
 	if (liveMessageOf(state, partition) !== undefined) return 'message-known';
-	if (trackedMessagesOf(state, partition).some((message) => message.withheld && !isDead(message)))
-		return 'message-held';
+	const messages = trackedMessagesOf(state, partition).filter((message) => !isDead(message));
+	if (messages.some(({ withheld }) => withheld)) return 'message-held';
+	const hasTime = !isLastChance(view.epoch, partition.item.close);
 	// Before its first sync, a node knows neither the signed messages nor the other submitters.
-	const isUrgent = isLastChance(partition, epoch);
-	if (!isSynced(state) && !isUrgent) return 'not-synced';
-	if (
-		!isUrgent &&
-		trackedMessagesOf(state, partition).some((other) => other.inMpool && !isDead(other) && awaitsValidation(other))
-	)
-		return 'being-checked';
+	if (!isSynced(state) && hasTime) return 'not-synced';
+	const isBeingChecked = messages.some((message) => message.inMpool && awaitsValidation(message));
+	return isBeingChecked && hasTime ? 'being-checked' : null;
+}
+
+/** There is no proof, or it waits for the miner software, the previous sender or a better proof. */
+function whyProofWaits(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
 	if (proofToSend(state, view, partition) === null) return 'no-result';
-	const held = whyModeHolds(state, partition, view);
-	if (held !== null) return held;
-	if (awaitsOtherSender(state, partition, epoch) && !isPriceEscaping(state, view, partition)) {
+	const modeReason = whyModeHolds(state, partition, view);
+	if (modeReason !== null) return modeReason;
+	const awaitsOldSender = awaitsOtherSender(state, partition, view.epoch) && !isPriceEscaping(state, view, partition);
+	const holdReason = awaitsOldSender ? 'old-sender' : currentHold(state, view, partition)?.reason;
+	if (holdReason !== undefined) {
 		// The turns start when the wait ends.
-		submission.readyEpoch = null;
-		return 'old-sender';
+		progressOf(state, partition).readyEpoch = null;
+		return holdReason;
 	}
-	const hold = currentHold(state, view, partition);
-	if (hold !== null) {
-		submission.readyEpoch = null;
-		return hold.reason;
-	}
-	const doubtful = best !== null && isDoubtful(state, partition, best.result.skipped);
-	// Allow one epoch for objections, and for a concurrent proof with fewer skips.
-	if (doubtful && !isUrgent && !isEpochReached(state, best.storedEpoch + 1)) return 'doubtful-skips';
+	return awaitsObjections(state, partition, view) ? 'doubtful-skips' : null;
+}
+
+/**
+ * Even after its hold has ended, a result with doubtful skips leaves one epoch for objections and for a better proof.
+ */
+function awaitsObjections(state: SubmissionContext, partition: Partition, view: ChainView): boolean {
+	const best = bestResult(state, partition);
+	if (best === null || !isDoubtful(state, partition, best.result.skipped)) return false;
+	return !isLastChance(view.epoch, partition.item.close) && !isEpochReached(state, best.storedEpoch + 1);
+}
+
+function whyWrongEpoch(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
 	// Standby has its own epochs, because it may have to be faster than the miner software.
-	if (view.mode?.mode !== 'standby' && epoch < item.open + limits.submitDelayEpochs) return 'too-early';
+	const isStandby = view.mode?.mode === 'standby';
+	if (!isStandby && view.epoch < partition.item.open + limits.submitDelayEpochs) return 'too-early';
 	if (isClosedElsewhere(state, partition)) return 'closed';
-	if (epoch < submission.retryEpoch) return 'refused-lately';
-	submission.readyEpoch ??= epoch;
-	if (awaitsRoster(state, partition, submission.readyEpoch, epoch)) return 'roster-differs';
-	const turns = (since: number): readonly NodeId[] =>
-		submittersOnTurn(state, partition, stepsSince(since, epoch, item.close));
-	const since = turnsStartEpoch(partition, submission.readyEpoch, sender);
-	if (!isUrgent && !turns(since).includes(state.config.self)) return 'better-ranked';
+	return view.epoch < progressOf(state, partition).retryEpoch ? 'refused-lately' : null;
+}
+
+/** The message could be signed, but another submitter or the sender's earlier messages go first. */
+function whyNotOnTurn(
+	state: SubmissionContext,
+	partition: Partition,
+	view: ChainView,
+	sender: Sender,
+	readyEpoch: number,
+): string | null {
+	const { open, close } = partition.item;
+	const { epoch } = view;
+	const { self } = state.config;
+	if (awaitsRoster(state, partition, readyEpoch, epoch)) return 'roster-differs';
+	const onTurnSince = (since: number): readonly NodeId[] =>
+		submittersOnTurn(state, partition, stepsSince(since, epoch, close));
+	const takesTurns = !isLastChance(epoch, close);
+	if (takesTurns && !onTurnSince(turnsStartEpoch(partition, readyEpoch, sender)).includes(self)) return 'better-ranked';
 	if (pendingMessages(state, view).length >= limits.pendingMessages) return 'too-many-pending';
-	if (isUrgent || !hasTimeToWait(state, partition, epoch)) return null;
+	if (!takesTurns || !hasTimeToWait(state, partition, epoch)) return null;
 	// Other submitters may have been ready earlier than this node.
-	const rivals = turns(item.open + limits.submitDelayEpochs).filter((id) => id !== state.config.self);
+	const rivals = onTurnSince(open + limits.submitDelayEpochs).filter((id) => id !== self);
 	return mayUseNextNonce(state, sender, rivals, epoch) ? null : 'last-message-unconfirmed';
 }
 
@@ -114,8 +161,9 @@ export function whyNotSign(
  */
 function turnsStartEpoch({ item }: Partition, readyEpoch: number, { lastPeerMessage }: Sender): number {
 	const isEarlier = lastPeerMessage?.item.key === item.key && lastPeerMessage.item.partition < item.partition;
-	const latest = readyEpoch + Math.floor((item.close - limits.hurryEpochs - readyEpoch) / 4);
-	return isEarlier ? Math.max(readyEpoch, Math.min(lastPeerMessage.epoch, latest)) : readyEpoch;
+	if (!isEarlier) return readyEpoch;
+	const latest = readyEpoch + Math.floor((urgentFrom(item.close) - readyEpoch) / 4);
+	return Math.max(readyEpoch, Math.min(lastPeerMessage.epoch, latest));
 }
 
 /**
@@ -127,7 +175,7 @@ function hasTimeToWait(
 	{ item }: Partition,
 	epoch: number,
 ): boolean {
-	if (epoch < item.close - limits.hurryEpochs) return true;
+	if (!isUrgent(epoch, item.close)) return true;
 	const unsent = partitionsIn(state, item.key)
 		.filter((other) => bestResult(state, other) !== null && !other.posted)
 		.filter((other) => liveMessageOf(state, other) === undefined);
@@ -142,8 +190,10 @@ function hasTimeToWait(
 export function isClosedElsewhere(state: Uses<'peers'>, { item }: Target): boolean {
 	const marks = state.peers.values().flatMap(({ mark }) => mark ?? []);
 	if (!marks.some(({ epoch }) => epoch >= item.close)) return false;
-	const reported = marks.filter(({ at }) => !isReached(state, at + limits.rankMs + 1));
-	return reported.filter(({ epoch }) => epoch >= item.close).length * 2 > reported.length + 1;
+	const recent = marks.filter(({ at }) => !isReached(state, at + limits.rankMs + 1));
+	const pastClose = recent.filter(({ epoch }) => epoch >= item.close).length;
+	const chainNodes = recent.length + 1;
+	return pastClose * 2 > chainNodes;
 }
 
 /** Reasons that delay signing by a few epochs at most. */

@@ -1,4 +1,12 @@
-/** The table of recoveries: the sectors that this node found good, and the messages that submitters published. */
+/**
+ * The table of recoveries, one for each deadline and fault cutoff. It holds the faulty sectors that this node could
+ * declare, and tracks the declarations that other submitters publish. declare.ts decides when to sign.
+ *
+ * Invariant: only a `recoverable` event, which reports this node's own check, adds sectors. A peer's statement adds
+ * only its message, so the submitters need not agree on what to declare.
+ *
+ * Example: a check finds sectors 3 and 4 good. A later one finds 4 bad and 5 good. The recovery now has 3 and 5.
+ */
 
 import { readRecovery } from '../../codec/mesh/recovery.ts';
 import { Bitfield } from '../../domain/bitfield.ts';

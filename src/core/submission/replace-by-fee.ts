@@ -1,61 +1,50 @@
-/** Replaces messages that are stuck in the mpool, and reports those that stay stuck. */
+/**
+ * Decides when a pending message is stuck, and has it signed again at the price that fee-policy.ts gives. Its signer
+ * acts first, and the other submitters follow one step apart (timing.ts).
+ *
+ * Invariant: a replacement has the same nonce and the same call, so only one version is ever paid for.
+ *
+ * Example: alpha signs a message with a premium of 100 attoFIL at epoch 104. It is in the mpool, but blocks take only
+ * messages that pay 300. The full node reports a market premium of zero, and the deadline closes at 160.
+ *
+ *     109    it has waited 5 epochs, and nothing has landed    alpha replaces it with a premium of 200
+ *     114    the replacement has waited 5 epochs               alpha replaces it with a premium of 400
+ *
+ * Had alpha died, beta would have made the first replacement at 111.
+ */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import type { Diagnosis } from '../../domain/alarms.ts';
-import { findShortfall, pricesText, priceText } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EffectOf } from '../api.ts';
-import { emit, logDecision, raiseAlarm, updateAlarm } from '../runtime/index.ts';
-import { gasOf, replacementPrice, tipOf } from './fee-policy.ts';
-import { currentMessages, firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from './messages.ts';
+import { emit, logDecision } from '../runtime/index.ts';
+import { gasOf, replacementPrice } from './fee-policy.ts';
+import { currentMessages, firstSeen, isInMpool, pendingMessages } from './messages.ts';
 import { isBorrowed } from './modes.ts';
-import { mayUseNonce } from './nonces.ts';
+import { hasOwnersGap, mayUseNonce } from './nonces.ts';
 import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
 import { isRecovery, targetOf } from './targets.ts';
-import { isSigner, landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
+import { isUrgent, landingEpochs, mayLand, rankStep } from './timing.ts';
+import { isSigner, rankForMessage } from './turns.ts';
 
-/** A message leaves the mpool one epoch before the state shows its nonce as used. */
-const GAP_EPOCHS = 2;
-
-/**
- * If the mesh's first message has waited too long, replaces one pending message, lowest nonce first. Each version has
- * a few epochs to land, fewer near the close.
- */
+/** Replaces at most one pending message, lowest nonce first. */
 export function replaceStuck(state: SubmissionContext, view: ChainView, sender: Sender): void {
 	const pending = pendingMessages(state, view);
 	const [first] = pending;
-	if (first === undefined) return;
-	const waited = view.epoch - firstSeen(state, first);
-	const gap = lendersGap(view, sender);
-	if (waited >= limits.stuckAlarmEpochs || gap !== null) {
-		const facts = {
-			sender: first.sender,
-			nonce: first.nonce,
-			next: view.sender.nonce,
-			epochs: waited,
-			...(gap ?? whyStuck(state, view, first)),
-		};
-		raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
-		updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
-	}
-	// The mesh cannot take the nonces of a lender's messages, but its bid pays for them too: a block producer ranks a
-	// sender's messages together (Lotus `createMessageChains`). No bid helps behind a gap.
-	if (first.nonce !== view.sender.nonce && (!isBorrowed(view) || gap !== null)) return;
-	if (sender.busy !== null || view.epoch - sender.replaceFailedEpoch < limits.turnEpochs) return;
+	if (first === undefined || !canHigherBidHelp(view, sender, first) || !maySignReplacement(view, sender)) return;
+	const queueWait = view.epoch - firstSeen(state, first);
 	const isSlow = isQueueTooSlow(state, view, pending);
 	for (const message of pending.filter(({ nonce }) => mayUseNonce(state, view, nonce))) {
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || !mayLand(view.epoch, target.item.close) || !isSigner(state, target)) continue;
 		// A recovery is as urgent as the proofs that wait behind it.
-		const close = Math.min(...(isRecovery(target) ? pending : [message]).map((other) => closeOf(state, other)));
-		const isUrgent = view.epoch >= close - limits.hurryEpochs;
-		const turn = rankForMessage(state, message, target) * rankStep(view.epoch, close);
-		const least = landingEpochs(view, close) + turn;
-		const timeout = isUrgent ? least : limits.stuckEpochs + turn;
+		const close = isRecovery(target) ? Math.min(...pending.map((other) => closeOf(state, other))) : target.item.close;
+		const waits = waitsOf(view, close, rankForMessage(state, message, target));
 		const age = view.epoch - message.seenEpoch;
 		// No block includes a message whose fee cap is below the base fee, so it needs no time to land.
-		if (gasOf(message).feeCap < view.baseFee ? age < turn : waited < timeout || age < least) continue;
-		const isOutbid = isSlow && age >= timeout && (isInMpool(view, message) || message.outbid);
+		const isBelowBaseFee = gasOf(message).feeCap < view.baseFee;
+		const isStuck = isBelowBaseFee ? age >= waits.turn : age >= waits.landing && queueWait >= waits.stuck;
+		if (!isStuck) continue;
+		const hasCompeted = isInMpool(view, message) || message.outbid;
+		const isOutbid = hasCompeted && isSlow && age >= waits.stuck;
 		const price = replacementPrice(state, view, message, target, isOutbid ? close : null);
 		if (price === null) continue;
 		// A replacement carries the same proof, even if a better one is known by now.
@@ -65,60 +54,34 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	}
 }
 
-/** The full node's counter stays ahead after its mpool loses a message, and only the operator may use that nonce. */
-function lendersGap(view: ChainView, { gap }: Sender): Diagnosis | null {
-	const { address, nonce } = view.sender;
-	if (!isBorrowed(view) || gap?.nonce !== nonce || view.epoch - (gap.freeEpoch ?? view.epoch) < GAP_EPOCHS) return null;
-	return {
-		reason: `The mesh's proofs wait for nonce ${nonce} of the borrowed key ${address}, and the mpool has no such message`,
-		advice: 'Unless another full node has that message, use the nonce for an empty transfer.',
-		step: 'fill-nonce',
-		target: address,
-	};
+/** How many epochs this node waits before it replaces a message. */
+interface Waits {
+	/** For the submitters that rank before it. The other two waits include this one. */
+	readonly turn: number;
+	/** For each version of the message to land. */
+	readonly landing: number;
+	/** Until the message counts as stuck. */
+	readonly stuck: number;
 }
 
-const RELAY_FIX = {
-	advice: "Check the full node's connections, or add another full node to [chain] fallback.",
-	step: 'peers',
-} as const;
+function waitsOf(view: ChainView, close: number, rank: number): Waits {
+	const turn = rank * rankStep(view.epoch, close);
+	const landing = turn + landingEpochs(view, close);
+	const stuck = isUrgent(view.epoch, close) ? landing : turn + limits.stuckEpochs;
+	return { turn, landing, stuck };
+}
 
-/** The cause and the fix. `lotus mpool replace` is no fix, because the full node may not have the key. */
-function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): Diagnosis {
-	const { address, nonce: next } = view.sender;
-	const what = `message ${message.nonce} of ${address}`;
-	if (message.nonce !== next) {
-		const isOwn = (other: Message): boolean =>
-			other.nonce === next && other.status.name === 'closed' && isInMpool(view, other);
-		if (messagesFrom(state, address).some(isOwn)) {
-			return {
-				reason: `The mesh's ${what} waits behind its own message ${next}, which did not land in time`,
-				...RELAY_FIX,
-			};
-		}
-		return {
-			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
-			advice: `Look for another program's message, and let that program raise its fee. The mesh ${isBorrowed(view) ? 'never replaces it, because the sender is borrowed' : `takes that nonce ${limits.hurryEpochs} epochs before the close`}.`,
-			step: 'pending',
-			target: address,
-		};
-	}
-	const gas = gasOf(message);
-	const shortfall = findShortfall({ what, gas: gas.limit }, view, view.sender);
-	if (shortfall !== null) return shortfall;
-	const paid = `The mesh's ${what} offers a premium of ${priceText(gas.premium)}, and the last tipsets had ${pricesText(view)}`;
-	if (view.marketPremium === undefined) {
-		return {
-			reason: `${paid}. The full node does not tell what other messages pay`,
-			advice: `Allow GasEstimateGasPremium and ChainGetMessagesInTipset in the full node's proxy. ${RELAY_FIX.advice}`,
-			step: RELAY_FIX.step,
-		};
-	}
-	return tipOf(view, gas) > view.marketPremium
-		? {
-				reason: `${paid}. The full node probably does not relay the message`,
-				...RELAY_FIX,
-			}
-		: { reason: paid, advice: 'The mesh keeps raising the premium. Follow it with `poster-node claims --detail`.' };
+/** False if the mesh's first message waits behind a gap, where no price makes it land. */
+function canHigherBidHelp(view: ChainView, sender: Sender, first: Message): boolean {
+	if (first.nonce === view.sender.nonce) return true;
+	// The mesh cannot take the nonces of a borrowed sender's owner, but its bid pays for those messages too: a block
+	// producer ranks a sender's messages together (Lotus `createMessageChains`).
+	return isBorrowed(view) && !hasOwnersGap(view, sender);
+}
+
+/** A sender signs one message at a time, and pauses after a replacement that could not be signed or was discarded. */
+export function maySignReplacement(view: ChainView, sender: Sender): boolean {
+	return sender.busy === null && view.epoch >= sender.replaceFailedEpoch + limits.turnEpochs;
 }
 
 /**
@@ -130,14 +93,15 @@ function isQueueTooSlow(
 	view: ChainView,
 	pending: readonly Message[],
 ): boolean {
-	const since = view.epoch - limits.stuckEpochs;
-	const passed = currentMessages(state, view.sender.address).filter(
-		({ passedEpoch }) => (passedEpoch ?? -1) > since,
+	const period = limits.stuckEpochs;
+	const landed = currentMessages(state, view.sender.address).filter(
+		({ passedEpoch }) => (passedEpoch ?? -1) > view.epoch - period,
 	).length;
-	return pending.some(
-		(message, place) =>
-			(place + 1) * limits.stuckEpochs > passed * (closeOf(state, message) - limits.lastEpochs - view.epoch),
-	);
+	return pending.some((message, ahead) => {
+		const epochsLeft = closeOf(state, message) - limits.lastEpochs - view.epoch;
+		// Compares the rate that it needs, (ahead + 1) / epochsLeft, with the recent one, landed / period.
+		return (ahead + 1) * period > landed * epochsLeft;
+	});
 }
 
 function closeOf(state: Uses<'partitions' | 'recoveries'>, { submission }: Message): number {

@@ -1,3 +1,13 @@
+/**
+ * Loads the stored messages, recoveries and watched partitions after a restart.
+ *
+ * Invariant: only validated proof messages were stored, so they are not checked again. No outcome was stored: a message
+ * returns as pending, and inclusion.ts finds out what became of it.
+ *
+ * Example: alpha restarts with two stored messages. The one that beta published is live at once. Its own one may never
+ * have left the node, so it is withheld (withheld.ts).
+ */
+
 import type { CidText } from '../../domain/ids.ts';
 import { partitionReader } from '../deadlines/index.ts';
 import { type StoreReader, storedStatements } from '../runtime/index.ts';
@@ -30,6 +40,7 @@ function restoreMessage(state: SubmissionContext, statement: MessageStatement): 
 	// Only validated messages are stored.
 	message.proofCheck = 'passed';
 	message.signatureCheck = 'passed';
+	// Only this node's own statements are stored without the signed bytes of their envelope.
 	message.withheld = raw === null;
 	if (!message.withheld) noteStored(state, message);
 }

@@ -1,6 +1,15 @@
 /**
  * Holds back a new sender while a message of the old one may still land. The two have separate nonces, so the chain
- * would charge for both. The old message may be stuck for good, so every wait ends well before the close.
+ * would charge for both.
+ *
+ * Invariant: the old message may be stuck for good, so every wait ends at least 8 epochs before the close.
+ *
+ * Example: the roster names a new sender, and a deadline closes at epoch 160. When the new sender may sign a partition
+ * depends on when the old sender's message for it was first seen.
+ *
+ *     seen at 104    from 132    28 epochs before the close
+ *     seen at 130    from 135    a recent message gets 5 epochs to land
+ *     seen at 150    from 152    the proof is urgent
  */
 
 import { limits } from '../../domain/limits.ts';
@@ -9,6 +18,7 @@ import { messagesFor } from './messages.ts';
 import { progressOf, type Target, type Uses } from './state.ts';
 import { isDead } from './status.ts';
 import { isRecovery } from './targets.ts';
+import { isUrgent } from './timing.ts';
 
 /** Remembers a submitter's message that is refused for its sender. After a restart, the first sync shows it again. */
 export function noteOtherSender(state: Uses<'submissions'>, target: Target, address: string, epoch: number): void {
@@ -23,18 +33,17 @@ export function awaitsOtherSender(
 	epoch: number,
 ): boolean {
 	const { miner, close } = target.item;
-	if (epoch >= close - limits.hurryEpochs) return false;
+	if (isUrgent(epoch, close)) return false;
 	const known = messagesFor(state, target)
 		.filter((message) => !isDead(message))
 		.map(({ sender, seenEpoch }) => ({ address: sender, epoch: seenEpoch }));
 	// Before each recovery the mpool is read for all of the miner's addresses, which covers an older message.
 	const hasTime = !isRecovery(target) && epoch < close - limits.oldSenderEpochs;
-	return [...known, progressOf(state, target).otherSender].some(
-		(other) =>
-			other !== null &&
-			other.address !== senderOf(state, miner) &&
-			(hasTime || epoch < other.epoch + limits.stuckEpochs),
-	);
+	const others = [...known, progressOf(state, target).otherSender]
+		.filter((other) => other !== null)
+		.filter(({ address }) => address !== senderOf(state, miner));
+	if (hasTime) return others.length > 0;
+	return others.some((other) => epoch < other.epoch + limits.stuckEpochs);
 }
 
 /** True if a submitter on another roster version may be signing for another sender. A roster spreads within seconds. */
@@ -44,7 +53,7 @@ export function awaitsRoster(
 	readyEpoch: number,
 	epoch: number,
 ): boolean {
-	if (epoch >= Math.min(readyEpoch + limits.turnEpochs, item.close - limits.hurryEpochs)) return false;
+	if (epoch >= readyEpoch + limits.turnEpochs || isUrgent(epoch, item.close)) return false;
 	const { version } = state.roster.roster;
 	return membersWith(state, 'submitter', item.miner).some(
 		(id) => (state.peers.get(id)?.record?.envelope.body.rosterVersion ?? version) !== version && isPresent(state, id),

@@ -1,7 +1,12 @@
 /**
- * Before a result with unbacked skips is signed, a submitter requests those sectors from their holders. A holder that
- * can read them may not have objected, for example because it never received the result. Only a vanilla proof that
- * verifies counts. These checks never delay submission.
+ * A skip is unbacked if a holder of the sector has not confirmed that it cannot read it. Before a result with such
+ * skips is signed, a submitter requests those sectors from their holders. A holder that can read them may not have
+ * objected, for example because it never received the result.
+ *
+ * Invariant: only a vanilla proof that verifies leads to an objection. Signing never waits for an answer.
+ *
+ * Example: a result skips 20 sectors, and their holder has said nothing. The submitter requests 16 of them, and the
+ * holder delivers one. The submitter objects to that skip, and the partition is proven again.
  */
 
 import type { Objection } from '../../codec/mesh/record.ts';
@@ -16,7 +21,8 @@ import { emit, epochNow, isReached, logDecision } from '../runtime/index.ts';
 import { holdersOf, holdingsOf, noteFailedAttempt } from '../sectors/index.ts';
 import { liveMessageOf } from './messages.ts';
 import { progressOf, type SubmissionContext, type Uses } from './state.ts';
-import { availableSubmitters, rankStep } from './turns.ts';
+import { rankStep } from './timing.ts';
+import { availableSubmitters } from './turns.ts';
 
 /** Skipped sectors that a submitter requests per check (0.4 MB). One delivered sector reopens the partition. */
 export const QUESTION_SECTORS = 16;

@@ -1,3 +1,13 @@
+/**
+ * The state of submission. A `Message` is a signed message, a `Sender` is the address whose nonces the messages share,
+ * and `Progress` is what this node has tried for one target.
+ *
+ * Invariant: this is plain data, because the flight recorder stores it in snapshots. A restart keeps only the validated
+ * messages and `watched` (restore.ts).
+ *
+ * Example: a proof's fee has been raised once. Its partition has one `Progress` and two `Message`s with the same nonce.
+ */
+
 import type { Result } from '../../codec/mesh/result.ts';
 import type { Submission } from '../../codec/mesh/submission.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
@@ -61,10 +71,9 @@ export interface Message {
 	searchedEpoch: number;
 	/** The epoch of the last search that was answered. */
 	lookedUpEpoch: number;
-	/**
-	 * Peers' statements that attribute it to other partitions (validate.ts). `refuted` lists those its proof failed for.
-	 */
+	/** Peers' statements that attribute it to other partitions (peer-messages.ts). */
 	readonly alternatives: SortedMap<NodeId, MessageStatement>;
+	/** The partitions for which its proof has failed verification. */
 	readonly refuted: SortedMap<WorkId, true>;
 }
 
@@ -81,11 +90,14 @@ export interface Sender {
 		readonly isEstimate?: boolean;
 		readonly replaces?: CidText;
 	} | null;
-	/**
-	 * A gap at the actor's next nonce (nonce-gaps.ts): since when it exists, and since when no external message occupies
-	 * it.
-	 */
-	gap: { readonly nonce: number; readonly epoch: number; readonly freeEpoch: number | null } | null;
+	/** A gap at the actor's next nonce (nonce-gaps.ts). */
+	gap: {
+		readonly nonce: number;
+		/** When the gap was first seen. */
+		readonly epoch: number;
+		/** Since when no external message has the nonce. Null while one has it. */
+		readonly freeEpoch: number | null;
+	} | null;
 	/** The epoch in which signing a replacement last failed. */
 	replaceFailedEpoch: number;
 	/** The last message that this node signed. */
@@ -196,4 +208,10 @@ export function senderAt(state: Uses<'senders'>, address: string): Sender {
 		lastPeerMessage: null,
 		forged: [],
 	}));
+}
+
+/** The sender that is preparing or signing a message for the target. */
+export function senderBusyWith(state: Uses<'senders'>, work: WorkId): Sender | undefined {
+	for (const sender of state.senders.values()) if (sender.busy?.work === work) return sender;
+	return undefined;
 }

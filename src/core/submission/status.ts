@@ -1,8 +1,16 @@
-/** The states of a signed message. */
+/**
+ * The states of a signed message. inclusion.ts makes most of the transitions.
+ *
+ * Invariant: a message is dead unless it has landed and succeeded, or is still meant to. A dead message stays known,
+ * because its signature cannot be recalled and an mpool may still hold it.
+ *
+ * Example: a message's fee is raised, and the replacement lands. The replacement goes from `pending` to `included`, and
+ * 5 epochs later to `confirmed`. The first version goes from `pending` to `nonce-taken`.
+ */
 
 /**
  * A message starts as `pending`, and normally becomes `included` and then `confirmed`. In any other state it is dead:
- * nobody pushes it, and its target needs another message. A reorg or a late inclusion can revive it.
+ * it no longer counts for its target, which needs another message. A reorg or a late inclusion can revive it.
  */
 export type MessageStatus =
 	| { readonly name: 'pending' }

@@ -1,6 +1,13 @@
 /**
- * The submitter's main loop. Normally one submitter signs a deadline's messages. The others push the same bytes, and
- * sign only for a partition that has no live message.
+ * Runs the rules of submission for each miner. Normally one submitter signs a deadline's messages. The others push the
+ * same bytes, and sign only for a partition that has no live message.
+ *
+ * Invariant: each pass updates what it knows of the signed messages before it signs anything. A sender then signs one
+ * message at a time, and unblocking its queue comes before adding to it.
+ *
+ * Example: in one view, the message at nonce 7 has landed, the one at 8 is stuck with a fee cap below the base fee, and
+ * a third proof is ready. The pass searches for the receipt of 7 and has a replacement for 8 signed. The third proof is
+ * prepared in a later pass, when the sender is free again.
  */
 
 import { minerAddress } from '../../codec/chain/address.ts';
@@ -15,10 +22,11 @@ import { repushMissing } from './mpool.ts';
 import { fillGap } from './nonce-gaps.ts';
 import { trackOldSenders } from './old-senders.ts';
 import { yieldNonces } from './precedence.ts';
+import { prepareNext } from './prepare.ts';
 import { unpostedOf, whyViewUnusable } from './readiness.ts';
 import { replaceStuck } from './replace-by-fee.ts';
-import { prepareNext } from './sign.ts';
 import { progressOf, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { reportStuck } from './stuck-alarm.ts';
 import { resolveWithheld } from './withheld.ts';
 
 export function driveSubmissions(state: SubmissionContext): void {
@@ -38,8 +46,10 @@ export function driveSubmissions(state: SubmissionContext): void {
 		yieldNonces(state, view, sender);
 		const sends = maySend(view);
 		if (sends) repushMissing(state, view);
-		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
+		// Before the first sync, peers may already have a replacement. A second process with this node's key would sign at
+		// the same rank.
 		if (sends && isSynced(state) && !state.identity.cloned) {
+			reportStuck(state, view, sender);
 			replaceStuck(state, view, sender);
 			fillGap(state, view, sender);
 		}
@@ -53,15 +63,17 @@ export function driveSubmissions(state: SubmissionContext): void {
 export function reportSenderFault(state: Runtime, { miner, sender: { address, fault = null } }: ChainView): void {
 	const subject = minerAddress(miner);
 	const raised = alarmFacts(state, 'sender-refused', subject);
-	// The figures of a shortfall change with every base fee.
-	if (raised?.code !== undefined && raised.code === fault?.code) updateAlarm(state, 'sender-refused', subject, fault);
-	else if (raised?.reason !== fault?.reason) {
-		clearAlarm(state, 'sender-refused', subject);
-		if (fault === null) return;
-		// No other submitter can make up for an empty account.
-		const component = fault.code === 'not-enough-funds' ? 'sender' : 'submitter';
-		raiseAlarm(state, 'sender-refused', subject, { component, miner: subject, sender: address, ...fault });
+	// The figures of a shortfall change with every base fee, so the same code is still the same alarm.
+	if (raised?.code !== undefined && raised.code === fault?.code) {
+		updateAlarm(state, 'sender-refused', subject, fault);
+		return;
 	}
+	if (raised?.reason === fault?.reason) return;
+	clearAlarm(state, 'sender-refused', subject);
+	if (fault === null) return;
+	// No other submitter can make up for an empty account.
+	const component = fault.code === 'not-enough-funds' ? 'sender' : 'submitter';
+	raiseAlarm(state, 'sender-refused', subject, { component, miner: subject, sender: address, ...fault });
 }
 
 /** After a roster change, clears the alarms of removed senders, whose messages are no longer tracked. */

@@ -1,4 +1,12 @@
-/** A message's target is what it must achieve before an epoch: a partition's proof or a deadline's recovery. */
+/**
+ * A target is what a message must achieve before an epoch, its close. It is either a partition's proof, or a deadline's
+ * recovery. The rules for nonces, fees and inclusion work on targets, so they serve both kinds.
+ *
+ * Invariant: only a partition can be posted. A recovery may take several messages, so no single one completes it.
+ *
+ * Example: a deadline is open from epoch 100 to 160. Each of its partitions is a target that closes at 160. Its
+ * recovery closes at the fault cutoff, epoch 30.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { Code, Facts } from '../../domain/alarms.ts';
@@ -27,6 +35,12 @@ export function isPosted(target: Target): boolean {
 	return !isRecovery(target) && target.posted;
 }
 
+/** True if the message's target is known and not posted. A recovery never counts as posted. */
+export function isUnposted(state: Uses<'partitions' | 'recoveries'>, { submission }: Message): boolean {
+	const target = targetOf(state, submission.work);
+	return target !== undefined && !isPosted(target);
+}
+
 export function carriesProof({ submission }: Pick<Message, 'submission'>): boolean {
 	return submission.call.kind === 'submit-post';
 }
@@ -40,5 +54,7 @@ export function raiseTargetAlarm<C extends Code>(
 	if (item.kind === 'recovery') {
 		const location = { miner: minerAddress(item.miner), deadline: item.deadline, method: 'DeclareFaultsRecovered' };
 		raiseAlarm(state, code, item.id, { ...location, ...facts });
-	} else raisePartitionAlarm(state, code, item.id, facts);
+	} else {
+		raisePartitionAlarm(state, code, item.id, facts);
+	}
 }

@@ -1,20 +1,32 @@
-/** Decides whose turn it is to sign. A deadline's submitters take turns in rendezvous order, a few epochs apart. */
+/**
+ * Decides whose turn it is to sign. A deadline's submitters are ordered by rendezvous hashing, so they agree on the
+ * order without an election. They join in one step apart (timing.ts), until one of them has published a message.
+ *
+ * Invariant: each step adds at most one submitter, so the one before it has had time to publish its message.
+ *
+ * Example: a proof can be sent from epoch 104. The table shows when each submitter may sign.
+ *
+ *                                   alpha    beta    gamma
+ *     all are well                  104      106     108
+ *     alpha is silent                        106     108      alpha may be signing across a network split
+ *     alpha reports no full node             104     106      alpha cannot sign, so nobody waits for it
+ */
 
 import { decodeKeyless } from '../../codec/mesh/keyless.ts';
 import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { isPresent, ranking, senderOf } from '../membership/index.ts';
 import { derived, isReached, longEpochMs, type StatementOf } from '../runtime/index.ts';
 import { isBorrowed } from './modes.ts';
 import type { Message, Target, Uses } from './state.ts';
+import { isLastChance } from './timing.ts';
 
 /** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
 export const ABSENT_STEPS = 3;
 
 /**
- * The part of its epoch in which a borrowed sender's submitter starts messages. In the rest, its last message reaches the
- * submitter of the next epoch.
+ * The part of its epoch in which a borrowed sender's submitter starts messages. In the rest, its last message reaches
+ * the submitter of the next epoch.
  */
 const STARTING_SHARE = 0.75;
 
@@ -36,7 +48,8 @@ function allSubmitters(state: Turns, { item }: Target): readonly NodeId[] {
 	const all = ranking(state, `${address}/${period}/${item.deadline}`, 'submitter', item.miner);
 	const able = all.filter((id) => keylessMiners(state, id)?.includes(item.miner) !== true);
 	if (able.length === all.length || !able.some((id) => isAvailable(state, id))) return all;
-	return all.some((id) => keylessMiners(state, id) === undefined && isPresent(state, id)) ? all : able;
+	const hasOlderRelease = all.some((id) => keylessMiners(state, id) === undefined && isPresent(state, id));
+	return hasOlderRelease ? all : able;
 }
 
 /** Undefined if the member does not say, as before release 0.5. */
@@ -82,46 +95,18 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
 }
 
 /**
- * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would each
- * get a nonce and be paid. So each epoch belongs to one of them, except a proof's last epochs.
+ * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would
+ * each get a nonce and be paid. So each epoch belongs to one of them, except a proof's last epochs.
  */
 export function whyNotStart(state: Turns & Uses<'chain'>, view: ChainView, target: Target): string | null {
 	const { kind, close } = target.item;
-	if (!isBorrowed(view) || (kind !== 'recovery' && view.epoch >= close - limits.lastEpochs)) return null;
+	if (!isBorrowed(view)) return null;
+	if (kind !== 'recovery' && isLastChance(view.epoch, close)) return null;
 	const available = availableSubmitters(state, target);
 	if (available[view.epoch % available.length] !== state.config.self) return 'better-ranked';
 	// The time counts from the view, not from the head, so that a submitter with a slow full node still starts.
 	const handoverAt = (state.chain.firstViewAt.get(view.miner) ?? 0) + STARTING_SHARE * longEpochMs(state.clock);
 	return available.length > 1 && isReached(state, Math.ceil(handoverAt)) ? 'better-ranked' : null;
-}
-
-/** Epochs between two turns. Shorter near the close. */
-export function rankStep(epoch: number, close: number): number {
-	if (epoch >= close - limits.lastEpochs) return 0;
-	return epoch >= close - limits.hurryEpochs ? 1 : limits.turnEpochs;
-}
-
-/** True if a message signed now can still be included before the close. */
-export function mayLand(epoch: number, close: number): boolean {
-	return epoch < close - 1;
-}
-
-/**
- * Epochs to allow for inclusion. If the mpool is unreadable, a message in the head tipset looks pending for one more
- * epoch.
- */
-export function landingEpochs({ epoch, sender }: ChainView, close: number): number {
-	return sender.pool === null || epoch < close - limits.hurryEpochs ? limits.turnEpochs : 1;
-}
-
-/**
- * Whole steps since an epoch. A long step cut off by the switch to short steps does not count, or two turns would
- * coincide.
- */
-export function stepsSince(since: number, epoch: number, close: number): number {
-	const urgentFrom = close - limits.hurryEpochs;
-	const long = Math.max(0, Math.min(epoch, urgentFrom) - since);
-	return Math.floor(long / limits.turnEpochs) + Math.max(0, epoch - Math.max(since, urgentFrom));
 }
 
 /** An unavailable submitter may still be signing. */

@@ -1,34 +1,27 @@
 /**
- * Validates messages from peers and the mpool. A message is accepted only after its sender, receiver, method,
- * parameters, signature and proof all pass here. Otherwise a forgery could stop the submitters from sending the real
- * one.
+ * Checks the signature and the proof of each message from a peer or the mpool. A live message stops the other
+ * submitters from signing its partition, so a forgery could otherwise cost the deadline.
+ *
+ * Invariant: a message is accepted only when its signature and its proof have both passed. Only then is it stored and
+ * acknowledged. The signature comes first, so a forger without the key cannot keep the verifier busy.
+ *
+ * Example: beta publishes a message with the proof that this node has already verified as the partition's best result,
+ * so only its signature is checked. If that is bad, the message is dropped, `bad-submission` names beta, and the
+ * partition still gets a real message.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
 import { recoveryExtension } from '../../codec/mesh/recovery.ts';
-import { type Submission, submissionExtension } from '../../codec/mesh/submission.ts';
-import { shortHash } from '../../codec/mesh/work-id.ts';
+import { submissionExtension } from '../../codec/mesh/submission.ts';
 import type { CidText, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { EventOf } from '../api.ts';
-import { manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { manifestOf, raisePartitionAlarm } from '../deadlines/index.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';
-import { acknowledge, hasRole, publish, selfHasRole, senderOf } from '../membership/index.ts';
+import { acknowledge, publish, selfHasRole } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { emit, ignore, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../runtime/index.ts';
-import {
-	addMessage,
-	awaitsValidation,
-	isAccepted,
-	markDead,
-	messagesOf,
-	noteStored,
-	submissionIn,
-	viewEpoch,
-} from './messages.ts';
-import { noteOtherSender } from './sender-change.ts';
-import { type Message, type MessageStatement, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { emit, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../runtime/index.ts';
+import { awaitsValidation, isAccepted, markDead, messagesOf, noteStored, submissionIn, viewEpoch } from './messages.ts';
+import { type Message, type SubmissionContext, senderAt, type Uses } from './state.ts';
 import { PENDING } from './status.ts';
 import { ranksBeforeSelf } from './turns.ts';
 
@@ -37,66 +30,9 @@ export const MESSAGE_CHECKS = 32;
 export const MESSAGE_CHECKS_PER_AUTHOR = 8;
 /** Forged messages remembered per sender. An older one is checked again if it is repeated. */
 export const FORGED_SUBMISSIONS = 256;
-/** The method number, from go-state-types `builtin/methods.go`. */
-const SUBMIT_WINDOWED_POST = 5;
-
-/** Handles a proof's message published by a peer, and ignores other extension types. */
-export function onSubmission(state: SubmissionContext, statement: MessageStatement): void {
-	const { from } = statement.envelope;
-	const body = submissionIn(statement);
-	if (body === null) return;
-	const partition = state.partitions.get(body.work);
-	if (partition === undefined) {
-		ignore(state, 'submission-of-unknown-work');
-		return;
-	}
-	if (!hasRole(state, from, 'submitter', partition.item.miner)) {
-		ignore(state, 'submission-without-role');
-		return;
-	}
-	const short = shortHash(body.bytes);
-	const known = state.messages.get(body.cid);
-	if (known !== undefined) {
-		// A BLS message's CID does not cover its signature, so these bytes may be the valid ones. Sync fetches them again
-		// later.
-		if (known.shortHash !== short) ignore(state, 'submission-known-otherwise');
-		else if (known.submission.work !== body.work) onConflictingSubmission(state, known, partition, body, statement);
-		else if (known.statement === null) {
-			known.statement = statement;
-			state.digestRevision++;
-		}
-		return;
-	}
-	if (state.senders.get(body.signed.message.from)?.forged.includes(short) === true) {
-		ignore(state, 'submission-known-forged');
-		return;
-	}
-	const fault = findMismatch(state, partition, body);
-	if (fault !== null) {
-		logDecision(state, 'submission-refused', fault, { work: partition.item.id, peer: from });
-		// A wrong sender is no misconduct: the peer may have used another roster version.
-		if (fault === 'sender') noteOtherSender(state, partition, body.signed.message.from, statement.envelope.epoch);
-		else {
-			const reason = `A member published a message that fails the ${fault} check for its partition`;
-			raisePartitionAlarm(state, 'bad-submission', from, { work: partition.item.id, fault, reason });
-		}
-		return;
-	}
-	if (countUnvalidated(state, from) >= limits.challengeSubmissions || state.messages.size >= limits.works) {
-		ignore(state, 'too-many-submissions');
-		return;
-	}
-	addMessage(state, partition, body).statement = statement;
-}
-
-function countUnvalidated(state: Uses<'messages' | 'unaccepted'>, author: NodeId): number {
-	return unacceptedMessages(state).filter(
-		(message) => awaitsValidation(message) && message.statement?.envelope.from === author,
-	).length;
-}
 
 /** An accepted message stays accepted, so it leaves the list for good. */
-function unacceptedMessages(state: Uses<'messages' | 'unaccepted'>): readonly Message[] {
+export function unacceptedMessages(state: Uses<'messages' | 'unaccepted'>): readonly Message[] {
 	return state.unaccepted.keys().flatMap((cid) => {
 		const message = state.messages.get(cid);
 		if (message !== undefined && !isAccepted(message)) return message;
@@ -105,34 +41,17 @@ function unacceptedMessages(state: Uses<'messages' | 'unaccepted'>): readonly Me
 	});
 }
 
-/** The first field of the message that does not match the partition, or null. */
-export function findMismatch(state: Uses<'roster'>, { item }: Partition, { signed, call }: Submission): string | null {
-	const { message } = signed;
-	if (item.kind !== 'post') return 'dry-run';
-	if (message.from !== senderOf(state, item.miner)) return 'sender';
-	if (message.to !== minerAddress(item.miner)) return 'receiver';
-	if (message.method !== SUBMIT_WINDOWED_POST || call.kind !== 'submit-post') return 'method';
-	if (message.value !== 0n) return 'value';
-	const { params } = call;
-	if (params.deadline !== item.deadline || params.partition !== item.partition) return 'partition';
-	if (params.proofType !== item.proofType) return 'proof-type';
-	if (params.proof.length !== PROOF_BYTES) return 'proof-length';
-	if (params.commitEpoch < item.challenge || params.commitEpoch >= item.close) return 'commit-epoch';
-	if (params.skipped.size >= item.sectorCount) return 'skips';
-	return null;
-}
-
 /** Starts the outstanding signature checks and proof verifications. */
 export function validateMessages(state: SubmissionContext): void {
 	const messages = unacceptedMessages(state);
 	if (state.config.keys === null) return;
-	let running = 0;
-	let checking = 0;
+	let proofChecks = 0;
+	let signatureChecks = 0;
 	const byAuthor = new Map<NodeId, number>();
 	for (const message of messages) {
-		if (message.proofCheck === 'running') running++;
+		if (message.proofCheck === 'running') proofChecks++;
 		if (message.signatureCheck !== 'running') continue;
-		checking++;
+		signatureChecks++;
 		byAuthor.set(authorOf(state, message), (byAuthor.get(authorOf(state, message)) ?? 0) + 1);
 	}
 	for (const known of messages) {
@@ -142,33 +61,35 @@ export function validateMessages(state: SubmissionContext): void {
 		if (!isReached(state, message.retryAt)) continue;
 		const author = authorOf(state, message);
 		const ofAuthor = byAuthor.get(author) ?? 0;
-		const room = checking < MESSAGE_CHECKS && ofAuthor < MESSAGE_CHECKS_PER_AUTHOR;
-		if (message.signatureCheck === 'unchecked' && room) {
+		const hasRoom = signatureChecks < MESSAGE_CHECKS && ofAuthor < MESSAGE_CHECKS_PER_AUTHOR;
+		if (message.signatureCheck === 'unchecked' && hasRoom) {
 			message.signatureCheck = 'running';
-			checking++;
+			signatureChecks++;
 			byAuthor.set(author, ofAuthor + 1);
 			emit(state, { type: 'check-message', cid, signed: message.submission.signed });
 		}
 		// Verify the proof only after the signature.
-		if (message.signatureCheck !== 'passed' || message.proofCheck !== 'unchecked') continue;
-		const {
-			hash,
-			submission: { work, call },
-		} = message;
-		const partition = state.partitions.get(work);
-		if (partition === undefined || call.kind !== 'submit-post' || hash === null) continue;
-		const sectors = manifestOf(state, partition);
-		if (running >= limits.verifications || sectors === null) continue;
-		const { proof, skipped } = call.params;
-		// The chain rejects skipped sectors outside the partition. The verifier would not notice them.
-		if (!skipped.isSubsetOf(sectors)) {
-			refute(state, message, 'skips');
-			continue;
-		}
-		message.proofCheck = 'running';
-		running++;
-		emit(state, { type: 'verify', work: partition.item, hash, proof, skipped });
+		const needsVerification = message.signatureCheck === 'passed' && message.proofCheck === 'unchecked';
+		if (needsVerification && proofChecks < limits.verifications && startVerification(state, message)) proofChecks++;
 	}
+}
+
+/** False if the partition's sectors are not known yet, or if the proof fails without a verification. */
+function startVerification(state: SubmissionContext, message: Message): boolean {
+	const { hash, submission } = message;
+	const partition = state.partitions.get(submission.work);
+	if (partition === undefined || submission.call.kind !== 'submit-post' || hash === null) return false;
+	const sectors = manifestOf(state, partition);
+	if (sectors === null) return false;
+	const { proof, skipped } = submission.call.params;
+	// The chain rejects skipped sectors outside the partition. The verifier would not notice them.
+	if (!skipped.isSubsetOf(sectors)) {
+		refute(state, message, 'skips');
+		return false;
+	}
+	message.proofCheck = 'running';
+	emit(state, { type: 'verify', work: partition.item, hash, proof, skipped });
+	return true;
 }
 
 export function onMessageChecked(state: SubmissionContext, { cid, verdict }: EventOf<'message-checked'>): void {
@@ -267,29 +188,6 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	}
 }
 
-/**
- * A peer attributes a known message to another work id. The signed bytes do not contain that id, so a wrong attribution
- * could hide a valid message. Each peer's latest attribution is kept until the proof verifies for one of them.
- */
-function onConflictingSubmission(
-	state: Uses<'roster'>,
-	message: Message,
-	partition: Partition,
-	body: Submission,
-	statement: MessageStatement,
-): void {
-	if (
-		message.proofCheck === 'passed' ||
-		message.refuted.has(body.work) ||
-		findMismatch(state, partition, body) !== null
-	) {
-		ignore(state, 'submission-known-otherwise');
-		return;
-	}
-	message.alternatives.set(statement.envelope.from, statement);
-	state.dirty = true;
-}
-
 /** True if the proof failed for the partition that the message is attributed to. */
 export function isRefuted({ refuted, submission }: Message): boolean {
 	return refuted.has(submission.work);
@@ -305,17 +203,20 @@ function reattribute(state: SubmissionContext, message: Message): Message {
 	for (const [author, statement] of message.alternatives) {
 		const body = submissionIn(statement);
 		const partition = body === null ? undefined : state.partitions.get(body.work);
-		if (body === null || partition === undefined || message.refuted.has(body.work)) message.alternatives.delete(author);
-		else if (manifestOf(state, partition) !== null) {
+		if (body === null || partition === undefined || message.refuted.has(body.work)) {
 			message.alternatives.delete(author);
-			const { statement: before } = message;
-			if (before !== null) message.alternatives.set(before.envelope.from, before);
-			const proofCheck = bestResult(state, partition)?.hash === message.hash ? 'passed' : 'unchecked';
-			const updated: Message = { ...message, submission: body, statement, proofCheck, status: PENDING };
-			state.messages.set(body.cid, updated);
-			acceptIfValid(state, body.cid, updated);
-			return updated;
+			continue;
 		}
+		if (manifestOf(state, partition) === null) continue;
+		// The two attributions change places, because the current one may only lack its manifest.
+		message.alternatives.delete(author);
+		const { statement: before } = message;
+		if (before !== null) message.alternatives.set(before.envelope.from, before);
+		const proofCheck = bestResult(state, partition)?.hash === message.hash ? 'passed' : 'unchecked';
+		const updated: Message = { ...message, submission: body, statement, proofCheck, status: PENDING };
+		state.messages.set(body.cid, updated);
+		acceptIfValid(state, body.cid, updated);
+		return updated;
 	}
 	return message;
 }

@@ -19,7 +19,8 @@ test('docs/development/decisions.md lists every reason not to send, as the CLI p
 		words === '' ? [] : namesIn(codes).map((reason) => [reason, words]),
 	);
 	assert.deepEqual(Object.fromEntries(rows), UNSENT);
-	const reasons = literalsIn(core.split('function whyNotSign')[1]?.split('\n}')[0] ?? '');
+	// `whyNotSign` and its parts, which stand between it and `turnsStartEpoch`.
+	const reasons = literalsIn(/function whyNotSign.*?function turnsStartEpoch/s.exec(core)?.[0] ?? '');
 	assert.ok(reasons.length > 10, 'whyNotSign was not found');
 	const always = ['agrees', 'posted', 'no-result'];
 	assert.deepEqual(
