@@ -174,11 +174,12 @@ function subjectText({ part, node }: MaintenanceAnswer): string {
 }
 
 /** Null if the mesh does not need the node. */
-export function stopWarning({ interval, problems }: MaintenanceAnswer): string | null {
+export function stopWarning({ part, interval, problems }: MaintenanceAnswer): string | null {
 	if (problems.length === 0) return null;
 	const backBy = interval?.startInMs === 0 ? interval.endWallMs : null;
 	const when = backBy === null ? 'at once' : `before ${dateText(backBy)} UTC`;
-	return `Start this node again ${when}. Without it: ${problemList(problems)}.`;
+	const absent = part === 'machine' ? 'its machine' : 'it';
+	return `Start this node again ${when}. Without ${absent}: ${problemList(problems)}.`;
 }
 
 function problemList(problems: MaintenanceReport['problems']): string {

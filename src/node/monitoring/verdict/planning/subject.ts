@@ -1,8 +1,11 @@
 /** Resolves what `maintenance` is asked about to the absence that the forecast needs. */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
-import type { ActorId } from '../../../../domain/ids.ts';
+import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { listText } from '../../../../text/lists.ts';
+import type { Member } from '../../observations/members/members.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+import { soleSectors } from '../../observations/sectors/holders.ts';
 import type { Situation } from '../path/situation.ts';
 import { machinesOf } from '../software-machines.ts';
 import {
@@ -17,11 +20,12 @@ import {
 	type SoftwareLoss,
 	serverAt,
 } from './absence.ts';
+import { PlannedPath } from './planned-path.ts';
 
 /** Exactly one of `node`, `software` and `fullNode` is set. The last two are `all`, `HOST` or `HOST:PORT`. */
 export interface SubjectRequest {
 	readonly node?: string | undefined;
-	/** Only the member's node stops, and its machine keeps running. */
+	/** The member's node stops, and its machine may keep running. */
 	readonly onlyNode?: boolean | undefined;
 	readonly software?: string | undefined;
 	readonly fullNode?: string | undefined;
@@ -46,8 +50,10 @@ export function subjectOf(
 	const { miners } = situation;
 	if (node !== undefined) {
 		const member = findMember(situation, node);
-		if (onlyNode) return { part: 'node', name: member.name, absence: { ...NOTHING, member }, miners };
-		return { part: 'machine', name: member.name, absence: machineOf(situation, member), miners };
+		const machine = machineOf(situation, member);
+		if (onlyNode && !softwareStopsWithDisks(situation, member, machine))
+			return { part: 'node', name: member.name, absence: { ...NOTHING, member }, miners };
+		return { part: 'machine', name: member.name, absence: machine, miners };
 	}
 	const part = software === undefined ? 'full-node' : 'software';
 	const name = software ?? fullNode ?? 'all';
@@ -55,6 +61,21 @@ export function subjectOf(
 	if (name !== 'all') return { part, name, absence: knownServer(situation, part, name), miners };
 	if (part === 'full-node') return { part, name, absence: allFullNodes(situation), miners };
 	return { part, name, absence: ALL_SOFTWARE, miners: chosen };
+}
+
+/**
+ * The machine of a stopped storage node may be switched off next, so the forecast expects the miner software to skip its
+ * sectors. A program on that same machine would stop too, and skip nothing. The whole machine is then the worse case.
+ * That does not hold for an attached program, which keeps running and needs the node itself.
+ */
+function softwareStopsWithDisks(situation: Situation, member: Member, machine: Absence): boolean {
+	const stops = (summary: MinerSummary): boolean => {
+		const miner = actorId(summary.minerId);
+		const readsSectors = situation.modeOf(miner) !== 'active' && soleSectors(summary, member.name) > 0;
+		return readsSectors && machine.software(miner).isStopped;
+	};
+	const isAttached = (miner: ActorId): boolean => new PlannedPath(situation, miner).requesters().length > 0;
+	return situation.summaries.some(stops) && !situation.miners.some(isAttached);
 }
 
 /**

@@ -93,6 +93,24 @@ test('a server with sectors in every deadline gets a window', async () => {
 	assert.deepEqual(await windowOf(watched, { node: 'store' }), [25, 59]);
 });
 
+test('a drained storage node gets the time of its machine, if the miner software runs there', async () => {
+	const ask = async (address: string, options) => {
+		const situation = beside('damocles', situationOf([everyDeadline(1000)], [prover('a', 10)]), options);
+		const software = [{ program: 'damocles', miners: situation.miners, machines: [address], fullNodes: [] }];
+		const store = situation.members.find(({ name }) => name === 'store');
+		store.profile.machine = { addresses: [], software, proxies: [], resolved: {} };
+		const machine = await windowOf(situation, { node: 'store' }, 1);
+		const node = await windowOf(situation, { node: 'store', onlyNode: true }, 1);
+		return { machine: machine[1], node: node[1] };
+	};
+	assert.deepEqual(await ask('127.0.0.1:1789', { mode: 'standby', landing: 32 }), { machine: 50, node: 50 });
+	assert.deepEqual(await ask('127.0.0.1:1789', { landing: 32 }), { machine: 49, node: 49 });
+	// The program would skip the sectors if it outlasted their disks, or if it read them through the node.
+	assert.deepEqual(await ask('192.0.2.9:1789', { mode: 'standby', landing: 32 }), { machine: 8, node: 8 });
+	const adapters = [{ caller: 'damocles', name: 'manager', miners: null, window: true, lastRequestWallMs: null }];
+	assert.deepEqual(await ask('127.0.0.1:1789', { adapters }), { machine: 50, node: 8 });
+});
+
 test('a window does not begin while the proofs are later than usual', async () => {
 	const late = beside('lotus', situationOf([everyDeadline(1000)], [], 40), { landing: 25 });
 	assert.deepEqual(await windowOf(late, { node: 'store' }), [41, 59]);
