@@ -1,4 +1,5 @@
 /** Collects the tokens that `--borrow` brings to the chain nodes. `doctor` runs the same search beforehand. */
+import { isLoopback } from '../compat/listen.ts';
 import { isSameServer } from '../io/chain/same-server.ts';
 import { findTokens, readGivenToken, type WalletRow, weakenGivenToken } from '../node/entry/tokens.ts';
 
@@ -8,7 +9,7 @@ export interface LoanToken extends Pick<WalletRow, 'member' | 'label'> {
 
 /** Another member's loopback address is not this machine. */
 function isReachable({ self, label }: WalletRow): boolean {
-	return self || !/^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(label).hostname);
+	return self || !isLoopback(new URL(label).hostname);
 }
 
 export async function tokensInReach(wallets: readonly WalletRow[]): Promise<LoanToken[]> {

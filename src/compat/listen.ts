@@ -16,8 +16,11 @@ export function hostPort(host: string, port: number): string {
 	return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 }
 
+const isLoopbackAddress = allowList([]);
+
+/** An IPv6 host may have the brackets of a URL. */
 export function isLoopback(host: string): boolean {
-	return host === 'localhost' || allowList([])(host);
+	return host === 'localhost' || isLoopbackAddress(host.replace(/^\[|\]$/g, ''));
 }
 
 /** Returns a test for IP addresses. Entries are addresses or CIDR ranges. Loopback always passes. Throws `bad-value`. */

@@ -9,10 +9,10 @@
  */
 import { minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
+import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { Verdict } from './api.ts';
 import type { MinerPath } from './path/miner-path.ts';
-import { dueSectors } from './planning/windows.ts';
 import { epochsLeftFor, hidesSectors, holdersHitBy } from './time-left.ts';
 
 /** The most power and the least time of any cause. `lostSectors` is Infinity if the causes stop all proofs. */

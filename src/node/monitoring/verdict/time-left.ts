@@ -14,6 +14,7 @@ import { brokenBy, hostsOf, membersAtFault, minersOf, outlastsCause } from '../a
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
+import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, type Situation } from './path/situation.ts';
@@ -22,7 +23,7 @@ import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
 import { memoize } from './planning/memoize.ts';
 import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
-import { dueSectors, shiftPast, type Window, windowsOf } from './planning/windows.ts';
+import { shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
 type Components = readonly (Component | null)[];
 const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];

@@ -14,7 +14,7 @@ const LOWEST_PRIORITY = 19;
 /** A program may be stopped just now, or hidden from this user. So its repo and its API count too. */
 export function isBesideMiner({ processes = [], findings, env }: Survey): boolean {
 	const hosts = findings.get('minerApis')?.map(({ url }) => new URL(parseApiInfo(url).href).hostname) ?? [];
-	const hasLocalApi = hosts.some((host) => isLoopback(host.replace(/^\[|\]$/g, '')));
+	const hasLocalApi = hosts.some(isLoopback);
 	return processes.length > 0 || hasLocalApi || findings.get('repos') !== undefined || hasMinerRepo(env);
 }
 

@@ -15,6 +15,7 @@ import type { Clock } from '../../../../ports/clock.ts';
 import { powerText } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
+import { dueSectors } from '../sectors/due-sectors.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 
 /** A head must be unchanged for at least this long to count as stalled, however short the epochs are. */
@@ -94,7 +95,7 @@ export class FullNodeWatch {
 		const next = nextDueDeadline(miners, epoch + epochsBehind);
 		if (next === undefined) return alarm;
 		const { miner, index: deadline } = next;
-		const count = next.live - next.faulty + next.recovering;
+		const count = dueSectors(next);
 		const powerBytes = count * next.sectorSize;
 		const epochsLeft = next.close - epoch - epochsBehind;
 		// The stall concerns every miner, so the figures of one would be wrong for the others.

@@ -7,6 +7,7 @@
  * resolves that name to 192.0.2.7. Both full nodes are on main.
  */
 import { isIP } from 'node:net';
+import { isLoopback } from '../../../../compat/listen.ts';
 import type { Profile } from './profile.ts';
 
 /** What this file needs of a member. */
@@ -14,8 +15,6 @@ export interface Described {
 	readonly name: string;
 	readonly profile: Pick<Profile, 'machine'> | null;
 }
-
-const LOOPBACK = /^(localhost|127(\.\d+){3}|::1)$/;
 
 /** Takes a URL, `HOST:PORT` or a host. The port is empty if there is none, and an IPv6 host has no brackets. */
 export function splitAddress(address: string): { readonly host: string; readonly port: string } {
@@ -50,7 +49,7 @@ export class Machines {
 		const aliases = this.aliasesOf(address, namedBy);
 		const names = new Set(aliases.flatMap((alias) => this.#byAddress.get(alias) ?? []));
 		// Many machines have the same address on a private bridge, such as Docker's. Each then reaches only itself.
-		const isOwn = names.has(namedBy) || aliases.some((alias) => LOOPBACK.test(alias));
+		const isOwn = names.has(namedBy) || aliases.some(isLoopback);
 		return isOwn ? [namedBy] : [...names];
 	}
 

@@ -24,7 +24,7 @@ import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
 import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
-import { findSoftware, type ProvingSoftware } from './find-software.ts';
+import { findSoftware, type ProvingSoftware, startEpochsOf } from './find-software.ts';
 import { diagnose, type Finding, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
 import { SilentSoftware } from './silent-software.ts';
@@ -202,10 +202,10 @@ export class DeadlineWatch {
 	 * Curio gives a partition up when its calls fail. If the adapter was down at that time, the lack of a request says
 	 * nothing about Curio, which will ask for its next deadline as usual. A program that was silent before stays so.
 	 */
-	#mayHaveLostCall({ program }: Watched, { miner, challenge }: ChallengeView['challenge']): boolean {
-		if (!program.givesUpOn.includes('call') || this.#silent.has(miner)) return false;
+	#mayHaveLostCall(watched: Watched, { miner, challenge }: ChallengeView['challenge']): boolean {
+		if (!watched.program.givesUpOn.includes('call') || this.#silent.has(miner)) return false;
 		const unseenUntil = Math.max(this.#firstEpoch, this.#adapterDownEpochs.get(miner) ?? -1);
-		return unseenUntil >= challenge + program.startEpochs;
+		return unseenUntil >= challenge + startEpochsOf(watched);
 	}
 
 	/**

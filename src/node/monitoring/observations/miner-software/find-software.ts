@@ -55,6 +55,11 @@ export function findSoftware(members: readonly Member[], setups: Setups, miner: 
 	return { kind, program: PROGRAMS[kind], setup: setups(kind, miner), offers };
 }
 
+/** The epochs from a challenge until the program starts on the deadline. */
+export function startEpochsOf({ program, setup }: ProvingSoftware): number {
+	return setup.startEpochs ?? program.startEpochs;
+}
+
 /**
  * The adapters that may get the miner's requests. Those of Curio and Damocles take requests for any miner, but a fleet
  * can run several programs. So such an adapter does not count if a written record gives the miner to another program,

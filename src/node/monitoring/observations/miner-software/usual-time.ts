@@ -14,6 +14,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { History } from '../history/history.ts';
 import { rowKey } from '../history/row.ts';
 import type { DeadlineSummary, MinerState, MinerSummary } from '../sectors/api.ts';
+import { dueSectors } from '../sectors/due-sectors.ts';
 
 /** The comparison uses at most this many deadlines, from at most this many proving periods. */
 const RECENT_DEADLINES = 48;
@@ -68,8 +69,9 @@ export function recentLandings(
 export function usualMargin(
 	history: Pick<History, 'get'>,
 	{ miner, deadlines, currentDeadline }: MinerSummary,
-	{ index, open, close, duePartitions, live, faulty, recovering }: DeadlineSummary,
+	deadline: DeadlineSummary,
 ): number | undefined {
+	const { index, open, close, duePartitions } = deadline;
 	const current = deadlines[currentDeadline];
 	if (current === undefined) return undefined;
 	// The open deadline counts once all its proofs have landed.
@@ -77,7 +79,7 @@ export function usualMargin(
 	const landings = findLandings(history, {
 		miner,
 		partitions: duePartitions,
-		dueSectors: live - faulty + recovering,
+		dueSectors: dueSectors(deadline),
 		before: { deadline: currentDeadline + ahead, close: current.close + ahead * (close - open) },
 		windowEpochs: close - open,
 		sizes: deadlines.map(({ partitions }) => partitions),
@@ -86,7 +88,7 @@ export function usualMargin(
 }
 
 function findLandings(history: Pick<History, 'get'>, search: Search): readonly Landing[] {
-	const { miner, partitions, dueSectors, before, windowEpochs, sizes } = search;
+	const { miner, partitions, before, windowEpochs, sizes } = search;
 	const searched = RECENT_PERIODS * sizes.length;
 	const landings: Landing[] = [];
 	for (let back = 1; back <= searched && landings.length < RECENT_DEADLINES; back++) {
@@ -98,7 +100,7 @@ function findLandings(history: Pick<History, 'get'>, search: Search): readonly L
 			.flatMap((_, partition) => history.get(rowKey({ work: '', kind: 'post', miner, close, partition })) ?? [])
 			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);
-		const isSmaller = rows.length < Math.max(1, partitions) || sectors < SIMILAR_SHARE * dueSectors;
+		const isSmaller = rows.length < Math.max(1, partitions) || sectors < SIMILAR_SHARE * search.dueSectors;
 		if (isSmaller) continue;
 		landings.push({ deadline, marginEpochs: Math.min(...rows.flatMap((row) => row.marginEpochs ?? [])) });
 	}

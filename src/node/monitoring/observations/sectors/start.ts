@@ -25,7 +25,7 @@ import type { Storage } from '../../../proving/storage/start.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import { isJoining, type MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
-import { findSoftware } from '../miner-software/find-software.ts';
+import { findSoftware, startEpochsOf } from '../miner-software/find-software.ts';
 import { LocalMiners } from './local-miners.ts';
 import type { MinerMembers, Unindexed } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
@@ -94,8 +94,7 @@ export function startHealth(
 			recheckEpoch: (miner) => local.recheckEpoch(miner),
 			startEpochs: (miner) => {
 				if (!softwareProves(members.mode(miner))) return undefined;
-				const { program, setup } = findSoftware(directory.list(), setupsIn(node.values), miner);
-				return setup.startEpochs ?? program.startEpochs;
+				return startEpochsOf(findSoftware(directory.list(), setupsIn(node.values), miner));
 			},
 			inTurn: (key, ids) => directory.inTurn(key, ids),
 		});

@@ -8,6 +8,7 @@ import type { Fit } from '../../../../core/reader.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
+import { dueSectors } from '../../observations/sectors/due-sectors.ts';
 import {
 	holdersOf,
 	sectorsLostWith,
@@ -22,7 +23,7 @@ import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
 import type { Misfit, Problem } from './problems.ts';
 import { type Reading, ReadSchedule } from './reading.ts';
-import { dueSectors, type Window } from './windows.ts';
+import type { Window } from './windows.ts';
 
 /** `window` and `proving` are references, because copying thousands of them is slow. */
 export interface Outlook extends Misfit {

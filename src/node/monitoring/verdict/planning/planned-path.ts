@@ -15,7 +15,7 @@ import { groupHeadline } from '../../alarms/group.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Profile } from '../../observations/members/profile.ts';
-import type { ProvingSoftware } from '../../observations/miner-software/find-software.ts';
+import { type ProvingSoftware, startEpochsOf } from '../../observations/miner-software/find-software.ts';
 import { softwareOf } from '../miner-software.ts';
 import type { AttachedSoftware } from '../path/attached-software.ts';
 import type { Check } from '../path/checks.ts';
@@ -41,8 +41,7 @@ export class PlannedPath extends MinerPath {
 
 	/** The epochs from a challenge until the miner software starts on the deadline. */
 	startEpochs(): number {
-		const { program, setup } = this.software();
-		return setup.startEpochs ?? program.startEpochs;
+		return startEpochsOf(this.software());
 	}
 
 	/** The epochs from a challenge until the mesh starts on the proofs that will be sent. */

@@ -66,10 +66,6 @@ export function shiftPast(epoch: number, time: number, period: number): number {
 	return Math.max(0, Math.floor((epoch - time) / period) + 1) * period;
 }
 
-export function dueSectors({ live, faulty, recovering }: MinerSummary | DeadlineSummary): number {
-	return live - faulty + recovering;
-}
-
 /** The first deadline with partitions whose challenge is still ahead. */
 export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summaries'>): NextDeadline | null {
 	const { epoch, epochMs } = known;

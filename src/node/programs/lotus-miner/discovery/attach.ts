@@ -27,7 +27,7 @@ async function adminApi(api: Endpoint | undefined, findings: Findings): Promise<
 
 export async function attach(findings: Findings): Promise<Attachment> {
 	const apis = await Promise.all((findings.get('minerApis') ?? [undefined]).map((api) => adminApi(api, findings)));
-	const isLocal = apis.every(({ href }) => isLoopback(new URL(href).hostname.replace(/^\[|\]$/g, '')));
+	const isLocal = apis.every(({ href }) => isLoopback(new URL(href).hostname));
 	const remote =
 		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
 	const others = `This node registers only with the lotus-miner of ${findings.origin('minerApis')}. Add the others to lotus_worker.api_info in its config.toml.`;
