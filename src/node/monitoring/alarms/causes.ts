@@ -88,7 +88,9 @@ const isSameFault: Relation = (effect, cause, delays) => {
 	if (inOrder(effect, cause) <= 0) return false;
 	if (effect.code !== cause.code) {
 		const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
-		return isSamePart && samePlace(effect, cause) && beganTogether(effect, cause, delays);
+		// A deadline's proofs are the same on every member, even if one of their alarms names a storage node.
+		const isSamePlace = effect.component === 'proof' || samePlace(effect, cause);
+		return isSamePart && isSamePlace && beganTogether(effect, cause, delays);
 	}
 	// After a restart, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;

@@ -34,6 +34,16 @@ test('a lost disk is one notification while its sectors are skipped and become f
 	assert.deepEqual(await fixture.nextMessages(), ['resolved sectors-faulty']);
 });
 
+test('a held proof and its skips are one page, also if their disk is already back', async () => {
+	const fixture = await AlertsFixture.settled();
+	const skips = [ofDeadline('many-skips'), ofDeadline('unbacked-skip')];
+	const held = alarm('proof-held', 'f01000/7', { miner: 'f01000', deadline: 7, node: 'disks', path: '/mnt/1' });
+	fixture.alarms = { a: [held, ...skips], b: skips };
+	assert.deepEqual(await fixture.nextMessages(), ['critical proof-held']);
+	fixture.alarms = {};
+	assert.deepEqual(await fixture.nextMessages(), ['resolved proof-held']);
+});
+
 const token = alarm('chain-permission', 'http://lotus');
 const refused = alarm('sender-refused', 'f01000', { miner: 'f01000' });
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
