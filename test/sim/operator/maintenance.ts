@@ -82,7 +82,10 @@ export async function useWindow(trial: Trial, begin = trial.case.begin): Promise
 	return { outcome: 'timid', detail: `${detail}, but could ${end.isTimid ? 'return later' : 'stop sooner'}`, gaps };
 }
 
-/** A refusal is timid if the wanted time and the slack fit in after some miner's proofs have landed. */
+/**
+ * A refusal is timid if the part can be off for the wanted time and the slack after some miner's proofs have landed. A
+ * draining node still serves sectors and finishes proofs, so that time counts from the end of the drain.
+ */
 async function checkRefusal(trial: Trial): Promise<Result> {
 	const { part, layout, areTimesKnown } = trial.case;
 	if (!areTimesKnown) return { outcome: 'untested', detail: 'it names no window' };
@@ -92,7 +95,9 @@ async function checkRefusal(trial: Trial): Promise<Result> {
 				const { epoch } = provider;
 				await provider.runTo(epoch + PATIENCE_EPOCHS, () => provider.lastLanding > epoch);
 			}
-			await takeDown(provider, part, provider.epoch + WANTED_EPOCHS + SLACK_EPOCHS + 1);
+			const switchOn = await stop(provider, part, provider.epoch + PATIENCE_EPOCHS);
+			await provider.runTo(provider.epoch + WANTED_EPOCHS + SLACK_EPOCHS + 1);
+			await switchOn();
 		});
 		if (!isLost) return { outcome: 'timid', detail: 'it names no window, but one exists' };
 	}
