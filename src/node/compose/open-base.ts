@@ -62,7 +62,7 @@ export async function openBase(
 	const first = await loadRoster(home);
 	const { state, aside } = await startCore(services, coreConfig(options, services, first));
 	const core = new CoreReader(state, () => clock.now());
-	const recorder = openRecorder(options, services, state);
+	const recorder = openRecorder(options, { ...services, folder: services.recordings }, state);
 	stack.defer(() => recorder.close());
 	// In a large mesh some member always has news, and little of it concerns a storage node or a relay.
 	const wake = (): void => tasks.changed(core.hasQuietRoles() ? routinePauseMs({ core, roster }) : 0);

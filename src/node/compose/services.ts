@@ -24,6 +24,7 @@ import { addressFile } from '../base/home/address-file.ts';
 import { lockHome } from '../base/home/lock.ts';
 import { openNodeStore } from '../base/home/store.ts';
 import { loadRoster } from '../base/membership/roster-file.ts';
+import { SegmentFiles, type SegmentFolder } from '../base/recorder/segment-files.ts';
 import { Quarantine } from '../base/runtime/quarantine.ts';
 import type { ServeGrpc } from '../programs/common/adapter.ts';
 import { ManifestStore } from '../proving/chain/manifest-store.ts';
@@ -66,6 +67,7 @@ export interface Services extends Host, Telemetry, OpenedWorkers, OpenedFullNode
 	readonly manifestStore: ManifestStore;
 	readonly quarantine: Quarantine;
 	readonly proofTimes: ProofTimes;
+	readonly recordings: SegmentFolder;
 }
 
 /** Registers each resource with `stack`, so that it is closed if a later step fails. The signal aborts slow steps. */
@@ -93,7 +95,9 @@ export async function openServices(
 	const network = await openNetwork(options, roster, telemetry, stack);
 	const proofTimes = await ProofTimes.load(store, log);
 	const manifestStore = new ManifestStore(store);
-	return { ...HOST, ...telemetry, ...opened, ...fullNode, ...network, store, manifestStore, quarantine, proofTimes };
+	const recordings = new SegmentFiles(home.paths.recorder);
+	const stored = { store, manifestStore, quarantine, proofTimes, recordings };
+	return { ...HOST, ...telemetry, ...opened, ...fullNode, ...network, ...stored };
 }
 
 async function openNetwork(

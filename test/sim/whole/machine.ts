@@ -50,6 +50,11 @@ const NO_DHT = { provide: () => undefined, find: async () => [] };
 /** Virtual time would run on while a real thread decodes a full partition. */
 const decoder = { readBulk: async (body, response) => decodeBulk(body, response), close: async () => undefined };
 const NO_DELAY = { p50Ms: 0, p99Ms: 0, maxMs: 0 };
+/** The recorder still encodes every step. With real files, virtual time would wait for each write. */
+const NO_RECORDINGS: Services['recordings'] = {
+	create: async () => ({ append: async () => undefined, close: async () => undefined }),
+	prune: async () => 0,
+};
 
 export class Machine {
 	readonly name: string;
@@ -301,6 +306,7 @@ export class Machine {
 			manifestStore: new ManifestStore(store),
 			quarantine: await Quarantine.load(join(home.paths.root, 'quarantine.json')),
 			proofTimes: await ProofTimes.load(store, log),
+			recordings: NO_RECORDINGS,
 			monitorLoop: () => ({ current: () => NO_DELAY, stop: () => undefined }),
 			serveGrpc: async (curio, { listen }) => {
 				const prove = curioProver(curio);

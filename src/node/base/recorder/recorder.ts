@@ -13,7 +13,7 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { StartOptions } from '../config/reload/start-options.ts';
 import { coreVersion } from './core-version.ts';
 import type { SegmentHeader } from './format.ts';
-import { type SegmentFile, SegmentFiles, type SegmentFolder } from './segment-files.ts';
+import type { SegmentFile, SegmentFolder } from './segment-files.ts';
 import { SegmentWriter } from './segment-writer.ts';
 
 /** A segment rotates at this age or size. Segments are deleted and replayed independently. */
@@ -38,14 +38,10 @@ export interface RecorderPorts {
 	readonly metrics: Metrics;
 }
 
-export function openRecorder(
-	{ home, version }: StartOptions,
-	ports: Omit<RecorderPorts, 'folder'>,
-	state: State,
-): Recorder {
+export function openRecorder({ version }: StartOptions, ports: RecorderPorts, state: State): Recorder {
 	const { self, network } = state.config;
 	const subject = { core: coreVersion(), program: version, node: self, name: nameOf(state, self), network };
-	return new Recorder({ ...ports, folder: new SegmentFiles(home.paths.recorder) }, state, subject);
+	return new Recorder(ports, state, subject);
 }
 
 export type RecorderSubject = Pick<SegmentHeader, 'core' | 'program' | 'node' | 'name' | 'network'>;
