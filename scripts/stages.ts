@@ -55,16 +55,10 @@ export function tests(files: string, concurrency = 1): Stage {
 	};
 }
 
-/**
- * A stage of tests in virtual time. Each file gets its own process: Node keeps the abort signals of simulated nodes
- * alive, so a shared process grows to gigabytes and spends its time on garbage collection.
- */
+/** A stage of tests in virtual time. */
 export function simulations(files: readonly string[]): Stage {
-	const node = 'node --max-semi-space-size=32 --import ./test/support/no-async-hooks.ts';
-	return {
-		command: `${node} --test --test-force-exit --test-timeout=1800000 --test-concurrency=${TEST_PROCESSES}`,
-		files,
-	};
+	const command = 'node scripts/test-shards.ts --expose-internals --import=./test/support/no-async-hooks.ts';
+	return { command, files };
 }
 
 /**

@@ -5,7 +5,7 @@ import { QuietOutput } from './stage-output.ts';
 import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, WORKER } from './stages.ts';
 
 /** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
-const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-unit.ts';
+const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-shards.ts';
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
 

@@ -1,12 +1,12 @@
 /**
- * Loaded with `--import`. Node's test runner tracks every promise, so that it can name the test that caused an uncaught
- * error. A simulation makes millions of promises, and would spend a quarter of its time on that.
+ * Loaded with `--expose-internals --import`. Node's test runner tracks every promise, so that it can name the test that
+ * caused an uncaught error. A simulation makes millions of promises, and would spend a quarter of its time on that.
+ * A runner without isolation enables its hook before it loads any of our code, so only Node's internals can reach it.
  *
- * Without the hook, an uncaught error fails the file instead of one test. `describe` needs the hook, so these tests
+ * Without the hook, an uncaught error fails the process instead of one test. `describe` needs the hook, so these tests
  * nest with `t.test`.
  */
-import { type AsyncHook, createHook } from 'node:async_hooks';
+import { createRequire } from 'node:module';
 
-Object.getPrototypeOf(createHook({})).enable = function (this: AsyncHook): AsyncHook {
-	return this;
-};
+const [enabled] = createRequire(import.meta.url)('internal/async_hooks').getHookArrays();
+for (const hook of enabled.slice()) hook.disable();

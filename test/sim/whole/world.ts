@@ -25,6 +25,7 @@ import { Machine, randomOf } from './machine.ts';
 import { callersOf } from './programs/index.ts';
 import type { Caller } from './programs/program.ts';
 import { type Notification, Receivers } from './receivers.ts';
+import { trackSignals } from './signals.ts';
 
 const EPOCH_MS = 30_000;
 /** The default limit of a wait. */
@@ -49,6 +50,7 @@ export class World implements Disposable {
 	readonly logs: (LogEntry & { readonly source: string; readonly epoch: number; readonly ms: number })[] = [];
 	readonly #operator: Ed25519Identity;
 	readonly #keys: ReturnType<typeof randomOf>;
+	readonly #freeSignals = trackSignals();
 
 	private constructor(layout: Layout, seed: number) {
 		const { epochMs = EPOCH_MS, proveMs = 2 * epochMs } = layout;
@@ -83,6 +85,7 @@ export class World implements Disposable {
 	}
 
 	[Symbol.dispose](): void {
+		this.#freeSignals();
 		rmSync(this.folder, { recursive: true, force: true });
 	}
 

@@ -1,0 +1,31 @@
+/**
+ * `node scripts/test-shards.ts [OPTION…] PATTERN…` runs in-process tests in a few shards. The files of a shard share one
+ * process, so they load and optimize the sources only once. Exits with 1 if any shard fails.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { TEST_PROCESSES } from './stages.ts';
+
+/** Only a hung test reaches this timeout. */
+const HUNG_MS = 1_800_000;
+
+async function run(shard: number): Promise<boolean> {
+	const options = [
+		'--max-semi-space-size=32',
+		'--test-isolation=none',
+		'--test-force-exit',
+		`--test-timeout=${HUNG_MS}`,
+	];
+	const child = spawn(
+		process.execPath,
+		['--test', ...options, `--test-shard=${shard}/${TEST_PROCESSES}`, ...process.argv.slice(2)],
+		{
+			stdio: 'inherit',
+		},
+	);
+	const [code] = await once(child, 'exit');
+	return code === 0;
+}
+
+const passed = await Promise.all(Array.from({ length: TEST_PROCESSES }, (_, index) => run(index + 1)));
+process.exitCode = passed.every(Boolean) ? 0 : 1;
