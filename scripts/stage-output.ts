@@ -9,6 +9,10 @@ export interface Output {
 /** Node's runner ends with the place, the name and the error of each failed test. Cargo marks the name. */
 const FAILED_TEST = /^test at .*(\n.*){1,4}|^test .* FAILED$/gm;
 const PASSED_TEST = /^\s*✔ |^test .* ok$/;
+/** A test of Node's runner that is no subtest, with its duration. */
+const TIMED_TEST = /^✔ (.*) \(([\d.]+)ms\)$/;
+const SLOW_SECONDS = 10;
+const SLOW_TESTS_SHOWN = 10;
 /** The totals that Node's runner and Cargo print. */
 const TOTALS = {
 	passed: /^ℹ pass (\d+)|^test result: .* (\d+) passed/,
@@ -20,6 +24,18 @@ const CLEAR_LINE = process.stdout.isTTY ? '\r\x1b[K' : '';
 
 export function failedTests(lines: readonly string[]): readonly string[] {
 	return lines.join('\n').match(FAILED_TEST) ?? [];
+}
+
+/** One line for each of a stage's slowest tests. */
+export function slowTests(stage: string, lines: readonly string[]): readonly string[] {
+	return lines
+		.map((text) => TIMED_TEST.exec(text))
+		.filter((match) => match !== null)
+		.map(([, name, ms]) => ({ name, seconds: Math.round(Number(ms) / 1000) }))
+		.filter(({ seconds }) => seconds >= SLOW_SECONDS)
+		.sort((a, b) => b.seconds - a.seconds)
+		.slice(0, SLOW_TESTS_SHOWN)
+		.map(({ name, seconds }) => `slow    ${String(seconds).padStart(5)} s  ${stage.padEnd(12)} ${name}`);
 }
 
 /** For example "12 passed, 1 skipped". Empty for a stage without tests. */

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { withoutHost } from '../test/support/host.ts';
-import { FULL_OUTPUT, failedTests, type Output, testCounts } from './stage-output.ts';
+import { FULL_OUTPUT, failedTests, type Output, slowTests, testCounts } from './stage-output.ts';
 
 export interface Stage {
 	/** A shell command. The user's arguments follow it. */
@@ -62,9 +62,9 @@ export function simulations(files: readonly string[]): Stage {
 }
 
 /**
- * Runs all stages in their order, `lanes` at a time, and prints the failed tests and each stage's duration. If the first
- * argument names a stage, only that one runs, with the further arguments. Sets the exit code to 1 unless every stage
- * passes, and exits with 2 on an unknown name.
+ * Runs all stages in their order, `lanes` at a time, and prints the slow and the failed tests and each stage's duration.
+ * If the first argument names a stage, only that one runs, with the further arguments. Sets the exit code to 1 unless
+ * every stage passes, and exits with 2 on an unknown name.
  */
 export async function runStages(
 	stages: Stages,
@@ -97,6 +97,8 @@ export async function runStages(
 	await Promise.all(Array.from({ length: lanes }, () => runAll(queue)));
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
 	const failed = [...logs].flatMap(([known, lines]) => (outcomes[known]?.ok ? [] : failedTests(lines)));
+	const slow = [...logs].flatMap(([known, lines]) => slowTests(known, lines));
+	if (slow.length > 0) console.log(`\n${slow.join('\n')}`);
 	logs.set('total', [...logs.values()].flat());
 	const table = Object.entries({ ...outcomes, total }).map(([known, outcome]) =>
 		row(known, outcome, logs.get(known) ?? []),

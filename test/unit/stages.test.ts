@@ -92,6 +92,12 @@ test('a quiet run prints only the log of a failed stage, and ends with each fail
 	assert.doesNotMatch(stdout, /another|chatter/);
 });
 
+test('a run lists its slow tests, the slowest first', () => {
+	const options = ['✔ quick (900.1ms)', '✔ long (12000.5ms)', '  ✔ a subtest (29000ms)', '✔ longer (30000ms)'];
+	const { stdout } = runTable({ a: { command: "printf '%s\\n'", options } }, []);
+	assert.match(stdout, /\n\nslow +30 s {2}a +longer\nslow +12 s {2}a +long\n\n/);
+});
+
 test('a named stage runs alone, and gets its arguments unchanged before its files', () => {
 	const { status, stdout, lastLine } = runSample('passing', '--name', 'a $b');
 	assert.equal(stdout.split('\n')[0], '[--name][a $b][test/*.ts]');
