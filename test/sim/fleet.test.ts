@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fleetPlan, runFleet } from './fleet.ts';
+import { LONG } from './sweep.ts';
 
 const EPOCH_MS = 3_750;
 const TROUBLED = 1000;
@@ -48,7 +49,7 @@ test('a later backlog does not make another miner skip the sectors of a restarti
 	assert.ok(proven > 0);
 });
 
-test('a flood of requests for one miner costs no other miner a partition', () => {
+test('a flood of requests for one miner costs no other miner a partition', LONG, () => {
 	const caller = (mode) => ({ mode: { mode }, node: 0, supplied: false, regroups: true, lost: [] });
 	const plan = fleetPlan({
 		...FLEET,
@@ -68,7 +69,7 @@ test('an empty sender stops only its own miner', () => {
 	assert.equal(provenWith({ faults: [{ kind: 'empty-sender', miner: 0, at: 0, until: NEVER }] }), 0);
 });
 
-test('a miner that has lost all its sectors does not occupy the provers', () => {
+test('a miner that has lost all its sectors does not occupy the provers', LONG, () => {
 	const faults = [{ kind: 'lost-sectors', miner: 0, at: 0, nodes: [1, 2] }];
 	assert.equal(provenWith({ due: [30, 2, 1, 2, 1], faults }), 0);
 });

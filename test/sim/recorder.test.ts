@@ -18,6 +18,7 @@ import { systemClock } from '../support/system-clock.ts';
 import { FAULT_CLASSES } from './faults.ts';
 import type { SimNode } from './node.ts';
 import { drawPlan } from './plan.ts';
+import { sweep } from './sweep.ts';
 import { World } from './world.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-sim-recorder-'));
@@ -82,10 +83,10 @@ class Recorders {
 
 type State = ReturnType<typeof decodeSnapshot>;
 
-for (const [seed, fromMs] of [
-	[3, 0],
+for (const [seed, fromMs] of sweep(1, [
 	[8, 60_000],
-] as const) {
+	[3, 0],
+] as const)) {
 	test(`every run of every machine replays exactly, recorded from ${fromMs} ms on`, async () => {
 		const folders = await new Recorders(seed, { fromMs }).run();
 		assert.equal(metrics.total('poster_recorder_failed_total'), 0);

@@ -1,7 +1,10 @@
-/**
- * A sweep tests one rule with many cases, and each case costs seconds. `npm test` runs only the first `sampleSize`
- * cases, and `npm run gate -- sweeps` runs them all. A case that a mutant names must be in the sample.
- */
+/** Selects what only `npm run gate -- sweeps` runs. A case or test that a mutant names must stay in `npm test`. */
+const IS_FULL = process.env['FULL_SWEEPS'] === '1';
+
+/** A sweep tests one rule with many cases, and each case costs seconds. `npm test` runs the first `sampleSize` cases. */
 export function sweep<Case>(sampleSize: number, cases: readonly Case[]): readonly Case[] {
-	return process.env['FULL_SWEEPS'] === '1' ? cases : cases.slice(0, sampleSize);
+	return IS_FULL ? cases : cases.slice(0, sampleSize);
 }
+
+/** The options of a long test whose file keeps other tests of its subject. `npm test` reports it as skipped. */
+export const LONG = { skip: !IS_FULL && 'runs in `npm run gate -- sweeps`' };

@@ -1,6 +1,7 @@
 /** Advice that the simulated operator does not draw. Each test follows it to its last epoch, and looks at the chain. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { World } from '../whole/world.ts';
@@ -49,7 +50,7 @@ test('a Curio machine that only serves sectors is back before the others read th
 	await assertNothingLost(world);
 });
 
-test('the only full node of an active mesh is back in time for the proofs', async () => {
+test('the only full node of an active mesh is back in time for the proofs', LONG, async () => {
 	using world = await start('active', { caller: 'lotus' }, { ...ONE, proveMs: 10 * EPOCH_MS });
 	const [fullNode] = world.chain.fullNodes;
 	assert.deepEqual(await takeDown(world, `--full-node ${fullNode.host}`, fullNode), ['no-chain', 'no-submitter']);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { beaconEntry, digestOf, draw, drawTag } from '../../../src/devnet/chain/randomness.ts';
 import { withoutSender } from '../../../src/domain/roster.ts';
 import { blockTrendOf } from '../../../src/node/operations/dashboard/block-trend.ts';
+import { LONG } from '../sweep.ts';
 import { commROf, WINNING_TYPE } from '../whole/fakes/disk.ts';
 import { type Layout, type MachineLayout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
@@ -87,7 +88,7 @@ test('two chain nodes count each block once, and notify a stopped mining loop on
 	assert.deepEqual(sent(world), ['firing blocks-missing', 'resolved blocks-missing']);
 });
 
-test('restarts neither hide a stop nor repeat its notification', async () => {
+test('restarts neither hide a stop nor repeat its notification', LONG, async () => {
 	using world = await start([1]);
 	for (const _ of range(5)) {
 		await world.epochs(30);
@@ -96,21 +97,25 @@ test('restarts neither hide a stop nor repeat its notification', async () => {
 	assert.deepEqual(sent(world), ['firing blocks-missing']);
 });
 
-test('a Curio that stops mining for miners of different sizes causes one notification and one resolve', async () => {
-	// A smaller miner wins less often, so their alarms are due after about 60, 100, 135 and 195 epochs.
-	using world = await start([120, 4, 3, 2]);
-	await world.until(
-		'three miners are missed',
-		async () => (await incidents(world, 'blocks-missing')).length === 3,
-		170,
-	);
-	await world.epochs(15);
-	await mine(world, NOTICE_EPOCHS, MINER, 'f01001', 'f01002');
-	assert.deepEqual(sent(world), ['firing blocks-missing', 'resolved blocks-missing']);
-	assert.match(world.notifications[0].fix, /EnableWinningPost/);
-});
+test(
+	'a Curio that stops mining for miners of different sizes causes one notification and one resolve',
+	LONG,
+	async () => {
+		// A smaller miner wins less often, so their alarms are due after about 60, 100, 135 and 195 epochs.
+		using world = await start([120, 4, 3, 2]);
+		await world.until(
+			'three miners are missed',
+			async () => (await incidents(world, 'blocks-missing')).length === 3,
+			170,
+		);
+		await world.epochs(15);
+		await mine(world, NOTICE_EPOCHS, MINER, 'f01001', 'f01002');
+		assert.deepEqual(sent(world), ['firing blocks-missing', 'resolved blocks-missing']);
+		assert.match(world.notifications[0].fix, /EnableWinningPost/);
+	},
+);
 
-test('a miner that stops later has its own notification', async () => {
+test('a miner that stops later has its own notification', LONG, async () => {
 	using world = await start([1, 1], { caller: 'lotus' });
 	await mine(world, NOTICE_EPOCHS, MINER);
 	await world.epochs(NOTICE_EPOCHS);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { commandsIn } from '../../support/advice.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, incidentsOf, TIMING, untilLanded } from './deadline-steps.ts';
@@ -49,14 +50,14 @@ test('an edit warns of what the mesh would lack, and its undo restores the mesh'
 	await world.untilHealthy();
 	const content = async () => ({ ...(await op.get('/roster')).roster, version: 0, modes: await op.get('/modes') });
 	const before = await content();
-	for (const [edit, warning] of [
+	for (const [edit, warning] of sweep(2, [
 		['remove chain', /no chain node for f01000 and f01001.*no submitter.*notifies nobody/s],
 		['set chain --roles chain', /no submitter/],
 		['set chain --miners f01000', /no chain node for f01001\./],
 		['set gpu --slots 0 --name other', /no prover/],
 		['set gpu --roles prover', /only gpu holds 50 sectors of f01000/],
 		['miner remove f01001', /no longer proves or watches f01001/],
-	] as const) {
+	] as const)) {
 		await t.test(edit, async () => {
 			const text = await run(op, `roster ${edit}`);
 			await world.epochs(5);
@@ -84,7 +85,7 @@ test('an edit warns of what the mesh would lack, and its undo restores the mesh'
 	await assertProves(world);
 });
 
-test('the fixes of several alarms about one member do not undo each other', async () => {
+test('the fixes of several alarms about one member do not undo each other', LONG, async () => {
 	using world = await World.start(LAYOUT);
 	const [op] = world.machines;
 	await world.untilHealthy();

@@ -1,7 +1,7 @@
 /** The operator takes a part down and brings it back exactly as printed. Nothing may be lost, and nothing may page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { World } from '../whole/world.ts';
@@ -108,7 +108,7 @@ test('standby covers no downtime of the miner software while its sender cannot p
 	assert.equal((await endedBy())?.deadline, 2);
 });
 
-test('lost sectors leave more time only if the miner software cannot run without their machine', async () => {
+test('lost sectors leave more time only if the miner software cannot run without their machine', LONG, async () => {
 	const host: MachineLayout = { ...STORE, name: 'host', disks: { '/b': { 1000: [2] } }, runs: ['miner-software'] };
 	const other: MachineLayout = { ...STORE, name: 'other', disks: { '/c': { 1000: [4] } } };
 	using world = await start('shadow', [ONE, host, other], 'lotus');

@@ -1,7 +1,7 @@
 /** The ordinary troubles of a GPU, judged by what the operator is told and by what lands on chain. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { Cards } from '../whole/fakes/cards.ts';
 import { CALLER_KINDS, type Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
@@ -191,7 +191,7 @@ test('a card whose kernels fail for no visible reason pages once, and is tried u
 	await untilLanded(world, [1000], DUE, world.chain.height + 10);
 });
 
-test('lotus-miner uses its own prover while the kernels fail', async () => {
+test('lotus-miner uses its own prover while the kernels fail', LONG, async () => {
 	using world = await start([0], { caller: 'lotus', epochMs: 30_000 });
 	world.cards.kernelError = 'no kernel image is available for execution on the device';
 	await world.skipTo(open);

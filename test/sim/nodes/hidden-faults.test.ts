@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import type { MachineLayout } from '../whole/layout.ts';
 import { webhookOf } from '../whole/receivers.ts';
 import { World } from '../whole/world.ts';
@@ -42,30 +43,34 @@ for (const [times, isPaged] of [
 	});
 }
 
-test('a prover that is three times slower is named while a second one can still save three partitions', async () => {
-	const proveMs = 6 * 60_000;
-	const sectors = [1, 2, 3, 4, 5, 6];
-	const miners = [{ id: 1000, partitionSectors: 2, deadlines: { 2: sectors } }];
-	const machines = [
-		{ ...ALONE, slots: 1, disks: { '/a': { 1000: sectors } } },
-		{ ...PROVER, slots: 1 },
-	];
-	using world = await World.create(
-		layoutOf(machines, { epochMs: 30_000, proveMs, startEpoch: challenge - 25, miners }),
-	);
-	await world.machine('one').start();
-	await world.runTo(challenge - 1);
-	const before = pages(world).length;
-	assert.deepEqual(await statesOf(world), ['safe']);
-	world.machine('one').hardware.proveMs = 3 * proveMs;
-	const { text } = await world.until('a page', () => pages(world)[before], 20);
-	assert.match(text, /Start another prover.*A proof on one needs 18/s);
-	// The operator needs ten minutes.
-	await world.epochs(20);
-	await world.machine(PROVER.name).start();
-	await world.until('it lands', () => world.chain.hasLanded(1000, 2), close - world.chain.height);
-	assert.equal(pages(world).filter(({ code }) => code === 'slot-fails').length, 1);
-});
+test(
+	'a prover that is three times slower is named while a second one can still save three partitions',
+	LONG,
+	async () => {
+		const proveMs = 6 * 60_000;
+		const sectors = [1, 2, 3, 4, 5, 6];
+		const miners = [{ id: 1000, partitionSectors: 2, deadlines: { 2: sectors } }];
+		const machines = [
+			{ ...ALONE, slots: 1, disks: { '/a': { 1000: sectors } } },
+			{ ...PROVER, slots: 1 },
+		];
+		using world = await World.create(
+			layoutOf(machines, { epochMs: 30_000, proveMs, startEpoch: challenge - 25, miners }),
+		);
+		await world.machine('one').start();
+		await world.runTo(challenge - 1);
+		const before = pages(world).length;
+		assert.deepEqual(await statesOf(world), ['safe']);
+		world.machine('one').hardware.proveMs = 3 * proveMs;
+		const { text } = await world.until('a page', () => pages(world)[before], 20);
+		assert.match(text, /Start another prover.*A proof on one needs 18/s);
+		// The operator needs ten minutes.
+		await world.epochs(20);
+		await world.machine(PROVER.name).start();
+		await world.until('it lands', () => world.chain.hasLanded(1000, 2), close - world.chain.height);
+		assert.equal(pages(world).filter(({ code }) => code === 'slot-fails').length, 1);
+	},
+);
 
 const ATTACHED: MachineLayout = { ...ALONE, roles: ['chain', 'storage', 'prover'], hasAdapter: true };
 const LOTUS = {
@@ -74,26 +79,30 @@ const LOTUS = {
 	miners: [{ id: 1000, mode: 'watch', deadlines: { 9: [1, 2, 3, 4] } }],
 } as const;
 
-test("a prover that is too slow for lotus-miner's three partitions is named, and gets no further deadline", async () => {
-	const proveMs = 6 * 60_000;
-	const sectors = [1, 2, 3, 4, 5, 6];
-	const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { 2: sectors } }];
-	const machine = { ...ATTACHED, slots: 1, disks: { '/a': { 1000: sectors } } };
-	using world = await World.create(
-		layoutOf([machine], { caller: 'lotus', epochMs: 30_000, proveMs, startEpoch: challenge - 18, miners }),
-	);
-	await world.machine('one').start();
-	await world.runTo(challenge - 1);
-	world.machine('one').hardware.proveMs = 3 * proveMs;
-	await world.until(
-		'it is named',
-		() => world.notifications.some(({ text }) => /A proof on one needs 18/.test(text)),
-		25,
-	);
-	await world.runTo(challenge + 62);
-	assert.ok(world.chain.hasLanded(1000, 2));
-	assert.ok(!world.callers[0].server.worker('window'), 'an equally slow sample does not bring the worker back');
-});
+test(
+	"a prover that is too slow for lotus-miner's three partitions is named, and gets no further deadline",
+	LONG,
+	async () => {
+		const proveMs = 6 * 60_000;
+		const sectors = [1, 2, 3, 4, 5, 6];
+		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { 2: sectors } }];
+		const machine = { ...ATTACHED, slots: 1, disks: { '/a': { 1000: sectors } } };
+		using world = await World.create(
+			layoutOf([machine], { caller: 'lotus', epochMs: 30_000, proveMs, startEpoch: challenge - 18, miners }),
+		);
+		await world.machine('one').start();
+		await world.runTo(challenge - 1);
+		world.machine('one').hardware.proveMs = 3 * proveMs;
+		await world.until(
+			'it is named',
+			() => world.notifications.some(({ text }) => /A proof on one needs 18/.test(text)),
+			25,
+		);
+		await world.runTo(challenge + 62);
+		assert.ok(world.chain.hasLanded(1000, 2));
+		assert.ok(!world.callers[0].server.worker('window'), 'an equally slow sample does not bring the worker back');
+	},
+);
 
 test("lotus-miner's dead daemon pages, although the mesh's full node works", async (t) => {
 	using world = await startHealthy([ATTACHED], LOTUS);

@@ -1,7 +1,7 @@
 /** A fault that the operator already knows of can last for days, and must not keep paging. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { FAULTS } from '../whole/faults/index.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { commit, deleteFiles, loseForGood, markFaulty, store } from '../whole/sectors.ts';
@@ -95,29 +95,33 @@ test('a held proof that then does not land pages before the close', async () => 
 	assert.partialDeepStrictEqual(incidents, [{ code: 'deadline-at-risk', severity: 'critical' }]);
 });
 
-test('a submitter without its full node stops reporting a held proof once lotus-miner has landed one', async () => {
-	const disks = { '/a': { 1000: [0, 1] } };
-	using world = await World.start({
-		machines: [
-			{ name: 'blind', roles: ['chain', 'submitter'], receivers: ['ops'] },
-			{ name: 'main', roles: ['chain', 'submitter', 'storage', 'prover'], disks, hasAdapter: true },
-		],
-		miners: [{ id: 1000, mode: 'standby', deadlines: { 1: [0, 1] } }],
-		caller: 'lotus',
-		startEpoch: DAY + 15,
-		epochMs: 6_000,
-	});
-	await world.untilHealthy();
-	deleteFiles(world, 1000, [1]);
-	await FAULTS['full-node-firewall'].inject(world, 'blind');
-	await world.until('the proof lands', () => world.chain.hasLanded(1000, 1));
-	assert.ok(world.logs.some(({ source, facts }) => source === 'blind' && facts.alarm === 'proof-held'));
-	await world.epochs(10);
-	const { incidents } = await world.machine('blind').get('/alerts');
-	assert.doesNotMatch(JSON.stringify(incidents), /proof-held/);
-});
+test(
+	'a submitter without its full node stops reporting a held proof once lotus-miner has landed one',
+	LONG,
+	async () => {
+		const disks = { '/a': { 1000: [0, 1] } };
+		using world = await World.start({
+			machines: [
+				{ name: 'blind', roles: ['chain', 'submitter'], receivers: ['ops'] },
+				{ name: 'main', roles: ['chain', 'submitter', 'storage', 'prover'], disks, hasAdapter: true },
+			],
+			miners: [{ id: 1000, mode: 'standby', deadlines: { 1: [0, 1] } }],
+			caller: 'lotus',
+			startEpoch: DAY + 15,
+			epochMs: 6_000,
+		});
+		await world.untilHealthy();
+		deleteFiles(world, 1000, [1]);
+		await FAULTS['full-node-firewall'].inject(world, 'blind');
+		await world.until('the proof lands', () => world.chain.hasLanded(1000, 1));
+		assert.ok(world.logs.some(({ source, facts }) => source === 'blind' && facts.alarm === 'proof-held'));
+		await world.epochs(10);
+		const { incidents } = await world.machine('blind').get('/alerts');
+		assert.doesNotMatch(JSON.stringify(incidents), /proof-held/);
+	},
+);
 
-test('three sectors that are lost for good send one warning a day after their acks have run out', async () => {
+test('three sectors that are lost for good send one warning a day after their acks have run out', LONG, async () => {
 	const layout = provider({ miners: 3, due: [47], per: 8 });
 	for (const miner of layout.miners) miner.periodOffset = 0;
 	using world = await start(layout);
@@ -145,7 +149,7 @@ test('three sectors that are lost for good send one warning a day after their ac
 	assert.match(page.text, /^\[critical\] Sectors are faulty: f01001\n/);
 });
 
-test('files that are ten minutes late page nobody, and missing ones page with 20 minutes left', async () => {
+test('files that are ten minutes late page nobody, and missing ones page with 20 minutes left', LONG, async () => {
 	using world = await start(provider({ due: [6, 30], per: 8 }));
 	for (const number of range(6, 100)) {
 		commit(world, 1000, number, 6);

@@ -1,7 +1,7 @@
 /** A mesh without an adapter knows the miner software from its record, and notices within ten minutes that it has stopped. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { CallerKind, Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import type { Notification } from '../whole/receivers.ts';
@@ -111,7 +111,7 @@ test("a failed probe only warns while another member's passes, and the verdict i
 	await world.until('unknown', async () => /No member checks lotus-miner/.test((await world.verdicts())[0].reason), 30);
 });
 
-test('forty lotus-miners that lose their one daemon page once', async () => {
+test('forty lotus-miners that lose their one daemon page once', LONG, async () => {
 	const ids = Array.from({ length: 40 }, (_, index) => 1000 + index);
 	const miners = ids.map((id) => ({ id, mode: 'shadow' as const, deadlines: { [DUE]: SECTORS } }));
 	const machines = [{ ...WATCHER, disks: complete('one', ids).disks }];

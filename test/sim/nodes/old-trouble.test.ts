@@ -1,7 +1,7 @@
 /** A long-standing fault must not hide a new one, and what is harmless must not page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { range } from '../whole/layout.ts';
 import { FIL } from '../whole/programs/daemon.ts';
 import { commit, loseForGood, markFaulty, store } from '../whole/sectors.ts';
@@ -76,7 +76,7 @@ for (const [what, caller, fault, about] of sweep(1, [
 	});
 }
 
-test('a dead server does not hide that the mining loop has stopped', async () => {
+test('a dead server does not hide that the mining loop has stopped', LONG, async () => {
 	using world = await startProvider({ caller: 'lotus', due: [20, 30] });
 	world.chain.parts.node.chain.networkPowerFactor = 1n;
 	await world.machine('chain-1').restart();
@@ -168,7 +168,7 @@ test('while a server is dead, a lost sector gets its own figures, and an ack of 
 	assert.deepEqual((await ack({ forMs: 60_000 })).sort(), ['member-down', 'sectors-at-risk']);
 });
 
-test('a miner whose Curio sends nothing stays at risk after its miss is acknowledged', async () => {
+test('a miner whose Curio sends nothing stays at risk after its miss is acknowledged', LONG, async () => {
 	using world = await startProvider({ caller: 'curio', due: [1, 2] });
 	await inject(world, 'caller-sends-nothing f01000');
 	await world.skipTo(world.chain.deadline(1000, 1).open - 2);
@@ -178,13 +178,13 @@ test('a miner whose Curio sends nothing stays at risk after its miss is acknowle
 	assert.ok((await world.verdicts()).every(({ state }) => state === 'at-risk'));
 });
 
-test('a prover that keeps crashing is named within 60 epochs', async () => {
+test('a prover that keeps crashing is named within 60 epochs', LONG, async () => {
 	using world = await startProvider({ epochMs: 30_000 });
 	await inject(world, 'prover-crash-loop prover-1');
 	await expectPage(world, /prover-1/, 60);
 });
 
-test('a mount that flaps keeps its ack', async () => {
+test('a mount that flaps keeps its ack', LONG, async () => {
 	using world = await startProvider({ due: [20, 30], per: 8, epochMs: 30_000 });
 	for (const round of range(6)) {
 		const repair = await inject(world, 'mount-stale /mnt/d0');

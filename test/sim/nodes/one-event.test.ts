@@ -1,7 +1,7 @@
 /** What the operator is sent when one event has many effects, or none that matter. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { commROf, WINNING_TYPE } from '../whole/fakes/disk.ts';
 import { RECEIVER_HOST } from '../whole/receivers.ts';
 import { World } from '../whole/world.ts';
@@ -41,7 +41,7 @@ test('a lost rack causes one notification, with its site, its members and all th
 	await expectNone(world);
 });
 
-test('a lost rack is resolved only when its last member is back, in any order', async () => {
+test('a lost rack is resolved only when its last member is back, in any order', LONG, async () => {
 	const names = ['s0', 's1', 's2'];
 	const ids = [1000, 1001, 1002];
 	for (const order of [names, names.toReversed()]) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import { FIL } from '../whole/programs/daemon.ts';
@@ -59,7 +59,7 @@ test('the death of a Curio machine that alone serves sectors pages, and its star
 	assert.deepEqual(await faultsAfterDeadline(world), []);
 });
 
-test('that page outlasts a restart of the node, and Curio loses the sectors that it counted', async () => {
+test('that page outlasts a restart of the node, and Curio loses the sectors that it counted', LONG, async () => {
 	using world = await besideCurio('shadow');
 	curioOf(world).machines[1].kill();
 	await expectNext(world, 'critical miner-software-down');
@@ -158,7 +158,7 @@ async function setBalances({ chain }: World, atto: bigint): Promise<void> {
 		await chain.call('Devnet.SetBalance', address, `${atto}`);
 }
 
-test('funds that arrive while Curio still proves send no second page', async () => {
+test('funds that arrive while Curio still proves send no second page', LONG, async () => {
 	const miners = [{ id: 1000, mode: 'watch' as const, deadlines: { 1: [1, 2], 2: [3, 4] } }];
 	using world = await start('watch', { caller: 'curio', miners, startEpoch: epochsOf(1).open - 5, proveMs: 100_000 });
 	await world.runTo(DEADLINE.open - 15);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { daemonRepoOf } from '../whole/command.ts';
 import type { Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
@@ -140,7 +140,7 @@ test('one command rescues two miners in the open deadline, and the printed way b
 	);
 });
 
-test('with a prepared sender, the rescue borrows no key, and watch mode keeps the sender', async () => {
+test('with a prepared sender, the rescue borrows no key, and watch mode keeps the sender', LONG, async () => {
 	using world = await attached({ roles: ['chain', 'submitter'], mode: 'standby' });
 	await run(world, ['mode', 'watch']);
 	world.callers[0].kill();

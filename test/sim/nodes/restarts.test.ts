@@ -1,21 +1,26 @@
 /** A restart pages only if time is short. An alarm that vanishes in a restart does not count as repaired. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import { CHAIN, DUE, expectNext, expectNone, inject, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
 
 const MESH = [CHAIN, storage('disks'), PROVER];
 const SLOW = { epochMs: 15_000 };
 
-test('the restart of the only storage node, prover or full node sends nothing while the deadline is far', async () => {
-	using world = await startHealthy(MESH, SLOW);
-	for (const fault of ['storage-killed disks', 'prover-killed prover', 'full-node-killed lotus-1']) {
-		const repair = await inject(world, fault);
-		await expectNone(world, 8);
-		assert.deepEqual(await statesOf(world), ['at-risk'], fault);
-		await repair();
-		await expectNone(world, 8);
-	}
-});
+test(
+	'the restart of the only storage node, prover or full node sends nothing while the deadline is far',
+	LONG,
+	async () => {
+		using world = await startHealthy(MESH, SLOW);
+		for (const fault of ['storage-killed disks', 'prover-killed prover', 'full-node-killed lotus-1']) {
+			const repair = await inject(world, fault);
+			await expectNone(world, 8);
+			assert.deepEqual(await statesOf(world), ['at-risk'], fault);
+			await repair();
+			await expectNone(world, 8);
+		}
+	},
+);
 
 test('the page for a dead prover does not wait if a deadline is near or member_down_ms has passed', async () => {
 	for (const isNear of [true, false]) {

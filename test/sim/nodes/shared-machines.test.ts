@@ -1,7 +1,7 @@
 /** What is lost with a machine whose disks other members read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { MachineLayout } from '../whole/layout.ts';
 import type { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, expectNone, SECTORS, startHealthy, statesOf } from './monitored.ts';
@@ -47,7 +47,7 @@ for (const [name, view] of sweep(1, Object.entries(VIEWS))) {
 	});
 }
 
-test('a lost disk pages for its own machine, although proxy storage still lists its sectors', async () => {
+test('a lost disk pages for its own machine, although proxy storage still lists its sectors', LONG, async () => {
 	using world = await start({ hasProxy: true });
 	const [disk] = world.machine('server').disks;
 	disk.outage = 'unmounted';

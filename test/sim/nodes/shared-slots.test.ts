@@ -1,6 +1,7 @@
 /** Several miners compete for slots whose proofs take minutes. The chain shows whether the mesh judged its load well. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import { type MinerLayout, range, sectorsOf } from '../whole/layout.ts';
 import { CHALLENGE, DUE } from '../whole/plan.ts';
 import { World } from '../whole/world.ts';
@@ -41,7 +42,7 @@ test('three staggered miners that just fit into one slot all land, without a pag
 	await expectNone(world, 1);
 });
 
-test('a proof that was on schedule pages before the safety margin if it takes too long', async () => {
+test('a proof that was on schedule pages before the safety margin if it takes too long', LONG, async () => {
 	using world = await threeStaggeredMiners();
 	const { close } = world.chain.deadline(1002, DUE);
 	await world.runTo(close - 28);
@@ -51,7 +52,7 @@ test('a proof that was on schedule pages before the safety margin if it takes to
 	assert.partialDeepStrictEqual(incidents, [{ severity: 'critical', miners: ['f01002'] }]);
 });
 
-test('when two attached miners no longer fit into the slots, one goes back to Lotus in time', async () => {
+test('when two attached miners no longer fit into the slots, one goes back to Lotus in time', LONG, async () => {
 	const miners = [1000, 1001].map((id) => minerOf(id, 3, { mode: 'watch' }));
 	const machines = [
 		{ name: 'one', roles: ['chain', 'storage', 'prover'], disks: disksOf(miners), hasAdapter: true },

@@ -1,7 +1,7 @@
 /** Standby beside miner software with its default settings. The chain's faults show what was lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, incidentsOf, metricOf, TIMING } from './deadline-steps.ts';
@@ -76,7 +76,7 @@ test('beside a dead program, waiting proofs land before the last epochs', async 
 	assert.deepEqual(postedOf(world), [0, 1]);
 });
 
-test('a dead program that is restarted late still lands its whole batch', async () => {
+test('a dead program that is restarted late still lands its whole batch', LONG, async () => {
 	using world = await standBy('lotus', 3, [4, 5], 6);
 	await world.runTo(challenge);
 	world.callers[0].kill();
@@ -98,7 +98,7 @@ test('beside a dead program, `maintenance` keeps the submitter until the epoch o
 	assert.deepEqual(postedOf(world), [0]);
 });
 
-test('a held proof is sent at the epoch that its alarm and its claim name', async () => {
+test('a held proof is sent at the epoch that its alarm and its claim name', LONG, async () => {
 	using world = await standBy('lotus', 2, [3], 99);
 	const node = world.machine('one');
 	await world.runTo(close - 22);
@@ -112,7 +112,7 @@ test('a held proof is sent at the epoch that its alarm and its claim name', asyn
 	assert.equal(await metricOf(node, 'poster_decisions_total', /decision="sign"/), 2);
 });
 
-test('giving up the sectors that the mesh cannot read ends the wait of their neighbours', async () => {
+test('giving up the sectors that the mesh cannot read ends the wait of their neighbours', LONG, async () => {
 	using world = await standBy('lotus', 3, [3, 4, 5], 99);
 	await world.runTo(close - 17);
 	assert.deepEqual(postedOf(world), []);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { Queries } from '../../../src/node/base/messaging/queries.ts';
 import { Tasks } from '../../../src/node/base/runtime/tasks.ts';
 import { MINER } from '../../../src/node/monitoring/observations/sectors/wire.ts';
+import { LONG } from '../sweep.ts';
 import { DUE, largeLayout, loseServer, withOldServer } from '../whole/large-mesh.ts';
 import { deleteFiles } from '../whole/sectors.ts';
 import { World } from '../whole/world.ts';
@@ -48,7 +49,7 @@ test('faulty sectors and a dead server add no monitoring passes to a small mesh'
 	await assertFaultsAddNoPasses(world);
 });
 
-test('a large mesh with long-standing faults', async (t) => {
+test('a large mesh with long-standing faults', LONG, async (t) => {
 	using world = await start(31);
 
 	await t.test('makes no more monitoring passes than a healthy one', () => assertFaultsAddNoPasses(world));
