@@ -36,12 +36,14 @@ export function ensureNative(): Promise<string> {
 }
 
 /**
- * Returns the directory of 2 KiB test parameters. WinningPoSt uses a separate one, which takes a minute to generate.
+ * Returns the directory of 2 KiB test parameters. WinningPoSt uses a separate one from the fast setup, because the
+ * library's takes a minute.
  */
 export async function ensureParams(kind: 'window' | 'both' = 'window'): Promise<string> {
 	// The worker skips existing files and serializes concurrent runs.
-	const dir = join(await cacheDir(), kind === 'window' ? 'params' : 'params-both');
-	await run(await ensureNative(), ['params', 'generate-test', '--dir', dir, '--kind', kind]);
+	const dir = join(await cacheDir(), kind === 'window' ? 'params' : 'params-both-fast');
+	const setup = kind === 'window' ? [] : ['--fast'];
+	await run(await ensureNative(), ['params', 'generate-test', '--dir', dir, '--kind', kind, ...setup]);
 	return dir;
 }
 
