@@ -10,7 +10,7 @@ use post_prover::{Arithmetic, Circuit, Memory, Options, Padding, Prover, Randomi
 
 /// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
-    let proof = same_proof(sample, &sample.parameters());
+    let proof = same_proof(sample, &sample.fast_parameters());
     assert!(sample.verifies(&proof));
 }
 
@@ -70,7 +70,7 @@ fn base_trees() {
 #[test]
 fn every_arithmetic_makes_the_same_proof_also_with_padding() {
     let sample = window(3, 2, shape(1, false, false), 1);
-    let path = sample.parameters();
+    let path = sample.fast_parameters();
     let expected = sample.stock(&mapped(path.clone()), comparable().s);
     for arithmetic in Arithmetic::testable() {
         let options = Options {
@@ -87,7 +87,7 @@ fn every_arithmetic_makes_the_same_proof_also_with_padding() {
 #[test]
 fn blst_repeats_the_wrong_sums_of_a_gpu() {
     let sample = window(3, 2, shape(1, false, false), 1);
-    let path = sample.parameters();
+    let path = sample.fast_parameters();
     let proof = prove_on_faulty(&sample, &path, &comparable()).unwrap();
     assert_eq!(proof.bytes[..], sample.stock(&mapped(path), comparable().s));
     let fault = proof.fault.unwrap();
@@ -100,13 +100,18 @@ fn blst_repeats_the_wrong_sums_of_a_gpu() {
 #[test]
 fn rerandomized_proofs_verify_and_share_no_point() {
     let sample = window(2, 2, shape(2, false, false), 2);
-    let prover = Prover::open(&sample.parameters(), sample.circuit, Options::default()).unwrap();
+    let prover = Prover::open(
+        &sample.fast_parameters(),
+        sample.circuit,
+        Options::default(),
+    )
+    .unwrap();
     let [first, second] = [Randomisers::random(), Randomisers::random()].map(|randomisers| {
         let proof = sample.prove(&prover, &randomisers).unwrap();
         assert!(sample.verifies(&proof));
         let (on_kernels, _) = prove_on_reference(
             &sample,
-            &sample.parameters(),
+            &sample.fast_parameters(),
             true,
             Padding::Merge,
             &randomisers,
@@ -168,7 +173,7 @@ fn winning_merges_the_hashes_that_its_blocks_share() {
     let [one_tree, five_trees] = samples.map(|sample| {
         prove_on_reference(
             &sample,
-            &sample.parameters(),
+            &sample.fast_parameters(),
             true,
             Padding::Merge,
             &comparable(),

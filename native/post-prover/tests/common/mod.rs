@@ -4,13 +4,12 @@
 
 use std::collections::HashMap;
 use std::fs::{self, File};
-use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use bellperson::groth16::{
-    create_proof_batch, generate_random_parameters, prepare_verifying_key, verify_proof,
-    MappedParameters, Parameters as StockParameters, VerifyingKey,
+    create_proof_batch, prepare_verifying_key, verify_proof, MappedParameters,
+    Parameters as StockParameters, VerifyingKey,
 };
 use blstrs::{Bls12, Scalar};
 use ff::{Field, PrimeField};
@@ -25,11 +24,8 @@ use post_prover::{Block, Circuit, Padding, ProveError, Prover, Randomisers};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 use rayon::prelude::*;
-use storage_proofs_core::api_version::ApiVersion;
-use storage_proofs_core::compound_proof::CompoundProof;
 use storage_proofs_post::fallback::{
-    FallbackPoStCircuit, FallbackPoStCompound, PublicParams, PublicSector, Sector as CircuitSector,
-    SectorProof,
+    FallbackPoStCircuit, PublicSector, Sector as CircuitSector, SectorProof,
 };
 use test_setup::Setup;
 
@@ -170,23 +166,7 @@ impl Sample {
         )
     }
 
-    /// Path of the parameters, made at the first call.
-    pub fn parameters(&self) -> PathBuf {
-        let _alone = MAKING.lock();
-        let path = folder().join(self.key() + ".params");
-        if path.exists() {
-            return path;
-        }
-        let partial = folder().join(format!("{}.{}", self.key(), std::process::id()));
-        let mut writer = BufWriter::new(File::create(&partial).unwrap());
-        let parameters = with_tree(self.circuit.shape, Generate(self));
-        parameters.write(&mut writer).unwrap();
-        writer.flush().unwrap();
-        fs::rename(&partial, &path).unwrap();
-        path
-    }
-
-    /// Path of parameters from the fast test setup, made at the first call.
+    /// Path of parameters from the fast test setup, made at the first call. test_setup.rs compares it with bellperson's.
     pub fn fast_parameters(&self) -> PathBuf {
         let _alone = MAKING.lock();
         let path = folder().join(self.key() + "-setup.params");
@@ -223,7 +203,7 @@ impl Sample {
 
     /// Whether bellperson accepts the proof.
     pub fn verifies(&self, proof: &[u8]) -> bool {
-        self.verifies_with(&self.parameters(), proof)
+        self.verifies_with(&self.fast_parameters(), proof)
     }
 
     /// The same with the key in another parameter file.
@@ -258,23 +238,6 @@ fn with_tree<F: WithTree>(shape: Shape, f: F) -> F::Output {
         (true, false) => f.run::<SectorShapeSub8>(),
         (true, true) => f.run::<SectorShapeTop2>(),
         (false, true) => panic!("no such tree"),
-    }
-}
-
-struct Generate<'a>(&'a Sample);
-
-impl WithTree for Generate<'_> {
-    type Output = StockParameters<Bls12>;
-
-    fn run<Tree: 'static + MerkleTreeTrait<Hasher = PoseidonHasher>>(self) -> Self::Output {
-        let circuit = self.0.circuit;
-        let blank = FallbackPoStCompound::<Tree>::blank_circuit(&PublicParams {
-            sector_size: 32 * circuit.shape.leaves(),
-            challenge_count: circuit.challenges,
-            sector_count: circuit.blocks,
-            api_version: ApiVersion::V1_2_0,
-        });
-        generate_random_parameters(blank, &mut ChaCha20Rng::seed_from_u64(0)).unwrap()
     }
 }
 
