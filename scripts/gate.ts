@@ -27,12 +27,18 @@ const GPU_TOOLS: Need = {
 	what: 'the Debian packages g++, make, pocl-opencl-icd and ocl-icd-opencl-dev, and the nvcc of CUDA 12 in PATH (`micromamba create -p DIR -c conda-forge cuda-nvcc-impl=12.6` installs it in DIR/bin)',
 };
 
+const LOTUS: Need = {
+	probe: 'cd "$POSTER_TEST_LOTUS" && test -x lotus && test -x lotus-miner && test -x lotus-seed',
+	what: 'POSTER_TEST_LOTUS, set to a folder with a `2k` build of lotus, lotus-miner and lotus-seed',
+};
+
 const hasSweep = (file: string): boolean => readFileSync(file, 'utf8').includes('/sweep.ts');
 const SWEEPS = simulations(globSync(join(REPOSITORY, 'test/sim/**/*.test.ts')).filter(hasSweep));
 
 /** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
 	worker: WORKER,
+	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true },
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },

@@ -10,10 +10,9 @@ import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { startCurio } from '../support/fakes/curio/cluster.ts';
 import type { CurioMachine } from '../support/fakes/curio/machine.ts';
 import { freePort } from '../support/free-port.ts';
-import { blocksOf, commandsOf } from '../support/guides.ts';
+import { fromGuide, snippetOf } from '../support/guides.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { OperatorMachine } from '../support/operator-machine.ts';
-import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
 /** The deadline of each step. The empty deadlines between them leave time for the operator's commands. */
@@ -53,19 +52,6 @@ async function openSite(t: TestContext) {
 	const first = beside(curio.machines[0], 'first');
 	const second = beside(curio.machines[1], 'second');
 	return { bench, chain, curio, receiver, first, second };
-}
-
-/** The guide's first `poster-node` command that starts with these words. */
-function fromGuide(guide: string, words: string): string {
-	const command = commandsOf(page(`guides/${guide}`)).find((line) => line.startsWith(`poster-node ${words}`));
-	assert.ok(command, `${guide}.md has no \`${words}\``);
-	return command;
-}
-
-function snippetOf(guide: string, section: string): string {
-	const snippet = blocksOf(page(`guides/${guide}`), 'toml').find((block) => block.startsWith(section));
-	assert.ok(snippet, `${guide}.md has no ${section}`);
-	return snippet;
 }
 
 function notifications({ receiver }: Site) {

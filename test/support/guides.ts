@@ -81,3 +81,16 @@ export function applySnippet(config: string, snippet: string): string {
 	}
 	return result;
 }
+
+/** The guide's first `poster-node` command that starts with these words. */
+export function fromGuide(guide: string, words: string): string {
+	const command = commandsOf(page(`guides/${guide}`)).find((line) => line.startsWith(`poster-node ${words}`));
+	assert.ok(command, `${guide}.md has no \`${words}\``);
+	return command;
+}
+
+export function snippetOf(guide: string, section: string): string {
+	const snippet = blocksOf(page(`guides/${guide}`), 'toml').find((block) => block.startsWith(section));
+	assert.ok(snippet, `${guide}.md has no ${section}`);
+	return snippet;
+}

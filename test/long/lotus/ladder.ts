@@ -1,0 +1,265 @@
+/**
+ * The steps of the guides, from `evaluate` to the take-over. Each step ends when a deadline's proofs have landed, which
+ * leaves the next step about two minutes before the following challenge.
+ */
+import assert from 'node:assert/strict';
+import { copyFile, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../../support/free-port.ts';
+import { fromGuide, snippetOf } from '../../support/guides.ts';
+import { type Deadline, MINER } from './chain.ts';
+import {
+	beginMaintenance,
+	isPage,
+	landedBy,
+	nextDeadline,
+	nextToOpen,
+	notifications,
+	printed,
+	type,
+	untilSafe,
+	waitFor,
+} from './operator.ts';
+import { membersOf } from './rpc.ts';
+import type { Site } from './site.ts';
+
+/** What the operator carries from one step to a later one. */
+export interface Notes {
+	/** The command that `evaluate` printed. */
+	init: string;
+	/** The address from which lotus-miner sends. */
+	worker: string;
+	/** The address from which the mesh sends. */
+	sender: string;
+}
+
+export interface Step {
+	readonly name: string;
+	/** The alarms that may page. Any other page fails the step. */
+	readonly mayPage?: readonly string[];
+	/** Returns the deadline whose proofs it has seen land. */
+	run(site: Site, notes: Notes): Promise<Deadline>;
+}
+
+/** Standby sends from this many epochs before the close. */
+const STANDBY_EPOCHS = 20;
+const OUTAGE = ['miner-software-down', 'deadline-at-risk'];
+
+export const LADDER: readonly Step[] = [
+	{ name: 'evaluate', run: evaluate },
+	{ name: 'watch', run: watch },
+	{ name: 'shadow', run: shadow },
+	{ name: 'the death of lotus-miner, and the rescue', mayPage: OUTAGE, run: rescue },
+	{ name: 'the way back from the rescue', run: returnFromRescue },
+	{ name: 'a restart that uses the whole window of `maintenance`', mayPage: OUTAGE, run: restartInWindow },
+	{ name: 'standby beside a late batch', mayPage: [...OUTAGE, 'sectors-at-risk'], run: standByLateBatch },
+	{ name: 'standby without lotus-miner', mayPage: OUTAGE, run: standByAlone },
+	{ name: 'standby beside a healthy lotus-miner', run: standByIdle },
+	{ name: 'attach', run: attach },
+	{ name: 'take over', run: takeOver },
+];
+
+async function evaluate(site: Site, notes: Notes): Promise<Deadline> {
+	const { chain, programs } = site;
+	notes.worker = await chain.call('StateAccountKey', await chain.ownerOf(MINER), null);
+	const deadline = await chain.deadlineAfter(MINER, 0);
+	await landedBy(site, deadline, notes.worker);
+
+	// Only a private chain needs these two flags.
+	const parameters = site.hasTestParameters ? ` --test-parameters ${programs.parameters}` : '';
+	const command = `${fromGuide('evaluate', 'evaluate')} --epoch ${chain.epochMs}ms${parameters} --json`;
+	const { steps, next } = JSON.parse(await type(site, command));
+	assert.equal(steps.map(({ status }) => status).join(), 'passed,passed,passed,passed', JSON.stringify(steps));
+	notes.init = next;
+	return deadline;
+}
+
+async function watch(site: Site, notes: Notes): Promise<Deadline> {
+	const { operator, receiver } = site;
+	await type(site, `${notes.init} --name chain-1 --listen 127.0.0.1:${await freePort()}`);
+	await operator.restartService();
+	const alerts = snippetOf('watch', '[alerts]');
+	await operator.addToConfig(alerts.replaceAll(/^(\w+)( = \[?")[^"]+/gm, `$1$2${receiver.url}/$1`));
+	await type(site, fromGuide('watch', 'reload'));
+	await type(site, fromGuide('watch', 'alerts test'));
+	assert.notDeepEqual(notifications(site), []);
+	receiver.requests.length = 0;
+	await untilSafe(site, /lotus-miner/);
+	await type(site, fromGuide('watch', 'doctor'));
+	return provenByLotus(site, notes);
+}
+
+async function shadow(site: Site, notes: Notes): Promise<Deadline> {
+	const { operator } = site;
+	await operator.addToConfig(snippetOf('watch', '[prover]'));
+	await type(site, fromGuide('watch', 'params fetch'));
+	await type(site, fromGuide('watch', 'roster set'));
+	await operator.restartService();
+	await untilSafe(site, /can prove/);
+
+	const deadline = await provenByLotus(site, notes);
+	await waitFor(site, 'the history compares the proofs of all partitions', async () => {
+		const { rows } = await operator.json(fromGuide('watch', 'history'));
+		return rows.filter((row) => row.deadline === deadline.index && row.leadMs !== null).length === 3;
+	});
+	return deadline;
+}
+
+/** The operator does nothing until a page prints the command. */
+async function rescue(site: Site, notes: Notes): Promise<Deadline> {
+	const deadline = await nextDeadline(site);
+	await site.miner.kill();
+	const pages = () => notifications(site).filter(isPage);
+	await waitFor(site, 'a page', () => pages().length > 0);
+	assert.equal(pages()[0].code, 'miner-software-down');
+
+	const offer = /poster-node mode [^`\n]+/;
+	await waitFor(site, 'a page offers the rescue', () => offer.test(pages().at(-1).text));
+	await type(site, printed(pages().at(-1).text, offer));
+	await landedBy(site, deadline, notes.worker);
+	return deadline;
+}
+
+async function returnFromRescue(site: Site, notes: Notes): Promise<Deadline> {
+	await site.miner.start();
+	await type(site, fromGuide('stand-by', 'mode f01000 standby'));
+	const deadline = await provenByLotus(site, notes);
+	await type(site, fromGuide('stand-by', 'mode f01000 shadow'));
+	await untilSafe(site);
+	return deadline;
+}
+
+/** In shadow mode only lotus-miner can save the deadline, so the window's end is put to the test. */
+async function restartInWindow(site: Site, notes: Notes): Promise<Deadline> {
+	const { miner } = site;
+	const deadline = await nextDeadline(site);
+	const backByMs = await beginMaintenance(site, deadline);
+	assert.notEqual(backByMs, null, 'the next deadline needs lotus-miner');
+	await miner.stop();
+	await sleep(backByMs - miner.startMs - Date.now());
+	await miner.start();
+	await landedBy(site, deadline, notes.worker);
+	return deadline;
+}
+
+/** Does the steps that `senders` prints. Returns the sender. */
+async function createSender(site: Site): Promise<string> {
+	const { chain } = site;
+	const senders = fromGuide('stand-by', 'roster miner senders');
+	const steps = await type(site, senders);
+	const transfer = printed(steps, /lotus send \w+ \d+/);
+	await waitForMessage(site, await type(site, transfer));
+	await waitForMessage(site, await type(site, printed(steps, /lotus-miner .*control set[^#\n]+/).trim()));
+	await waitFor(site, 'the roster has the sender', async () => /has a sender/.test(await type(site, senders)));
+	return chain.call('StateAccountKey', transfer.split(' ')[2], null);
+}
+
+/**
+ * lotus-miner is late, and has a new disk with one partition that the mesh cannot read. It sends all three partitions
+ * in one message, so any proof that the mesh sent first would make the chain refuse that message.
+ */
+async function standByLateBatch(site: Site, notes: Notes): Promise<Deadline> {
+	const { chain, miner, programs } = site;
+	notes.sender = await createSender(site);
+	await type(site, fromGuide('stand-by', 'mode f01000 standby'));
+	await untilSafe(site);
+
+	const deadline = await nextToOpen(site);
+	const sectors = membersOf((await chain.partitions(MINER, deadline))[1].AllSectors);
+	const newDisk = join(programs.folder, 'new-disk');
+	// With a list of paths, as on a storage server, the node does not learn of the new disk.
+	await editConfig(site, /^lotus_storage = .*/m, `paths = ["${miner.disk}"]`);
+	await type(site, 'poster-node reload');
+	await type(site, `lotus-miner storage attach --init --store ${newDisk}`);
+	await miner.stop();
+	await moveSectors(sectors, miner.disk, newDisk);
+
+	await chain.untilEpoch(deadline.close - STANDBY_EPOCHS);
+	await miner.start();
+	await landedBy(site, deadline, notes.worker);
+	await moveSectors(sectors, newDisk, miner.disk);
+	return deadline;
+}
+
+async function standByAlone(site: Site, notes: Notes): Promise<Deadline> {
+	await site.miner.kill();
+	const deadline = await nextToOpen(site);
+	const [first] = await landedBy(site, deadline, notes.sender);
+	assert.ok(first.epoch >= deadline.close - STANDBY_EPOCHS, 'standby waits for its epoch');
+	await site.miner.start();
+	await untilSafe(site);
+	return deadline;
+}
+
+async function standByIdle(site: Site, notes: Notes): Promise<Deadline> {
+	const messagesSent = () => site.chain.call('MpoolGetNonce', notes.sender);
+	const before = await messagesSent();
+	const deadline = await nextToOpen(site);
+	await landedBy(site, deadline, notes.worker);
+	assert.equal(await messagesSent(), before, 'the mesh has sent nothing');
+	return deadline;
+}
+
+async function attach(site: Site, notes: Notes): Promise<Deadline> {
+	const { miner, operator, programs } = site;
+	await copyFile(join(programs.minerRepo, 'token'), join(operator.home, 'miner-token'));
+	await editConfig(site, /^nice = 19/m, '');
+	await operator.addToConfig(`[lotus_worker]
+api_info = [{ url = "${miner.hostPort}", token_file = "miner-token" }]
+listen = "127.0.0.1:${await freePort()}"
+`);
+	await operator.restartService();
+	await waitFor(site, 'lotus-miner lists the worker', async () =>
+		/poster-node-chain-1-window/.test(await programs.type('lotus-miner proving workers')),
+	);
+	const deadline = await provenByLotus(site, notes);
+	const [adapter] = (await operator.json('poster-node status')).adapters;
+	assert.ok(adapter.lastRequestWallMs >= site.chain.timeOf(deadline.challenge), 'lotus-miner has asked the mesh');
+	await type(site, `lotus-miner proving compute window-post ${deadline.index}`);
+	return deadline;
+}
+
+async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
+	const { miner } = site;
+	await type(site, fromGuide('take-over', 'mode f01000 active'));
+	await miner.configure('DisableWindowPoSt = true');
+	const deadline = await nextToOpen(site);
+	await beginMaintenance(site, deadline);
+	await miner.stop();
+	await miner.start();
+	await untilSafe(site);
+	await landedBy(site, deadline, notes.sender);
+	return deadline;
+}
+
+/** With its default batching, lotus-miner sends a deadline's three partitions in one message. */
+async function provenByLotus(site: Site, notes: Notes): Promise<Deadline> {
+	const deadline = await nextDeadline(site);
+	const landed = await landedBy(site, deadline, notes.worker);
+	assert.equal(landed.length, 1);
+	return deadline;
+}
+
+/** `output` is that of the Lotus command that sent the message. */
+async function waitForMessage({ chain }: Site, output: string): Promise<void> {
+	const { Receipt } = await chain.call('StateWaitMsg', { '/': printed(output, /bafy\w+/) }, 1, -1, true);
+	assert.equal(Receipt.ExitCode, 0);
+}
+
+async function editConfig({ operator }: Site, setting: RegExp, replacement: string): Promise<void> {
+	const file = join(operator.home, 'config.toml');
+	const config = await readFile(file, 'utf8');
+	assert.match(config, setting);
+	await writeFile(file, config.replace(setting, replacement));
+}
+
+async function moveSectors(sectors: readonly number[], from: string, to: string): Promise<void> {
+	for (const kind of ['sealed', 'cache']) {
+		await mkdir(join(to, kind), { recursive: true });
+		for (const sector of sectors) {
+			const name = `s-${MINER.address}-${sector}`;
+			await rename(join(from, kind, name), join(to, kind, name));
+		}
+	}
+}
