@@ -6,8 +6,8 @@
  * Invariant: every bid fits the budget, which is the operator's fee limit and the message's share of the balance
  * (funds.ts). A replacement raises the premium by at least a quarter, or is not made.
  *
- * Example, in attoFIL per gas: the base fee is 100, and the full node estimates a premium of 100. The deadline closes
- * at epoch 160, and the budget is ample. Each row after the first is an alternative.
+ * Example, in attoFIL per gas: the base fee, the market premium and the full node's estimate of the premium are all 100.
+ * The deadline closes at epoch 160, and the budget is ample. Each row after the first is an alternative.
  *
  *                                                         premium    fee cap
  *     the first message                                       100      1,100

@@ -4,8 +4,9 @@
  * fills the gap by the cheapest means. The last resort is to sign a blocked proof again at the gap's nonce. Its first
  * message then fails on chain, so the partition is paid for twice (docs/development/adr/0013).
  *
- * Invariant: an external message that may still succeed is replaced only for a proof, only in the last 8 epochs before
- * that proof's close, and never if the sender is borrowed.
+ * Invariant: an external message that the mesh has seen in the mpool is replaced only for a proof, only in the last 8
+ * epochs before that proof's close, and never if the sender is borrowed. Two kinds count as no message (nonces.ts): a
+ * proof for a closed deadline, and a borrowed sender's proof that pays less than the market.
  *
  * Example: a proof that closes at epoch 160 waits at nonce 8. From epoch 110, the chain expects nonce 7.
  *

@@ -43,7 +43,7 @@ export function mpoolNonces(state: Uses<'chain' | 'messages'>, view: ChainView):
 
 /**
  * True if the mesh may sign or push at a nonce of its own choice. With a borrowed sender, the nonce must already be
- * that of a mesh message or of a proof that cannot land.
+ * that of a mesh message, or of a proof that is late or pays less than the market.
  */
 export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
 	if (!isBorrowed(view)) return true;
