@@ -1,52 +1,32 @@
 /**
  * Mines the operator's blocks through the daemon's API, as lotus-miner would (miner/miner.go).
  *
- * lotus-miner cannot do it here: the chain must go on while lotus-miner is dead, and on two cores its WinningPoSt takes
- * longer than an epoch. So our worker computes that proof, from its own copy of the sectors, and Lotus verifies it.
+ * lotus-miner cannot do it here, because the chain must go on while lotus-miner is dead.
  */
-import assert from 'node:assert/strict';
-import { cp, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
 import { actorIdOfAddress, addressBytes, parseAddress } from '../../../src/codec/chain/address.ts';
 import { commROfSealedCid } from '../../../src/codec/chain/cid.ts';
-import type { NativeChild } from '../../../src/io/native/worker/native-child.ts';
-import { encodeSectorList } from '../../../src/io/native/worker/sector-list.ts';
-import { nativeChild } from '../../support/native-fixtures.ts';
 import { MINER, type PrivateChain } from './chain.ts';
-import type { LotusPrograms } from './programs.ts';
+import { type ProveBlock, WINNING_POST_2KIB } from './winning-post.ts';
 
 /** The domain separation tags of go-state-types. */
 const TAG = { ticket: 1, election: 2, winningPost: 3 };
 const BLOCKS_PER_EPOCH = 5;
-const WINNING_POST_2KIB = 0;
 const MINER_CBOR = encodeCbor(addressBytes(parseAddress(MINER.address)));
 
 export class BlockProducer implements AsyncDisposable {
 	/** Rejects if a block cannot be made. */
 	readonly running: Promise<void>;
 	readonly #chain: PrivateChain;
-	readonly #reader: NativeChild;
-	readonly #prover: NativeChild;
-	readonly #spool: string;
+	readonly #prove: ProveBlock;
 	#isStopped = false;
 
-	private constructor(chain: PrivateChain, reader: NativeChild, prover: NativeChild, spool: string) {
+	constructor(chain: PrivateChain, prove: ProveBlock) {
 		this.#chain = chain;
-		this.#reader = reader;
-		this.#prover = prover;
-		this.#spool = spool;
+		this.#prove = prove;
 		this.running = this.#run();
-	}
-
-	static async start(chain: PrivateChain, programs: LotusPrograms, hasTestParameters: boolean): Promise<BlockProducer> {
-		const copy = join(programs.folder, 'block-producer');
-		await cp(join(programs.folder, MINER.address), copy, { recursive: true });
-		const reader = await nativeChild('vanilla', '--storage', copy);
-		const flags = ['--params', programs.parameters, '--engine', 'own', ...(hasTestParameters ? ['--test-params'] : [])];
-		return new BlockProducer(chain, reader, await nativeChild('prove', ...flags), join(copy, 'spool'));
 	}
 
 	/** If the machine falls behind, the missed epochs become null rounds, so the chain stays with the clock. */
@@ -88,34 +68,20 @@ export class BlockProducer implements AsyncDisposable {
 		});
 	}
 
-	async #winningPost(sector, randomness: Buffer): Promise<Uint8Array> {
+	#winningPost({ SectorNumber, SealedCID }, randomness: Buffer): Promise<Uint8Array> {
 		randomness[31] &= 0x3f;
-		const minerId = actorIdOfAddress(MINER.address);
-		const statement = { proofType: WINNING_POST_2KIB, minerId, randomness: randomness.toString('hex') };
-		const sectors = encodeSectorList([{ number: sector.SectorNumber, commR: commROfSealedCid(sector.SealedCID['/']) }]);
-		await writeFile(this.#spool, await ask(this.#reader, { type: 'open', ...statement }, sectors));
-		const job = { type: 'prove', ...statement, spool: this.#spool, slots: [0], memory: 'resident' };
-		return ask(this.#prover, job, sectors);
+		return this.#prove({
+			proofType: WINNING_POST_2KIB,
+			miner: actorIdOfAddress(MINER.address),
+			randomness: randomness.toString('hex'),
+			sectors: [{ number: SectorNumber, commR: commROfSealedCid(SealedCID['/']) }],
+		});
 	}
 
 	async [Symbol.asyncDispose](): Promise<void> {
 		this.#isStopped = true;
 		await this.running.catch(() => undefined);
-		await Promise.all([this.#reader.close(), this.#prover.close()]);
 	}
-}
-
-/** Returns the body of the worker's first answer, apart from its reports of progress. */
-async function ask(worker: NativeChild, header, body: Uint8Array): Promise<Uint8Array> {
-	const answer = Promise.withResolvers();
-	const job = await worker.open({
-		frame: (frame) => frame.header.type !== 'phase' && answer.resolve(frame),
-		lost: answer.reject,
-	});
-	await job.send(header, body);
-	const frame = await answer.promise.finally(job.close);
-	assert.ok(frame.body.length > 0, JSON.stringify(frame.header));
-	return frame.body;
 }
 
 function hash(bytes: Uint8Array): Buffer {

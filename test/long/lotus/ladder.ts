@@ -44,6 +44,8 @@ export interface Step {
 
 /** Standby sends from this many epochs before the close. */
 const STANDBY_EPOCHS = 20;
+/** Standby's epoch in the step with a late batch. It is earlier, so that a slow lotus-miner has the time to prove. */
+const LATE_BATCH_EPOCHS = 50;
 const OUTAGE = ['miner-software-down', 'deadline-at-risk'];
 
 export const LADDER: readonly Step[] = [
@@ -53,9 +55,9 @@ export const LADDER: readonly Step[] = [
 	{ name: 'the death of lotus-miner, and the rescue', mayPage: OUTAGE, run: rescue },
 	{ name: 'the way back from the rescue', run: returnFromRescue },
 	{ name: 'a restart that uses the whole window of `maintenance`', mayPage: OUTAGE, run: restartInWindow },
+	{ name: 'standby beside a healthy lotus-miner', run: standByIdle },
 	{ name: 'standby beside a late batch', mayPage: [...OUTAGE, 'sectors-at-risk'], run: standByLateBatch },
 	{ name: 'standby without lotus-miner', mayPage: OUTAGE, run: standByAlone },
-	{ name: 'standby beside a healthy lotus-miner', run: standByIdle },
 	{ name: 'attach', run: attach },
 	{ name: 'take over', run: takeOver },
 ];
@@ -155,19 +157,27 @@ async function createSender(site: Site): Promise<string> {
 	return chain.call('StateAccountKey', transfer.split(' ')[2], null);
 }
 
+async function standByIdle(site: Site, notes: Notes): Promise<Deadline> {
+	notes.sender = await createSender(site);
+	await type(site, fromGuide('stand-by', 'mode f01000 standby'));
+	await untilSafe(site);
+	const deadline = await nextToOpen(site);
+	await landedBy(site, deadline, notes.worker);
+	assert.equal(await site.chain.call('MpoolGetNonce', notes.sender), 0, 'the mesh has sent nothing');
+	return deadline;
+}
+
 /**
  * lotus-miner is late, and has a new disk with one partition that the mesh cannot read. It sends all three partitions
  * in one message, so any proof that the mesh sent first would make the chain refuse that message.
  */
 async function standByLateBatch(site: Site, notes: Notes): Promise<Deadline> {
 	const { chain, miner, programs } = site;
-	notes.sender = await createSender(site);
-	await type(site, fromGuide('stand-by', 'mode f01000 standby'));
-	await untilSafe(site);
-
-	const deadline = await nextToOpen(site);
+	// The sectors must move before the challenge, or the mesh has already read them.
+	const deadline = await nextDeadline(site);
 	const sectors = membersOf((await chain.partitions(MINER, deadline))[1].AllSectors);
 	const newDisk = join(programs.folder, 'new-disk');
+	await type(site, `poster-node mode f01000 standby --before-close ${LATE_BATCH_EPOCHS}`);
 	// With a list of paths, as on a storage server, the node does not learn of the new disk.
 	await editConfig(site, /^lotus_storage = .*/m, `paths = ["${miner.disk}"]`);
 	await type(site, 'poster-node reload');
@@ -175,7 +185,7 @@ async function standByLateBatch(site: Site, notes: Notes): Promise<Deadline> {
 	await miner.stop();
 	await moveSectors(sectors, miner.disk, newDisk);
 
-	await chain.untilEpoch(deadline.close - STANDBY_EPOCHS);
+	await chain.untilEpoch(deadline.close - LATE_BATCH_EPOCHS + 4);
 	await miner.start();
 	await landedBy(site, deadline, notes.worker);
 	await moveSectors(sectors, newDisk, miner.disk);
@@ -184,20 +194,12 @@ async function standByLateBatch(site: Site, notes: Notes): Promise<Deadline> {
 
 async function standByAlone(site: Site, notes: Notes): Promise<Deadline> {
 	await site.miner.kill();
+	await type(site, `poster-node mode f01000 standby --before-close ${STANDBY_EPOCHS}`);
 	const deadline = await nextToOpen(site);
 	const [first] = await landedBy(site, deadline, notes.sender);
 	assert.ok(first.epoch >= deadline.close - STANDBY_EPOCHS, 'standby waits for its epoch');
 	await site.miner.start();
 	await untilSafe(site);
-	return deadline;
-}
-
-async function standByIdle(site: Site, notes: Notes): Promise<Deadline> {
-	const messagesSent = () => site.chain.call('MpoolGetNonce', notes.sender);
-	const before = await messagesSent();
-	const deadline = await nextToOpen(site);
-	await landedBy(site, deadline, notes.worker);
-	assert.equal(await messagesSent(), before, 'the mesh has sent nothing');
 	return deadline;
 }
 

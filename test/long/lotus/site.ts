@@ -9,6 +9,7 @@ import { PrivateChain } from './chain.ts';
 import { Judge } from './judge.ts';
 import { LotusMiner } from './lotus-miner.ts';
 import { LotusPrograms } from './programs.ts';
+import { forgedProofs, realProofs } from './winning-post.ts';
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 
@@ -19,7 +20,8 @@ export async function openSite(build: string, folder: string, stack: AsyncDispos
 	if (hasTestParameters) programs.parameters = await ensureParams('both');
 
 	const chain = await PrivateChain.start(programs);
-	const producer = stack.use(await BlockProducer.start(chain, programs, hasTestParameters));
+	const proveBlock = hasTestParameters ? await forgedProofs(programs) : await realProofs(programs, stack);
+	const producer = stack.use(new BlockProducer(chain, proveBlock));
 	const miner = await Promise.race([LotusMiner.create(programs), producer.running]);
 	const receiver = await alertReceiver({ after: (close) => stack.defer(close) });
 	const operator = new OperatorMachine(join(folder, 'operator'), {
