@@ -116,7 +116,7 @@ export class Judge {
 		const due = [...(await this.#chain.partitions(MINER, deadline)).keys()];
 		const what = `deadline ${deadline.index}: ${JSON.stringify(all)}`;
 		assert.deepEqual(
-			landed.flatMap(({ partitions }) => partitions).toSorted(),
+			landed.flatMap(({ partitions }) => partitions).toSorted((a, b) => a - b),
 			due,
 			`a partition is missing in ${what}`,
 		);

@@ -62,7 +62,7 @@ export async function landedBy(site: Site, deadline: Deadline, sender: string): 
 	const landed = await site.judge.untilLanded(deadline);
 	for (const { from, partitions, epoch } of landed) {
 		const when = `${deadline.close - epoch} epochs before the close`;
-		log(site, `deadline ${deadline.index}: partitions [${partitions}] from ${from.slice(0, 10)}, ${when}`);
+		log(site, `deadline ${deadline.index}: partitions ${partitions.join(', ')} from ${from.slice(0, 10)}, ${when}`);
 		assert.equal(from, sender);
 	}
 	return landed;
