@@ -34,11 +34,13 @@ const LOTUS: Need = {
 
 const hasSweep = (file: string): boolean => readFileSync(file, 'utf8').includes('/sweep.ts');
 const SWEEPS = simulations(globSync(join(REPOSITORY, 'test/sim/**/*.test.ts')).filter(hasSweep));
+const MIXED = tests('test/e2e/mixed-versions.test.ts');
 
 /** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
 	worker: WORKER,
 	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true },
+	'mixed-versions': { ...MIXED, command: `env FULL_SWEEPS=1 ${MIXED.command}`, isAlone: true },
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },

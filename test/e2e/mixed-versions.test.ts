@@ -1,4 +1,4 @@
-/** Nodes of every earlier release prove a deadline in one mesh with current nodes. All use the current native worker. */
+/** Nodes of earlier releases prove a deadline in one mesh with current nodes. All use the current native worker. */
 import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { openStore } from '../../src/io/level/store.ts';
+import { sweep } from '../sim/sweep.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts';
@@ -13,11 +14,14 @@ import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts'
 /**
  * Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on that
  * server and whose sector 1 is on the current storage node.
+ *
+ * The nodes of all releases overload two cores. So only the gate runs them all, and the tests run the two oldest
+ * releases and the latest.
  */
-const RELEASES = [
+const RELEASES = sweep(3, [
 	...RELEASED_SOURCES,
-	...(['0.5', '0.6', '0.7', '0.8', '0.9', '0.10'] as const).map((one) => releasedSource(one)),
-].map((source, i) => ({
+	...(['0.10', '0.9', '0.8', '0.7', '0.6', '0.5'] as const).map((one) => releasedSource(one)),
+]).map((source, i) => ({
 	...source,
 	miner: 1101 + i,
 	prover: `prover-${source.version}`,
@@ -34,7 +38,7 @@ const MINERS = [
 const partitionsOf = ({ deadlines }) => Math.ceil(deadlines[DEADLINE].length / 2);
 const PARTITIONS = MINERS.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 
-test('a mesh of current nodes and nodes of every release', {
+test('a mesh of current nodes and nodes of earlier releases', {
 	skip: RELEASES.find(({ skip }) => skip)?.skip,
 }, async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, MINERS);

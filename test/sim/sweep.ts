@@ -1,4 +1,4 @@
-/** Selects what only `npm run gate -- sweeps` runs. A case or test that a mutant names must stay in `npm test`. */
+/** Selects what only the gate runs. A case or test that a mutant names must stay in `npm test`. */
 const IS_FULL = process.env['FULL_SWEEPS'] === '1';
 
 /** A sweep tests one rule with many cases, and each case costs seconds. `npm test` runs the first `sampleSize` cases. */
