@@ -262,7 +262,8 @@ test('the interface of every release', async (t) => {
 		};
 		record('params fetch', params('fetch', '--size', '2KiB', '--for', 'verify', '--source', TEST_KEYS));
 		record('params verify', params('verify'));
-		await run('params generate-test', '--dir', join(folder, 'generated'));
+		// The generator prints the same keys for files that it only checks.
+		await run('params generate-test', '--dir', join(folder, 'test-params'));
 	});
 
 	for (const command of new Set(RELEASES.flatMap((release) => Object.keys(release.read('json-keys'))))) {

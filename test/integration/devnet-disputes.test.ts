@@ -13,7 +13,7 @@ import { NativeProverSlot } from '../../src/io/native/proving/prover.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { NativeVanillaSource } from '../../src/io/native/storage/vanilla-source.ts';
 import { BENCH_MINER, Bench, flipped } from '../support/devnet-bench.ts';
-import { ensureParams, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
+import { ensureParams, ensureSectors, nativeChild, proverChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const SEALED_MINER = 1000;
@@ -34,12 +34,11 @@ describe('disputes with the real verifier', () => {
 		folder = await mkdtemp(join(tmpdir(), 'poster-dispute-'));
 		const params = await ensureParams();
 		const sealed = await ensureSectors(SEALED_MINER, 4);
-		const child = (mode: 'prove' | 'verify') => nativeChild(mode, '--params', params, '--test-params');
 		workers = {
 			source: new NativeVanillaSource(await nativeChild('vanilla', '--storage', sealed.dir), systemClock),
 			checker: new NativeChecker(await nativeChild('check'), systemClock),
-			slot: new NativeProverSlot('cpu-0', await child('prove'), systemClock),
-			verifier: new NativeVerifier(await child('verify')),
+			slot: new NativeProverSlot('cpu-0', await proverChild(params), systemClock),
+			verifier: new NativeVerifier(await nativeChild('verify', '--params', params, '--test-params')),
 		};
 		const sectors = sealed.sectors.map(({ number, commR }) => ({ number, commR, sealProof: 5, deadline: 0 }));
 		const miner = { ...BENCH_MINER, id: SEALED_MINER, sectors };

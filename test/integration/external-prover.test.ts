@@ -30,7 +30,7 @@ test_parameters = "${params}"
 slots = 0
 [[prover.external]]
 bin = "${native}"
-args = ["prove", "--params", "${params}", "--test-params", "--threads", "2"]
+args = ["prove", "--params", "${params}", "--test-params", "--engine", "own", "--threads", "2"]
 env = { BELLMAN_NO_GPU = "1" }
 ready_timeout_ms = 60000
 proof_types = ["window-2KiB"]

@@ -14,7 +14,7 @@ import { makeSample } from '../../src/io/native/proving/sample.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { encodeSectorList } from '../../src/io/native/worker/sector-list.ts';
 import type { PostStatement } from '../../src/ports/verifier.ts';
-import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtures.ts';
+import { ensureNative, ensureParams, nativeChild, proverChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const FORGERIES = 1_000;
@@ -98,11 +98,7 @@ test(`the verifier rejects ${FORGERIES} forged or malformed proofs without crash
 	const params = await ensureParams();
 	const folder = await mkdtemp(join(tmpdir(), 'poster-forged-'));
 	t.after(() => rm(folder, { recursive: true, force: true }));
-	const slot = new NativeProverSlot(
-		'forged',
-		await nativeChild('prove', '--params', params, '--test-params'),
-		systemClock,
-	);
+	const slot = new NativeProverSlot('forged', await proverChild(params), systemClock);
 	t.after(() => slot.close());
 	const child = await nativeChild('verify', '--params', params, '--test-params');
 	const verifier = new NativeVerifier(child);

@@ -25,7 +25,7 @@ import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { connectAll, createNode, stopAll, type TestNode } from '../support/libp2p-nodes.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
-import { ensureParams, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
+import { ensureParams, ensureSectors, nativeChild, proverChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 import { workOf } from '../support/work-items.ts';
@@ -157,11 +157,7 @@ test('other holders replace a corrupt holder and a crashed one, and the proof ve
 	await until('the honest ones ended', () => ended() === 4);
 
 	const params = await ensureParams();
-	const slot = new NativeProverSlot(
-		'cpu-0',
-		await nativeChild('prove', '--params', params, '--test-params'),
-		systemClock,
-	);
+	const slot = new NativeProverSlot('cpu-0', await proverChild(params), systemClock);
 	t.after(() => slot.close());
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', params, '--test-params'));
 	t.after(() => verifier.close());

@@ -45,8 +45,9 @@ const openSource = async (dir = sealed.dir) =>
 	new NativeVanillaSource(await nativeChild('vanilla', '--storage', dir), systemClock);
 const openChecker = async () => new NativeChecker(await nativeChild('check'), systemClock);
 const openVerifier = async () => new NativeVerifier(await nativeChild('verify', '--params', params, '--test-params'));
-async function openSlot() {
-	const child = await nativeChild('prove', '--params', params, '--test-params');
+/** The stock engine takes ten times as long, which suits a test that kills it during a proof. */
+async function openSlot(engine: 'own' | 'stock' = 'own') {
+	const child = await nativeChild('prove', '--params', params, '--test-params', '--engine', engine);
 	return { child, slot: new NativeProverSlot('cpu-0', child, systemClock) };
 }
 
@@ -131,7 +132,7 @@ test('test keys are used only when configured', async (t) => {
 });
 
 test('a prover killed in the middle of a proof loses that job at once, and proves the next one', async (t) => {
-	const { slot, child } = await openSlot();
+	const { slot, child } = await openSlot('stock');
 	t.after(() => slot.close());
 	const killed = Promise.withResolvers<number>();
 	const run = slot.prove(
@@ -153,7 +154,7 @@ test('a prover killed in the middle of a proof loses that job at once, and prove
 });
 
 test('closing in the middle of a proof leaves no process', async () => {
-	const { slot, child } = await openSlot();
+	const { slot, child } = await openSlot('stock');
 	const started = Promise.withResolvers<void>();
 	const run = assert.rejects(
 		slot.prove(job, () => started.resolve(), never),

@@ -1,6 +1,6 @@
 /**
- * The real worker, test parameters and sealed sectors, cached by worker version. Copy a fixture before modifying it.
- * POSTER_NATIVE selects a prebuilt worker, and POSTER_TEST_CACHE the cache directory.
+ * The real worker, test parameters and sealed sectors, all cached. Copy a fixture before modifying it.
+ * POSTER_NATIVE selects a prebuilt worker, and POSTER_TEST_CACHE the directory of the fixtures that are kept per worker version.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -16,6 +16,8 @@ import { memoryLog } from './memory-log.ts';
 import { systemClock } from './system-clock.ts';
 
 const run = promisify(execFile);
+/** The demo and the Rust tests use this folder too, so the library's slow setup runs only once. */
+const DEMO_PARAMS = join(defaultCacheDir(process.env), 'test-params');
 
 export interface SealedFixture {
 	/** Storage folder with sealed/ and cache/. */
@@ -41,7 +43,7 @@ export function ensureNative(): Promise<string> {
  */
 export async function ensureParams(kind: 'window' | 'both' = 'window'): Promise<string> {
 	// The worker skips existing files and serializes concurrent runs.
-	const dir = join(await cacheDir(), kind === 'window' ? 'params' : 'params-both-fast');
+	const dir = kind === 'window' ? DEMO_PARAMS : join(await cacheDir(), 'params-both-fast');
 	const setup = kind === 'window' ? [] : ['--fast'];
 	await run(await ensureNative(), ['params', 'generate-test', '--dir', dir, '--kind', kind, ...setup]);
 	return dir;
@@ -99,4 +101,9 @@ export async function nativeChild(mode: 'vanilla' | 'check' | 'prove' | 'verify'
 			isStoppable: true,
 		},
 	);
+}
+
+/** Starts a prover with the built-in engine. The worker's default is rust-fil-proofs, which takes ten times as long. */
+export function proverChild(params: string) {
+	return nativeChild('prove', '--params', params, '--test-params', '--engine', 'own');
 }

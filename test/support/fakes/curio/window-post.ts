@@ -11,7 +11,7 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { NativeChecker } from '../../../../src/io/native/proving/checker.ts';
 import { NativeProverSlot } from '../../../../src/io/native/proving/prover.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
-import { nativeChild } from '../../native-fixtures.ts';
+import { nativeChild, proverChild } from '../../native-fixtures.ts';
 import { systemClock } from '../../system-clock.ts';
 import type { CurioMachine } from './machine.ts';
 import type { CurioWallet } from './wallet.ts';
@@ -95,7 +95,7 @@ export class WindowPost {
 	async #prove(due: PostStatement, vanilla: ReadonlyMap<number, Uint8Array>): Promise<Uint8Array> {
 		const statement = { ...due, sectors: due.sectors.filter(({ number }) => vanilla.has(number)) };
 		const checker = new NativeChecker(await nativeChild('check'), systemClock);
-		const worker = await nativeChild('prove', '--params', this.#chain.started.testParameters, '--test-params');
+		const worker = await proverChild(this.#chain.started.testParameters);
 		const slot = new NativeProverSlot('curio', worker, systemClock);
 		try {
 			const session = await checker.begin(statement, join(this.#folder, `spool-${this.#started.size}`));
