@@ -20,7 +20,7 @@ import { clearAlarm, emit, isEpochReached, type Runtime } from '../runtime/index
 import { messagesFrom } from './messages.ts';
 import { isBorrowed } from './modes.ts';
 import { noteShortfall } from './mpool.ts';
-import { nextNonce } from './nonces.ts';
+import { hasNeededProof, nextNonce } from './nonces.ts';
 import { dueProofs, isClosedElsewhere, whyViewUnusable } from './readiness.ts';
 import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { signNew } from './sign.ts';
@@ -113,7 +113,7 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	progressOf(state, recovery).retryEpoch = view.epoch + 1;
 	const nonce = nextNonce(state, view, event.nextNonce);
 	if (event.batch === null || !mayLand(event.epoch, recovery.item.close)) return;
-	if (!isFenced(state, recovery, view, event.actorNonce, nonce)) return;
+	if (hasNeededProof(view, nonce) || !isFenced(state, recovery, view, event.actorNonce, nonce)) return;
 	const { declarations, proofGas: proofs, gas } = event.batch;
 	// The partitions' next proofs cost far more than the declaration, and they are sent at least 70 epochs later.
 	const expense = {

@@ -102,7 +102,8 @@ export function repushMissing(
 	view: ChainView,
 ): void {
 	for (const message of pendingMessages(state, view)) {
-		if (message.inMpool || message.pushing || !mayUseNonce(state, view, message.nonce)) continue;
+		if (message.inMpool || message.pushing) continue;
+		if (!mayUseNonce(state, view, message.nonce, message.submission.call)) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;

@@ -6,13 +6,15 @@
  *
  * Invariant: an external message that the mesh has seen in the mpool is replaced only for a proof, only in the last 8
  * epochs before that proof's close, and never if the sender is borrowed. Two kinds count as no message (nonces.ts): a
- * proof for a closed deadline, and a borrowed sender's proof that pays less than the market.
+ * proof for a closed deadline, and a borrowed sender's proof that pays less than the market. A recovery never replaces
+ * the latter while a partition may need it.
  *
  * Example: a proof that closes at epoch 160 waits at nonce 8. From epoch 110, the chain expects nonce 7.
  *
  *     what has nonce 7                                   from    the first submitter
  *     nothing                                            112     signs the proof again at 7
  *     its proof for a closed deadline, not in the mpool  112     pushes that message again
+ *     the same, and the pushes have not helped           115     signs the proof again at 7
  *     its proof for a closed deadline, in the mpool      115     signs the proof again at 7, with a higher premium
  *     an external message                                152     signs the proof again at 7, with a higher premium
  *
@@ -25,6 +27,7 @@ import type { ChainView } from '../api.ts';
 import { bidAt, gasOf, mayLandAt } from './fee-policy.ts';
 import { projectedBaseFee } from './funds.ts';
 import { currentMessages, isInMpool, isLive, messagesFrom } from './messages.ts';
+import { isBorrowed } from './modes.ts';
 import { pushMessage } from './mpool.ts';
 import { mayUseNonce, mpoolNonces } from './nonces.ts';
 import { dueProofs } from './readiness.ts';
@@ -56,36 +59,46 @@ export function fillGap(state: SubmissionContext, view: ChainView, sender: Sende
 	const blocked = mostUrgentBlocked(state, view, sender, gap.nonce);
 	if (blocked === undefined) return;
 	const target = targetOf(state, blocked.submission.work);
-	if (target === undefined || !isSigner(state, target) || !mayUseNonce(state, view, gap.nonce)) return;
+	if (target === undefined || !isSigner(state, target)) return;
+	if (!mayUseNonce(state, view, gap.nonce, blocked.submission.call)) return;
 
 	const { occupant } = gap;
 	// A recovery is not worth replacing an external message.
 	if (occupant.kind === 'external' && isRecovery(target)) return;
-	if (view.epoch < ownTurnEpoch(state, view, gap, target)) return;
+	const delay = turnDelay(state, view, target);
 	if (occupant.kind === 'late-not-in-mpool') {
-		pushLateMessage(state, view, occupant.message);
-		return;
+		if (view.epoch >= gap.sinceEpoch + limits.turnEpochs + delay) pushLateMessage(state, view, occupant.message);
+		if (mayOwnerHaveNonce(view, occupant.message)) return;
 	}
+	if (view.epoch < firstSigningEpoch(gap, target.item.close) + delay) return;
 	// A new proof takes the lowest free nonce, so it fills the gap at no extra cost.
 	if (!isUrgent(view.epoch, target.item.close) && dueProofs(state, view, sender).length > 0) return;
 	signAtGap(state, view, gap, blocked, target);
 }
 
-/** The epoch from which this node fills the gap. The submitters act one step apart. */
-function ownTurnEpoch(state: SubmissionContext, view: ChainView, gap: Gap, target: Target): number {
+/** How many epochs this node acts after the first submitter. They act one step apart. */
+function turnDelay(state: SubmissionContext, view: ChainView, target: Target): number {
 	const { close } = target.item;
 	const rank = Math.max(0, availableSubmitters(state, target).indexOf(state.config.self));
-	return firstTurnEpoch(gap, close) + rank * rankStep(view.epoch, close);
+	return rank * rankStep(view.epoch, close);
 }
 
-function firstTurnEpoch({ occupant, sinceEpoch }: Gap, close: number): number {
+function firstSigningEpoch({ occupant, sinceEpoch }: Gap, close: number): number {
+	const soonest = sinceEpoch + limits.turnEpochs;
+	if (occupant.kind === 'none') return soonest;
 	// An external message may still land. Near the close it is replaced, because it can be sent again later and a proof
 	// cannot.
-	if (occupant.kind === 'external') return Math.max(sinceEpoch + limits.turnEpochs, urgentFrom(close));
-	// A late proof in the mpool gets more time to land. A late recovery does not, because its fault cutoff is only 10
-	// epochs before the open deadline's close.
-	if (occupant.kind === 'late-in-mpool' && carriesProof(occupant.message)) return sinceEpoch + limits.stuckEpochs;
-	return sinceEpoch + limits.turnEpochs;
+	if (occupant.kind === 'external') return Math.max(soonest, urgentFrom(close));
+	// A late recovery in the mpool has had its time, and its fault cutoff is only 10 epochs before the open deadline's close.
+	if (occupant.kind === 'late-in-mpool' && !carriesProof(occupant.message)) return soonest;
+	// Any other late message gets more time to land, but may never do so. For example, the mpool refuses every push while
+	// the balance does not cover it together with the later messages (Lotus `checkBalance`).
+	return Math.max(soonest, Math.min(sinceEpoch + limits.stuckEpochs, close - limits.lastEpochs));
+}
+
+/** Once the mpool has lost a late message, a borrowed sender's owner may have a message there that no view shows. */
+function mayOwnerHaveNonce(view: ChainView, late: Message): boolean {
+	return isBorrowed(view) && (view.sender.pool === null || late.outbid);
 }
 
 /** The chain refuses the late message's call, but executing it uses the nonce. */

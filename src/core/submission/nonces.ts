@@ -20,6 +20,7 @@ import { minerAddress } from '../../codec/chain/address.ts';
 import { minerMethod } from '../../codec/chain/miner-params.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { MinerCall } from '../../domain/message.ts';
 import type { ChainView, PoolMessage } from '../api.ts';
 import { connectedPeers, isPresent } from '../membership/index.ts';
 import { tipOf } from './fee-policy.ts';
@@ -43,10 +44,17 @@ export function mpoolNonces(state: Uses<'chain' | 'messages'>, view: ChainView):
 
 /**
  * True if the mesh may sign or push at a nonce of its own choice. With a borrowed sender, the nonce must already be
- * that of a mesh message, or of a proof that is late or pays less than the market.
+ * that of a mesh message, or of a proof that is late or pays less than the market. Only a proof may replace a proof
+ * that is still needed.
  */
-export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
+export function mayUseNonce(
+	state: Uses<'chain' | 'messages'>,
+	view: ChainView,
+	nonce: number,
+	call: MinerCall,
+): boolean {
 	if (!isBorrowed(view)) return true;
+	if (call.kind !== 'submit-post' && hasNeededProof(view, nonce)) return false;
 	const waiting = (view.sender.pool ?? []).filter(({ signed }) => signed.message.nonce === nonce);
 	const isSignedByMesh = messagesFrom(state, view.sender.address).some(
 		(message) => message.nonce === nonce && message.signatureCheck === 'passed',
@@ -57,12 +65,30 @@ export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, 
 }
 
 /**
+ * True if a borrowed sender has a proof at this nonce that a partition may still need. However little it pays, it may
+ * be the only one. A proof for several partitions is not decoded, so it counts for every deadline.
+ */
+export function hasNeededProof(view: ChainView, nonce: number): boolean {
+	if (!isBorrowed(view)) return false;
+	const proof = view.sender.pool?.find((waiting) => waiting.signed.message.nonce === nonce && isProof(view, waiting));
+	if (proof === undefined) return false;
+	const { call } = proof;
+	return view.challenges
+		.filter(({ challenge }) => call?.kind !== 'submit-post' || call.params.deadline === challenge.deadline)
+		.some(({ due, posted }) => due.some(({ partition }) => !posted?.has(partition)));
+}
+
+function isProof({ miner }: ChainView, { signed: { message } }: PoolMessage): boolean {
+	return message.to === minerAddress(miner) && message.method === minerMethod.submitWindowedPoSt;
+}
+
+/**
  * True if a borrowed sender's next nonce has stayed unused although the mesh's messages wait for it. The full node's
  * counter stays ahead after its mpool loses a message, so only the operator can fill that nonce.
  */
 export function hasOwnersGap(view: ChainView, { gap }: Sender): boolean {
 	if (!isBorrowed(view) || gap === null || gap.nonce !== view.sender.nonce) return false;
-	return gap.freeEpoch !== null && view.epoch >= gap.freeEpoch + GAP_EPOCHS;
+	return gap.freeEpoch !== null && view.epoch >= gap.freeEpoch + GAP_EPOCHS && !hasNeededProof(view, gap.nonce);
 }
 
 /**
@@ -70,10 +96,9 @@ export function hasOwnersGap(view: ChainView, { gap }: Sender): boolean {
  * partitions. No proof can queue behind it, because a gas estimate executes it first (lotus
  * `node/impl/gasutils/gasutils.go`).
  */
-function isStuckProof(view: ChainView, { signed: { message } }: PoolMessage): boolean {
-	const isProof = message.to === minerAddress(view.miner) && message.method === minerMethod.submitWindowedPoSt;
-	if (!isBorrowed(view) || !isProof) return false;
-	const { gasLimit: limit, gasFeeCap: feeCap, gasPremium: premium } = message;
+function isStuckProof(view: ChainView, waiting: PoolMessage): boolean {
+	if (!isBorrowed(view) || !isProof(view, waiting)) return false;
+	const { gasLimit: limit, gasFeeCap: feeCap, gasPremium: premium } = waiting.signed.message;
 	return tipOf(view, { limit, feeCap, premium }) < (view.marketPremium ?? 0n);
 }
 

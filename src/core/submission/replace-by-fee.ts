@@ -32,7 +32,7 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	if (first === undefined || !canHigherBidHelp(view, sender, first) || !maySignReplacement(view, sender)) return;
 	const queueWait = view.epoch - firstSeen(state, first);
 	const isSlow = isQueueTooSlow(state, view, pending);
-	for (const message of pending.filter(({ nonce }) => mayUseNonce(state, view, nonce))) {
+	for (const message of pending.filter(({ nonce, submission }) => mayUseNonce(state, view, nonce, submission.call))) {
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || !mayLand(view.epoch, target.item.close) || !isSigner(state, target)) continue;
 		// A recovery is as urgent as the proofs that wait behind it.

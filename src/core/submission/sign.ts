@@ -59,7 +59,7 @@ export function signNew(
 	const why = isFallback(state, target, call) ? 'without-recovering-sectors' : 'turn-has-come';
 	logDecision(state, 'sign', isRecovery(target) ? 'recovery' : why, { work, facts: { nonce } });
 	// The full node assigns a borrowed sender's free nonces (nonces.ts).
-	const assigned = !mayUseNonce(state, view, nonce) && { assignsNonce: true };
+	const assigned = !mayUseNonce(state, view, nonce, call) && { assignsNonce: true };
 	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas, ...assigned });
 }
 
