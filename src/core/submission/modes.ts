@@ -16,7 +16,7 @@
 import { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
 import { sendsNothing } from '../../domain/mode.ts';
-import { type StandbyTurn, standbySendEpoch } from '../../domain/standby.ts';
+import { possibleSkips, type StandbyTurn, standbySendEpoch } from '../../domain/standby.ts';
 import type { ChainView, SoftwareView } from '../api.ts';
 import { manifestOf, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
@@ -96,7 +96,7 @@ function signingEpochs(state: StandbyContext, { item }: Partition): number {
  * per message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
  */
 function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
-	const { partitionsPerMessage, unreadable, suspected = Bitfield.empty } = view.software ?? UNKNOWN_SOFTWARE;
+	const { partitionsPerMessage, unreadable } = view.software ?? UNKNOWN_SOFTWARE;
 	const { item } = partition;
 	const batch = partitionsIn(state, item.key)
 		.filter((other) => Math.abs(other.item.partition - item.partition) < partitionsPerMessage)
@@ -107,7 +107,7 @@ function standbyTurn(state: StandbyContext, partition: Partition, view: ChainVie
 	// worst.
 	const sectors = manifestOf(state, partition) ?? Bitfield.empty;
 	const bestCase = unreadable.intersect(sectors);
-	const worstCase = bestCase.union(suspected.intersect(sectors));
+	const worstCase = possibleSkips(view.software).intersect(sectors);
 	const meshSkips = bestResult(state, partition)?.result.skipped.size ?? Infinity;
 	return meshSkips <= bestCase.size && meshSkips < worstCase.size ? 'first' : 'usual';
 }

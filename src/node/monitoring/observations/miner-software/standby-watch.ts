@@ -14,6 +14,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { possibleSkips } from '../../../../domain/standby.ts';
 import type { Challenge } from '../../../../domain/work.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Program } from '../../../programs/common/program.ts';
@@ -94,10 +95,10 @@ export class StandbyWatch {
 		// The outage explains a late proof for the deadline during which it was repaired.
 		const wasRepaired = (this.#repairEpochs.get(miner) ?? -Infinity) >= challenge.open;
 		if (isDecided || wasRepaired) return;
-		// The mesh sends early only for sectors that the software cannot read, which have their own alarm. If it borrows
+		// The mesh sends early only for sectors that the software may skip, which have their own alarm. If it borrows
 		// the software's key, any other early message can look like ours, but it is the software's.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
-		const maySendFirst = (view.software?.unreadable.size ?? 0) > 0;
+		const maySendFirst = possibleSkips(view.software).size > 0;
 		const sent = isLate || maySendFirst ? this.#partitionsWithMessage(challenge) : [];
 		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
 			this.#provenOpens.set(miner, challenge.open);
