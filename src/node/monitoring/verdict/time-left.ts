@@ -18,7 +18,7 @@ import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, type Situation } from './path/situation.ts';
-import { NOTHING } from './planning/absence.ts';
+import { type Absence, NOTHING } from './planning/absence.ts';
 import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
 import { memoize } from './planning/memoize.ts';
 import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
@@ -98,7 +98,7 @@ function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, has
 			);
 		if (!hidesSectors(path, cause)) return toProve();
 		const hit = due.filter((window) => window.summary.index === named || lacksSectors(window));
-		const step = stepWithoutSectors(path, keepsSoftwareStopped(forecast, miner, cause));
+		const step = stepWithoutSectors(path, knownAbsences(forecast, miner, cause));
 		const toRead = soonest(forecast, hit, (window) => (step === 'reading' ? readingStep(path, cause, window) : step));
 		return stopsAll && brokenBy(cause) !== null ? Math.min(toRead, toProve()) : toRead;
 	});
@@ -136,16 +136,15 @@ function soonest(forecast: Forecast, windows: readonly Window[], stepOf: (window
 }
 
 /**
- * True if the fault is a dead machine that the miner software cannot run without. Software that is down on another
- * machine may return before the sectors do, and would then skip them.
+ * What is known to be off, for each member at fault. A silent member may only be cut off from the network. So its
+ * machine counts only if the others probe the miner software, and get no answer either.
  */
-function keepsSoftwareStopped({ situation, machineOf }: Forecast, miner: ActorId, cause: Incident): boolean {
-	// A silent member alone does not show that its machine is off.
+function knownAbsences({ situation, machineOf }: Forecast, miner: ActorId, cause: Incident): readonly Absence[] {
 	const probed = situation.probedMachines(miner);
-	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return false;
+	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return [];
 	const names = membersAtFault(cause);
 	const members = situation.members.filter(({ name }) => names.includes(name));
-	return members.length > 0 && members.every((one) => one.state !== 'up' && machineOf(one).software(miner).isStopped);
+	return members.map((one) => (one.state === 'up' ? NOTHING : machineOf(one)));
 }
 
 /** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */

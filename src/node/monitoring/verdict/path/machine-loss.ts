@@ -31,6 +31,8 @@ export interface SoftwareLoss {
 	/** The addresses of its lost machines. */
 	readonly machines: readonly string[];
 	readonly losesAllMachines: boolean;
+	/** Also true if one of several programs is lost, and the mesh does not know which of them proves the miner. */
+	readonly mayLoseAllMachines: boolean;
 	/** It loses all its full nodes. */
 	readonly losesFullNode: boolean;
 }
@@ -83,7 +85,8 @@ function lossOf(situation: Situation, includes: Loss['includes']): Omit<Loss, 'u
 			const { machines, fullNodes, isImplied } = softwareServers(situation, miner);
 			return {
 				machines: [...new Set(machines.filter(isLost).map(({ address }) => address))],
-				losesAllMachines: isImplied ? machines.some(isLost) : areAllLost(machines),
+				losesAllMachines: areAllLost(machines),
+				mayLoseAllMachines: isImplied ? machines.some(isLost) : areAllLost(machines),
 				losesFullNode: areAllLost(fullNodes),
 			};
 		},

@@ -22,7 +22,7 @@ export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'un
 
 /** What the program that proves a miner loses. */
 export interface SoftwareLoss {
-	/** None of its machines runs. */
+	/** It is certain that none of its machines runs. Only then does it skip no sectors. */
 	readonly isStopped: boolean;
 	/** It loses at least one machine that makes WindowPoSt. */
 	readonly losesProver: boolean;
@@ -80,12 +80,18 @@ export function serverAt(situation: Situation, address: string): Absence {
 function absenceOf(situation: Situation, loss: Loss): Absence {
 	const isLost = ({ address, namedBy }: Server): boolean => loss.includes(address, namedBy);
 	const software = memoize((miner: ActorId): SoftwareLoss => {
-		const { losesAllMachines: isStopped, losesFullNode, machines } = loss.software(miner);
+		const { losesAllMachines: isStopped, mayLoseAllMachines, losesFullNode, machines } = loss.software(miner);
 		const probed = machinesOf(situation, miner).filter(isLost);
 		if (probed.length === 0)
-			return { ...NO_LOSS, isStopped, losesProver: machines.length > 0, losesAllProvers: isStopped, losesFullNode };
+			return {
+				...NO_LOSS,
+				isStopped,
+				losesProver: machines.length > 0,
+				losesAllProvers: mayLoseAllMachines,
+				losesFullNode,
+			};
 		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
-		const losesAllProvers = isStopped || !canProve;
+		const losesAllProvers = mayLoseAllMachines || !canProve;
 		const losesProver = losesAllProvers || probed.some(({ proves }) => proves);
 		return { isStopped, losesProver, losesAllProvers, losesFullNode, skippedSectors, unknown };
 	});

@@ -9,6 +9,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
 import { standbySendEpoch } from '../../../../domain/standby.ts';
 import { isSubmitting } from '../path/situation.ts';
+import type { Absence } from './absence.ts';
 import type { Forecast, Step } from './forecast.ts';
 import { type Outlook, skippedSectors } from './outlook.ts';
 import type { PlannedPath } from './planned-path.ts';
@@ -79,7 +80,7 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 			return 'software';
 		case 'slow-storage':
 		case 'sectors-lost':
-			return stepWithoutSectors(path, path.absence.software(path.miner).isStopped);
+			return stepWithoutSectors(path, [path.absence]);
 	}
 }
 
@@ -95,9 +96,13 @@ export function stepWithoutAdapter(path: PlannedPath): Step {
 	return triesOnce ? 'start' : 'proving';
 }
 
-/** The miner software reads each sector once, and skips it if that fails. It skips nothing while it is stopped too. */
-export function stepWithoutSectors({ situation, miner }: PlannedPath, isSoftwareStopped: boolean): Step {
+/**
+ * The miner software reads each sector once, and skips it if that fails. It skips nothing if each of the absences that
+ * hide the sectors stops it too. Software that is down for another reason may return before the sectors do.
+ */
+export function stepWithoutSectors({ situation, miner }: PlannedPath, absences: readonly Absence[]): Step {
 	if (situation.modeOf(miner) === 'active') return 'reading';
+	const isSoftwareStopped = absences.length > 0 && absences.every(({ software }) => software(miner).isStopped);
 	if (!isSoftwareStopped) return 'start';
 	return isSubmitting(situation, miner) ? 'reading' : 'software';
 }

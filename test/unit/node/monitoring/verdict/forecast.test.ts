@@ -111,6 +111,19 @@ test('a drained storage node gets the time of its machine, if the miner software
 	assert.deepEqual(await ask('127.0.0.1:1789', { adapters }), { machine: 50, node: 8 });
 });
 
+test('lost sectors leave more time only if the miner software is sure to stop with their machine', async () => {
+	const lastEpoch = async (machines: readonly string[]) => {
+		const situation = beside('damocles', situationOf([everyDeadline(1000)], []), { landing: 32 });
+		// An adapter's section does not say which of its programs proves the miner.
+		const software = [{ program: 'damocles', miners: null, machines, fullNodes: [] }];
+		const store = situation.members.find(({ name }) => name === 'store');
+		store.profile.machine = { addresses: [], software, proxies: [], resolved: {} };
+		return (await windowOf(situation, { node: 'store' }, 1))[1];
+	};
+	assert.equal(await lastEpoch(['127.0.0.1:1789']), 49);
+	assert.equal(await lastEpoch(['127.0.0.1:1789', '192.0.2.9:1789']), 8);
+});
+
 test('a window does not begin while the proofs are later than usual', async () => {
 	const late = beside('lotus', situationOf([everyDeadline(1000)], [], 40), { landing: 25 });
 	assert.deepEqual(await windowOf(late, { node: 'store' }), [41, 59]);
