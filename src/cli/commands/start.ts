@@ -37,6 +37,7 @@ import {
 	programVersion,
 	SERVICE_HOME,
 	servedMiners,
+	startCommandFor,
 } from '../../node/entry/home.ts';
 import { loadRoster, ownEntry } from '../../node/entry/roster.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
@@ -91,15 +92,11 @@ function announce({ json }: StartCommandOptions, home: Home, { addresses, contro
 }
 
 /** The command for a further machine starts it in the same way as this one. */
-export function runningText(
-	{ identity, paths }: Home,
-	addresses: readonly string[],
-	isService = paths.root === SERVICE_HOME,
-): string {
+export function runningText({ identity, paths }: Home, addresses: readonly string[], isService = false): string {
 	const lines = [`Node ${identity.id} is running.`, ...addresses.map((address) => `  ${address}`)];
 	// The first address is the one that another machine is most likely to reach.
 	if (addresses.length > 0 && existsSync(paths.operatorKey)) {
-		const command = isService ? 'sudo poster-node start --service' : 'poster-node start';
+		const command = startCommandFor(isService ? SERVICE_HOME : paths.root);
 		lines.push('To add a machine, run this on it:', `  ${command} --bootstrap ${addresses[0]}`);
 	}
 	return lines.join('\n');
