@@ -44,9 +44,14 @@ async function stop(provider: Provider, part: string, until: number): Promise<()
 }
 
 /** `whileOff` is the work for which the part was stopped. */
-export async function takeDown(provider: Provider, part: string, until: number, whileOff?: () => void): Promise<void> {
+export async function takeDown(
+	provider: Provider,
+	part: string,
+	until: number,
+	whileOff?: () => unknown,
+): Promise<void> {
 	const switchOn = await stop(provider, part, until);
-	whileOff?.();
+	await whileOff?.();
 	await provider.runTo(until);
 	await switchOn();
 }
@@ -73,7 +78,7 @@ export async function useWindow(trial: Trial, begin = trial.case.begin): Promise
 	// A proof that was under way could have failed, and the window had to leave time to repeat it. The next one need not.
 	if (landedWhileOff !== undefined)
 		return begin === trial.case.begin ? useWindow(trial, landedWhileOff + 1) : { outcome: 'held', detail };
-	const end = await trial.exceed((epochs) => loses(trial, from, until + epochs));
+	const end = await trial.overrun((epochs, proofsFail) => loses(trial, from, until + epochs, proofsFail));
 	// Until a proof has landed, it can fail and need the part again. So only the wait after a landing is needless.
 	const waited = from - Math.max(begin, lastLanding);
 	const start = await trial.exceed((epochs) => loses(trial, from - epochs, until), waited);
@@ -104,9 +109,10 @@ async function checkRefusal(trial: Trial): Promise<Result> {
 	return { outcome: 'held', detail: 'it names no window, and none was found' };
 }
 
-function loses(trial: Trial, from: number, until: number): Promise<boolean> {
-	return trial.loses(`down from ${from} to ${until}`, async (provider) => {
+function loses(trial: Trial, from: number, until: number, proofsFail = false): Promise<boolean> {
+	const steps = async (provider: Provider): Promise<void> => {
 		await provider.runTo(from);
-		await takeDown(provider, trial.case.part, until);
-	});
+		await takeDown(provider, trial.case.part, until, proofsFail ? () => provider.failRunningProofs() : undefined);
+	};
+	return trial.loses(`down from ${from} to ${until}`, steps, proofsFail);
 }

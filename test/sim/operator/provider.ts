@@ -85,6 +85,20 @@ export class Provider implements Disposable {
 		};
 	}
 
+	/**
+	 * Makes the mesh repeat its running proofs from the disks: each prove worker dies once, and is back at once. The storage
+	 * nodes restart first, to empty their caches of vanilla proofs. Advice cannot count on a cache of limited size, but
+	 * the few sectors of a simulation never fill it. A node that also proves stays up, because a restart keeps its spool.
+	 */
+	async failRunningProofs(): Promise<void> {
+		this.note('the running proofs fail');
+		for (const machine of this.world.machines) {
+			const { roles } = machine.layout;
+			if (machine.isRunning && roles.includes('storage') && !roles.includes('prover')) await machine.restart();
+		}
+		for (const { hardware } of this.world.machines) hardware.crashes++;
+	}
+
 	/** Returns early once a sector is faulty, because that decides the run. */
 	async runTo(epoch: number, isDone = (): boolean => false): Promise<void> {
 		while (this.epoch < epoch && this.faultySectors === 0 && !isDone()) {

@@ -59,10 +59,10 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 	const mayBeReading = setup !== 'active' && (part === 'disk' || part === 'store') && isProving && end === pagedAt;
 	if (!areTimesKnown || mayBeReading || actedAt < end - 1) return { outcome: 'held', detail };
 	const rescues = rescuesIn(pages);
-	const { isTimid, gap } = await trial.exceed(
-		async (epochs) =>
-			(await loses(trial, end + epochs, [])) || (rescues.length > 0 && (await loses(trial, end + epochs, rescues))),
-	);
+	const { isTimid, gap } = await trial.overrun(async (epochs, proofsFail) => {
+		const losesWith = (lines: readonly string[]) => loses(trial, end + epochs, lines, proofsFail ? pagedAt : undefined);
+		return (await losesWith([])) || (rescues.length > 0 && (await losesWith(rescues)));
+	});
 	return { outcome: isTimid ? 'timid' : 'held', detail, gaps: { timeLeft: gap } };
 }
 
@@ -72,10 +72,16 @@ async function act(provider: Provider, rescues: readonly string[], repair: () =>
 	if (rescues.length === 0) await repair();
 }
 
-function loses(trial: Trial, epoch: number, rescues: readonly string[]): Promise<boolean> {
-	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, async (provider) => {
+/** The proofs that are running in `failureEpoch` fail. */
+function loses(trial: Trial, epoch: number, rescues: readonly string[], failureEpoch?: number): Promise<boolean> {
+	const steps = async (provider: Provider): Promise<void> => {
 		const repair = provider.switchOff(trial.case.part);
+		if (failureEpoch !== undefined) {
+			await provider.runTo(failureEpoch);
+			await provider.failRunningProofs();
+		}
 		await provider.runTo(epoch);
 		await act(provider, rescues, repair);
-	});
+	};
+	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, steps, failureEpoch !== undefined);
 }

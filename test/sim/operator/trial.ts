@@ -48,8 +48,9 @@ export class Trial {
 	/**
 	 * Whether sectors are lost after these steps. In standby mode the advice also keeps the mesh ready to cover for the
 	 * miner software. So the steps count as harmless only if they also are with software that has stopped sending.
+	 * A run adds at most one failure to the outage, so that is not tried if the steps already have one.
 	 */
-	async loses(title: string, act: (provider: Provider) => Promise<void>): Promise<boolean> {
+	async loses(title: string, act: (provider: Provider) => Promise<void>, hasFailure = false): Promise<boolean> {
 		const losesWith = (isMute: boolean) =>
 			this.run(isMute ? `${title}, with software that sends nothing` : title, async (provider) => {
 				for (const program of provider.world.callers) program.isMute = isMute;
@@ -57,7 +58,22 @@ export class Trial {
 				await provider.settle();
 				return provider.faultySectors > 0;
 			});
-		return (await losesWith(false)) || (this.case.setup === 'standby' && (await losesWith(true)));
+		return (await losesWith(false)) || (this.case.setup === 'standby' && !hasFailure && (await losesWith(true)));
+	}
+
+	/**
+	 * Like `exceed`, for the time by which a part must be back. The mesh cannot know that a running proof will succeed, so
+	 * that time allows for repeating it. An overrun that seems harmless is therefore played again with those proofs
+	 * failing. A loss then counts only if following the advice survives the same failure.
+	 */
+	overrun(loses: (epochs: number, proofsFail: boolean) => Promise<boolean>): ReturnType<Trial['exceed']> {
+		let losesAsAdvised: boolean | undefined;
+		return this.exceed(async (epochs) => {
+			if (await loses(epochs, false)) return true;
+			if (!(await loses(epochs, true))) return false;
+			losesAsAdvised ??= await loses(0, true);
+			return !losesAsAdvised;
+		});
 	}
 
 	/** Goes beyond the advice by some epochs. It is timid if more than the slack still loses nothing. */
