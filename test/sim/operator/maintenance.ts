@@ -114,5 +114,5 @@ function loses(trial: Trial, from: number, until: number, proofsFail = false): P
 		await provider.runTo(from);
 		await takeDown(provider, trial.case.part, until, proofsFail ? () => provider.failRunningProofs() : undefined);
 	};
-	return trial.loses(`down from ${from} to ${until}`, steps, proofsFail);
+	return trial.loses(`down from ${from} to ${until}`, steps);
 }

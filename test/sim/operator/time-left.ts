@@ -83,5 +83,5 @@ function loses(trial: Trial, epoch: number, rescues: readonly string[], failureE
 		await provider.runTo(epoch);
 		await act(provider, rescues, repair);
 	};
-	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, steps, failureEpoch !== undefined);
+	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, steps);
 }

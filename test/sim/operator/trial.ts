@@ -48,9 +48,8 @@ export class Trial {
 	/**
 	 * Whether sectors are lost after these steps. In standby mode the advice also keeps the mesh ready to cover for the
 	 * miner software. So the steps count as harmless only if they also are with software that has stopped sending.
-	 * A run adds at most one failure to the outage, so that is not tried if the steps already have one.
 	 */
-	async loses(title: string, act: (provider: Provider) => Promise<void>, hasFailure = false): Promise<boolean> {
+	async loses(title: string, act: (provider: Provider) => Promise<void>): Promise<boolean> {
 		const losesWith = (isMute: boolean) =>
 			this.run(isMute ? `${title}, with software that sends nothing` : title, async (provider) => {
 				for (const program of provider.world.callers) program.isMute = isMute;
@@ -58,7 +57,7 @@ export class Trial {
 				await provider.settle();
 				return provider.faultySectors > 0;
 			});
-		return (await losesWith(false)) || (this.case.setup === 'standby' && !hasFailure && (await losesWith(true)));
+		return (await losesWith(false)) || (this.case.setup === 'standby' && (await losesWith(true)));
 	}
 
 	/**
