@@ -74,7 +74,7 @@ test('a miner that has lost all its sectors does not occupy the provers', LONG, 
 	assert.equal(provenWith({ due: [30, 2, 1, 2, 1], faults }), 0);
 });
 
-test('a miner that has lost one of its disks proves the rest, after the other miners', () => {
+test('a miner that has lost one of its disks proves the rest, after the other miners', LONG, () => {
 	const faults = [{ kind: 'lost-sectors', miner: 0, at: 0, nodes: [1] }];
 	assert.ok(provenWith({ due: [30, 2, 1, 2, 1], faults }) >= 10);
 });

@@ -29,7 +29,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 }
 
 test('recoveries are declared once under all faults, and cost no proof', () => {
-	for (const seed of sweep(2, range(6, 1))) {
+	for (const seed of sweep(1, range(6, 1))) {
 		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, recoveries: true, mainnet: true });
 		const { missed, violations, recoveries } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
@@ -38,7 +38,7 @@ test('recoveries are declared once under all faults, and cost no proof', () => {
 });
 
 test('attached callers are answered under all faults, and the modes hold back messages', () => {
-	for (const seed of sweep(3, range(8, 1))) {
+	for (const seed of sweep(1, range(8, 1))) {
 		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, attached: true, mainnet: true });
 		const { missed, violations, requests } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
@@ -73,7 +73,7 @@ test('past faults do not affect later deadlines', () => {
 		const plan = { ...drawn, deadlines: drawn.deadlines + 1, endMs: drawn.endMs + WINDOW * drawn.epochMs };
 		if (drawn.calmMs <= challengeEpoch(plan, 0, drawn.deadlines) * plan.epochMs) plans.push(plan);
 	}
-	for (const plan of sweep(2, plans)) {
+	for (const plan of sweep(1, plans)) {
 		const { seed } = plan;
 		const holdings = dealSectors(plan, Random.of(seed, 'one more deadline'));
 		const { missed, violations } = simulate({ ...plan, holdings }).outcome;

@@ -57,19 +57,23 @@ test('the only full node of an active mesh is back in time for the proofs', LONG
 	await assertNothingLost(world);
 });
 
-test('the time left holds for a rescue that takes longer than a restart, and leaving it too soon warns', async () => {
-	using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
-	const node = world.machine('one');
-	assert.doesNotMatch(await run(node, 'mode f01000 watch'), /Warning/);
-	world.callers[0].kill();
-	const verdict = async () => (await node.get('/verdicts')).verdicts[0];
-	await world.until('the last epoch', async () => (await verdict()).epochsLeft === 1, 90);
-	await run(node, (await verdict()).rescue.command.replace('poster-node ', ''));
-	await assertNothingLost(world);
-	assert.match(await run(node, 'mode f01000 watch'), /Warning: this puts 1 deadline of f01000 at risk/);
-});
+test(
+	'the time left holds for a rescue that takes longer than a restart, and leaving it too soon warns',
+	LONG,
+	async () => {
+		using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
+		const node = world.machine('one');
+		assert.doesNotMatch(await run(node, 'mode f01000 watch'), /Warning/);
+		world.callers[0].kill();
+		const verdict = async () => (await node.get('/verdicts')).verdicts[0];
+		await world.until('the last epoch', async () => (await verdict()).epochsLeft === 1, 90);
+		await run(node, (await verdict()).rescue.command.replace('poster-node ', ''));
+		await assertNothingLost(world);
+		assert.match(await run(node, 'mode f01000 watch'), /Warning: this puts 1 deadline of f01000 at risk/);
+	},
+);
 
-test('a rescue that comes too late for the open deadline says so', async () => {
+test('a rescue that comes too late for the open deadline says so', LONG, async () => {
 	using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
 	const node = world.machine('one');
 	await run(node, 'mode f01000 watch');

@@ -129,26 +129,30 @@ test('missing blocks are reported even while another incident is open', async ()
 	assert.equal((await incidents(world, 'blocks-missing')).length, 1);
 });
 
-test('no block is expected in null rounds, in an outage of the full node, before an import or in fee debt', async () => {
-	using world = await start([1, 1], { listed: 1 });
-	await world.skipTo(world.chain.height + 500);
-	world.chain.fullNodes[0].kill();
-	await world.epochs(NOTICE_EPOCHS);
-	world.chain.fullNodes[0].start();
-	await world.epochs(15);
-	await mine(world, 1, MINER);
-	await world.editRoster((roster) => ({ ...roster, miners: [...roster.miners, withoutSender(1001)] }));
-	await world.chain.call('Devnet.SetFeeDebt', MINER, `${10n ** 30n}`);
-	await mine(world, NOTICE_EPOCHS, 'f01001');
-	const [indebted, imported] = (await report(world)).miners;
-	assert.ok(indebted.expected < 60, `${indebted.expected}`);
-	assert.ok(imported.expected > 60 && imported.expected < imported.onChain, JSON.stringify(imported));
-	assert.ok(!world.logs.some(({ facts }) => facts.alarm === 'blocks-missing'));
-	assert.match(await printed(world), /Warning: f01000 is not eligible for blocks\. It has fee debt\./);
-	assert.match(await world.machine('node').get('/metrics'), /poster_miner_eligible\{miner="f01000"\} 0/);
-});
+test(
+	'no block is expected in null rounds, in an outage of the full node, before an import or in fee debt',
+	LONG,
+	async () => {
+		using world = await start([1, 1], { listed: 1 });
+		await world.skipTo(world.chain.height + 500);
+		world.chain.fullNodes[0].kill();
+		await world.epochs(NOTICE_EPOCHS);
+		world.chain.fullNodes[0].start();
+		await world.epochs(15);
+		await mine(world, 1, MINER);
+		await world.editRoster((roster) => ({ ...roster, miners: [...roster.miners, withoutSender(1001)] }));
+		await world.chain.call('Devnet.SetFeeDebt', MINER, `${10n ** 30n}`);
+		await mine(world, NOTICE_EPOCHS, 'f01001');
+		const [indebted, imported] = (await report(world)).miners;
+		assert.ok(indebted.expected < 60, `${indebted.expected}`);
+		assert.ok(imported.expected > 60 && imported.expected < imported.onChain, JSON.stringify(imported));
+		assert.ok(!world.logs.some(({ facts }) => facts.alarm === 'blocks-missing'));
+		assert.match(await printed(world), /Warning: f01000 is not eligible for blocks\. It has fee debt\./);
+		assert.match(await world.machine('node').get('/metrics'), /poster_miner_eligible\{miner="f01000"\} 0/);
+	},
+);
 
-test('forty miners cost three calls per epoch and a win two more, and empty rows are left out', async (t) => {
+test('forty miners cost three calls per epoch and a win two more, and empty rows are left out', LONG, async (t) => {
 	using world = await start([500, ...range(39).map(() => 1)], { hasWinning: true, epochMs: 6_000, proveMs: 1_000 });
 	await world.runTo(world.chain.height + 10);
 	const answer = t.mock.method(world.chain.fullNodes[0].server, 'answer');
@@ -250,33 +254,41 @@ test('every member tells blocks that landed from lost ones and from tests, and n
 	assert.deepEqual((await other.get('/blocks')).rows, rows, 'a restart keeps the rows');
 });
 
-test('a repeated request is one block, a null round is a loss, and a second orphan in a row is a warning', async () => {
-	using world = await start([1], WINNING);
-	await ask(world, { sectors: [9, 0], lands: true });
-	await world.chain.call('Devnet.NullRounds', 1);
-	await world.epochs(8);
-	const { requests, miners } = await report(world);
-	assert.deepEqual([requests, miners[0].lost, await incidents(world, 'block-lost')], [2, 1, []]);
-	await ask(world);
-	await world.epochs(8);
-	assert.deepEqual(
-		(await incidents(world, 'block-lost')).map(({ severity }) => severity),
-		['warning'],
-	);
-});
+test(
+	'a repeated request is one block, a null round is a loss, and a second orphan in a row is a warning',
+	LONG,
+	async () => {
+		using world = await start([1], WINNING);
+		await ask(world, { sectors: [9, 0], lands: true });
+		await world.chain.call('Devnet.NullRounds', 1);
+		await world.epochs(8);
+		const { requests, miners } = await report(world);
+		assert.deepEqual([requests, miners[0].lost, await incidents(world, 'block-lost')], [2, 1, []]);
+		await ask(world);
+		await world.epochs(8);
+		assert.deepEqual(
+			(await incidents(world, 'block-lost')).map(({ severity }) => severity),
+			['warning'],
+		);
+	},
+);
 
-test('a block that is mined while the full node is down is found later, from the time of its request', async () => {
-	using world = await start([1], WINNING);
-	world.chain.fullNodes[0].kill();
-	await world.epochs(10);
-	const height = await ask(world, { lands: true });
-	await world.epochs(10);
-	assert.equal((await report(world)).rows[0].outcome, 'unknown');
-	world.chain.fullNodes[0].start();
-	await world.epochs(3);
-	const [{ outcome, epoch }] = (await report(world)).rows;
-	assert.deepEqual([outcome, epoch], ['included', height]);
-});
+test(
+	'a block that is mined while the full node is down is found later, from the time of its request',
+	LONG,
+	async () => {
+		using world = await start([1], WINNING);
+		world.chain.fullNodes[0].kill();
+		await world.epochs(10);
+		const height = await ask(world, { lands: true });
+		await world.epochs(10);
+		assert.equal((await report(world)).rows[0].outcome, 'unknown');
+		world.chain.fullNodes[0].start();
+		await world.epochs(3);
+		const [{ outcome, epoch }] = (await report(world)).rows;
+		assert.deepEqual([outcome, epoch], ['included', height]);
+	},
+);
 
 test('with a wrong clock, a lost block still has the right epoch, and its proof is not called late', async () => {
 	using world = await start([1], WINNING);

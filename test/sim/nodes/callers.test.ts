@@ -1,7 +1,7 @@
 /** A watched miner depends on its miner software, the caller. Each test breaks it, and reads the notifications. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { Layout, MachineLayout } from '../whole/layout.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
@@ -220,7 +220,7 @@ test('missing requests raise no alarm if lotus-miner has another WindowPoSt work
 	await expectNone(world, 15);
 });
 
-test('a partition that Curio has given up is reported in time, and the printed SQL saves it', async () => {
+test('a partition that Curio has given up is reported in time, and the printed SQL saves it', LONG, async () => {
 	const machines = [{ ...ONE, roles: ['chain', 'prover'], disks: undefined, hasAdapter: false }, storage('adapter')];
 	using world = await watching('curio', {}, [machines[0], { ...machines[1], hasAdapter: true }] as MachineLayout[]);
 	const [curio] = world.callers;
@@ -326,19 +326,23 @@ test('a shadow miner with a caller is unknown without its chain node, and its de
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 15);
 });
 
-test("a prover's broken link to the storage is no risk while lotus-miner can read the sectors for it", async () => {
-	const machines = [
-		{ ...ONE, roles: ['chain'], disks: undefined },
-		storage('disks'),
-		{ name: 'gpu', roles: ['prover'] },
-	];
-	using world = await watching('lotus', { hasNoBuiltin: true }, machines as MachineLayout[]);
-	await inject(world, 'prover-storage-firewall gpu disks');
-	await expectNext(world, 'warning storage-unreachable');
-	assert.deepEqual(await statesOf(world), ['safe'], (await world.troubles()).join('\n'));
-	await world.skipTo(dueOf(world).challenge);
-	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 40);
-});
+test(
+	"a prover's broken link to the storage is no risk while lotus-miner can read the sectors for it",
+	LONG,
+	async () => {
+		const machines = [
+			{ ...ONE, roles: ['chain'], disks: undefined },
+			storage('disks'),
+			{ name: 'gpu', roles: ['prover'] },
+		];
+		using world = await watching('lotus', { hasNoBuiltin: true }, machines as MachineLayout[]);
+		await inject(world, 'prover-storage-firewall gpu disks');
+		await expectNext(world, 'warning storage-unreachable');
+		assert.deepEqual(await statesOf(world), ['safe'], (await world.troubles()).join('\n'));
+		await world.skipTo(dueOf(world).challenge);
+		await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 40);
+	},
+);
 
 test('a dead Curio stays reported across a close and a restart, with the SQL for the open deadline', async () => {
 	using world = await watching('curio', { miners: [{ ...MINER, deadlines: { [DUE]: [1, 2], [DUE + 1]: [3, 4] } }] });

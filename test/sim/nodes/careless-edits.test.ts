@@ -99,7 +99,7 @@ test('the fixes of several alarms about one member do not undo each other', LONG
 	await assertProves(world);
 });
 
-test('an edit that is saved while the node starts reaches the mesh', async (t) => {
+test('an edit that is saved while the node starts reaches the mesh', LONG, async (t) => {
 	using world = await World.start(LAYOUT);
 	const [op, chain] = world.machines;
 	await op.stop();
@@ -123,7 +123,7 @@ test('an edit that is saved while the node starts reaches the mesh', async (t) =
 	await world.until('a member has it', async () => (await chain.get('/status')).rosterVersion === version, 10);
 });
 
-test('a wrong network is refused beside a full node, and can be undone from elsewhere', async () => {
+test('a wrong network is refused beside a full node, and can be undone from elsewhere', LONG, async () => {
 	using world = await World.start(LAYOUT);
 	const [op, chain] = world.machines;
 	await world.untilHealthy();

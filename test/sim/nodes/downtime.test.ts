@@ -74,7 +74,7 @@ for (const [name, part, create] of sweep(1, DOWNTIMES)) {
 	});
 }
 
-test('work on Curio that overruns pages in time, and the page starts its machines in a safe order', async () => {
+test('work on Curio that overruns pages in time, and the page starts its machines in a safe order', LONG, async () => {
 	using world = await besideCurio('shadow');
 	const curio = world.callers[0] as Curio;
 	await muteAsPrinted(world, '--software', 1);

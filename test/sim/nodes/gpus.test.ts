@@ -80,7 +80,7 @@ const withSlots = (...slots: readonly object[]) => ({
 	epochMs: 30_000,
 });
 
-test('a card is safe again after a sealer that ignores the lock has filled it', async () => {
+test('a card is safe again after a sealer that ignores the lock has filled it', LONG, async () => {
 	using world = await start([], withSlots(LOCKED));
 	await world.skipTo(challenge - 2);
 	const release = world.cards.fill();
@@ -180,7 +180,7 @@ test('sealing between proofs and a hung nvidia-smi are no news, and a driver upg
 	await untilLanded(world, [1000], DUE);
 });
 
-test('a card whose kernels fail for no visible reason pages once, and is tried until it works', async () => {
+test('a card whose kernels fail for no visible reason pages once, and is tried until it works', LONG, async () => {
 	using world = await start([0], { epochMs: 30_000 });
 	world.cards.kernelError = 'unspecified launch failure';
 	await world.skipTo(challenge);

@@ -84,7 +84,7 @@ for (const [when, epochs, code] of sweep(1, [
 	});
 }
 
-test('a held proof that then does not land pages before the close', async () => {
+test('a held proof that then does not land pages before the close', LONG, async () => {
 	using world = await withDeadServer(provider({ due: [1, 30], per: 4 }), [2, 3, 6, 7]);
 	const { close } = world.chain.deadline(1000, 1);
 	await world.runTo(close - 13);
@@ -163,20 +163,24 @@ test('files that are ten minutes late page nobody, and missing ones page with 20
 	assert.partialDeepStrictEqual(pages(world), [{ code: 'sectors-at-risk' }]);
 });
 
-test('of two faults that begin together, the more urgent one gives the title, the advice and the time', async () => {
-	for (const [soon, late] of [
-		[0, 5],
-		[1, 4],
-	]) {
-		using world = await start(provider({ due: [4, 30], per: 4 }));
-		deleteFiles(world, 1000, [soon, late]);
-		const { text, fix, epochsLeft } = await world.until('a page', () => pages(world)[0], 30);
-		const [verdict] = await world.verdicts();
-		for (const title of [text.split('\n')[0], verdict.reason]) assert.ok(title.includes(`/mnt/d${soon}`), title);
-		for (const advice of [fix, verdict.advice]) assert.match(advice, /--deadline 4`/);
-		assert.ok(Math.max(epochsLeft, verdict.epochsLeft) < 300);
-	}
-});
+test(
+	'of two faults that begin together, the more urgent one gives the title, the advice and the time',
+	LONG,
+	async () => {
+		for (const [soon, late] of [
+			[0, 5],
+			[1, 4],
+		]) {
+			using world = await start(provider({ due: [4, 30], per: 4 }));
+			deleteFiles(world, 1000, [soon, late]);
+			const { text, fix, epochsLeft } = await world.until('a page', () => pages(world)[0], 30);
+			const [verdict] = await world.verdicts();
+			for (const title of [text.split('\n')[0], verdict.reason]) assert.ok(title.includes(`/mnt/d${soon}`), title);
+			for (const advice of [fix, verdict.advice]) assert.match(advice, /--deadline 4`/);
+			assert.ok(Math.max(epochsLeft, verdict.epochsLeft) < 300);
+		}
+	},
+);
 
 test('one newly faulty sector pages, even just after two acknowledged ones were declared recovered', async () => {
 	using world = await start(provider({ due: [4, 30], per: 4 }));

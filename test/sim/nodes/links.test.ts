@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { breakTunnel } from '../whole/faults/network.ts';
 import {
 	CHAIN,
@@ -40,7 +40,7 @@ test('a tunnel that passes only handshakes is reported as a bad link, and not as
 	await expectNext(world, 'resolved storage-unreachable');
 });
 
-test('resets are blamed on the link, unless the member restarts each time', async () => {
+test('resets are blamed on the link, unless the member restarts each time', LONG, async () => {
 	using world = await start();
 	for (let kills = 0; kills < 4; kills++) {
 		world.machine('disks').kill();
@@ -55,19 +55,23 @@ test('resets are blamed on the link, unless the member restarts each time', asyn
 	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /keeps resetting.*firewall or NAT/s);
 });
 
-test('the link test passes with members of older releases, and still finds a wrong MTU on their links', async () => {
-	using world = await start();
-	const { served } = world.network.get(world.machine('disks').id).streams;
-	const found = async () =>
-		(await world.machine('chain').post('/checks', {})).checks.find(({ name }) => name === 'peers').problems;
-	const queries = served.get('/poster/query/1');
-	served.delete('/poster/query/1');
-	assert.deepEqual(await found(), [], 'release 0.1');
-	served.set('/poster/query/1', { ...queries, handler: async () => encodeCbor(['query-unknown', '', '']) });
-	assert.deepEqual(await found(), [], 'releases 0.2 to 0.6');
-	breakTunnel(world, 'mtu');
-	assert.match((await found())[0].facts.reason, /MTU/);
-});
+test(
+	'the link test passes with members of older releases, and still finds a wrong MTU on their links',
+	LONG,
+	async () => {
+		using world = await start();
+		const { served } = world.network.get(world.machine('disks').id).streams;
+		const found = async () =>
+			(await world.machine('chain').post('/checks', {})).checks.find(({ name }) => name === 'peers').problems;
+		const queries = served.get('/poster/query/1');
+		served.delete('/poster/query/1');
+		assert.deepEqual(await found(), [], 'release 0.1');
+		served.set('/poster/query/1', { ...queries, handler: async () => encodeCbor(['query-unknown', '', '']) });
+		assert.deepEqual(await found(), [], 'releases 0.2 to 0.6');
+		breakTunnel(world, 'mtu');
+		assert.match((await found())[0].facts.reason, /MTU/);
+	},
+);
 
 test('a firewall between the adapter and the only WinningPoSt prover is critical', async () => {
 	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { Layout } from '../whole/layout.ts';
 import { CHALLENGE, DUE } from '../whole/plan.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
@@ -43,7 +43,7 @@ test('the worker registers after its first proof without an alarm, and needs no 
 	await attach(world);
 });
 
-test('damaged parameters fail the call after some retries, and a self-test brings the worker back', async () => {
+test('damaged parameters fail the call after some retries, and a self-test brings the worker back', LONG, async () => {
 	using world = await create({}, NO_REHEARSAL);
 	await attach(world);
 	const repair = await inject(world, 'params-damaged one');
@@ -88,15 +88,19 @@ for (const kind of sweep(1, [
 	});
 }
 
-test('a slow prover leaves the deadline to Lotus, and its page blames no disk and advises detaching', async () => {
-	using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
-	world.machine('one').hardware.proveMs = 218_000;
-	await world.machine('one').start();
-	await untilLanded(world, 205);
-	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
-	assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
-	assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
-});
+test(
+	'a slow prover leaves the deadline to Lotus, and its page blames no disk and advises detaching',
+	LONG,
+	async () => {
+		using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
+		world.machine('one').hardware.proveMs = 218_000;
+		await world.machine('one').start();
+		await untilLanded(world, 205);
+		const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+		assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
+		assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
+	},
+);
 
 test('after one invalid WinningPoSt, Lotus proves its blocks until a self-test passes', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 }, NO_REHEARSAL);
@@ -118,17 +122,21 @@ test('a prover that is too slow for a block registers only if Lotus has no other
 });
 
 for (const hasNoBuiltin of [true, false]) {
-	test(`the mesh pages and keeps trying for a Lotus ${hasNoBuiltin ? 'without a prover' : 'with remote sectors'}`, async () => {
-		using world = await create({ hasNoBuiltin });
-		if (!hasNoBuiltin) lotusOf(world).moveToWorkers(['/b']);
-		await attach(world);
-		const repair = await inject(world, 'params-damaged one');
-		assert.equal(await world.find(() => !isWorker(world), 35), undefined);
-		assert.ok(world.notifications.some(({ severity }) => severity === 'critical'));
-		await repair();
-		await untilLanded(world, 10);
-		assert.equal(world.chain.miner(1000).deadlines[DUE].partitions[0].faults.size, 0);
-	});
+	test(
+		`the mesh pages and keeps trying for a Lotus ${hasNoBuiltin ? 'without a prover' : 'with remote sectors'}`,
+		LONG,
+		async () => {
+			using world = await create({ hasNoBuiltin });
+			if (!hasNoBuiltin) lotusOf(world).moveToWorkers(['/b']);
+			await attach(world);
+			const repair = await inject(world, 'params-damaged one');
+			assert.equal(await world.find(() => !isWorker(world), 35), undefined);
+			assert.ok(world.notifications.some(({ severity }) => severity === 'critical'));
+			await repair();
+			await untilLanded(world, 10);
+			assert.equal(world.chain.miner(1000).deadlines[DUE].partitions[0].faults.size, 0);
+		},
+	);
 }
 
 for (const [store, info, severity] of [

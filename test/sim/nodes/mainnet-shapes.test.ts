@@ -1,7 +1,7 @@
 /** Mainnet has several heads per epoch, multisig owners and high sector numbers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { World } from '../whole/world.ts';
 import { assertPaidOnce, epochsOf, wasRaised } from './deadline-steps.ts';
 import { complete, DUE, inject, layoutOf, minersOf, NOTICE_EPOCHS, startHealthy } from './monitored.ts';
@@ -68,7 +68,7 @@ function watched(sectors: readonly number[]): Promise<World> {
 	return World.start(layoutOf(machines, { caller: 'lotus', miners, epochMs: 3_000 }));
 }
 
-test('the key of a multisig is rarely asked for again, because Lotus executes a tipset to answer', async () => {
+test('the key of a multisig is rarely asked for again, because Lotus executes a tipset to answer', LONG, async () => {
 	using world = await watched([1, 2]);
 	world.chain.fullNodes[0].answers = { StateAccountKey: { error: { code: 1, message: 'unknown actor code' } } };
 	await world.machine('one').restart();
@@ -77,7 +77,7 @@ test('the key of a multisig is rarely asked for again, because Lotus executes a 
 	assert.ok(calls <= 2, `${calls} calls for two addresses`);
 });
 
-test("a sector above 2^30 that moves behind lotus-miner's back is reported", async () => {
+test("a sector above 2^30 that moves behind lotus-miner's back is reported", LONG, async () => {
 	using world = await watched([1, 2 ** 30 + 5]);
 	await world.untilHealthy();
 	await inject(world, 'lotus-sectors-moved f01000 /b /a');

@@ -71,7 +71,7 @@ for (const [fault, hasFallback] of sweep(1, [
 	});
 }
 
-test('restarts of Curio and of its daemon that take four minutes notify nobody', async () => {
+test('restarts of Curio and of its daemon that take four minutes notify nobody', LONG, async () => {
 	using world = await beside('curio', 'standby');
 	for (const fault of ['caller-killed', 'caller-daemon-killed']) {
 		const repair = await inject(world, `${fault} f01000`);

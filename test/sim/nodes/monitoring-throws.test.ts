@@ -8,7 +8,7 @@ import { Alerts } from '../../../src/node/monitoring/notifications/alerts.ts';
 import { Notifier } from '../../../src/node/monitoring/notifications/notifier.ts';
 import { Links } from '../../../src/node/monitoring/observations/rehearsal/links.ts';
 import { MinerWatch } from '../../../src/node/monitoring/observations/sectors/miner-watch.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, untilLanded } from './deadline-steps.ts';
 import { complete, DUE, inject, layoutOf, minersOf, startHealthy, statesOf } from './monitored.ts';
@@ -89,7 +89,7 @@ for (const [method, task] of sweep(1, [
 	});
 }
 
-test('a sector watch that keeps throwing pages once for all miners and members', async (t) => {
+test('a sector watch that keeps throwing pages once for all miners and members', LONG, async (t) => {
 	const ids = [1000, 1001];
 	const more = { miners: minersOf(...ids), epochMs: 30_000 };
 	using world = await startHealthy([complete('a', ids), complete('b', ids)], more);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutPeer } from '../../../src/node/base/membership/roster-changes.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { allOf } from '../whole/faults/fault.ts';
 import type { Machine } from '../whole/machine.ts';
 import { RECEIVER_HOST } from '../whole/receivers.ts';
@@ -63,7 +63,7 @@ test("a storage node's alarm shows on every member with its fix, and fires and r
 	}
 });
 
-test('when the sender dies, the next member reports the death and resolves its incidents', async () => {
+test('when the sender dies, the next member reports the death and resolves its incidents', LONG, async () => {
 	using world = await withRelays();
 	const { repair, sender } = await loseDisk(world);
 	sender.kill();
@@ -110,7 +110,7 @@ for (const isRunning of [true, false]) {
 	});
 }
 
-test('when the sender drops the receiver, another member takes over and repeats nothing', async () => {
+test('when the sender drops the receiver, another member takes over and repeats nothing', LONG, async () => {
 	using world = await withRelays();
 	const { repair, sender, other } = await loseDisk(world);
 	sender.editConfig((config) => delete config.alerts);
@@ -121,7 +121,7 @@ test('when the sender drops the receiver, another member takes over and repeats 
 	await expectNext(world, 'resolved storage-unavailable');
 });
 
-test('a member that others still reach is not reported as down', async () => {
+test('a member that others still reach is not reported as down', LONG, async () => {
 	using world = await startHealthy([
 		{ ...complete('node'), receivers: [] },
 		{ name: 'relay-1', roles: ['bootstrap'], receivers: ['ops'] },
@@ -144,37 +144,45 @@ test("a mute covers a member's maintenance and its consequences, and nothing els
 	await expectNone(world);
 });
 
-test('a mute outlives restarts and its author, and a member that was away does not revive an undone one', async () => {
-	using world = await startHealthy([NODE, storage('disks'), { name: 'relay', roles: ['bootstrap'] }]);
-	const [chain, disks, relay] = world.machines;
-	await relay.post('/alerts/mute', { forMs: HOUR_MS });
-	await world.epochs(2);
-	relay.kill();
-	await world.editRoster((roster) => withoutPeer(roster, 'relay'));
-	for (const machine of [chain, disks]) await machine.restart();
-	await world.epochs(2);
-	assert.equal((await silencesOn(disks)).length, 1);
-	disks.kill();
-	await chain.post('/alerts/unmute');
-	await disks.start();
-	await world.epochs(4);
-	assert.deepEqual([await silencesOn(chain), await silencesOn(disks)], [[], []]);
-});
+test(
+	'a mute outlives restarts and its author, and a member that was away does not revive an undone one',
+	LONG,
+	async () => {
+		using world = await startHealthy([NODE, storage('disks'), { name: 'relay', roles: ['bootstrap'] }]);
+		const [chain, disks, relay] = world.machines;
+		await relay.post('/alerts/mute', { forMs: HOUR_MS });
+		await world.epochs(2);
+		relay.kill();
+		await world.editRoster((roster) => withoutPeer(roster, 'relay'));
+		for (const machine of [chain, disks]) await machine.restart();
+		await world.epochs(2);
+		assert.equal((await silencesOn(disks)).length, 1);
+		disks.kill();
+		await chain.post('/alerts/unmute');
+		await disks.start();
+		await world.epochs(4);
+		assert.deepEqual([await silencesOn(chain), await silencesOn(disks)], [[], []]);
+	},
+);
 
-test('one notification covers a full node that two members share, and one covers two mounts that fail together', async () => {
-	const machines = [complete('disks', [1000, 1001]), { ...CHAIN, receivers: [] }];
-	using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
-	for (const [code, ...faults] of [
-		['chain-lost', 'full-node-killed lotus-1'],
-		['storage-unavailable', LOST_DISK, 'disk-unmounted /disks/1001'],
-	]) {
-		const repair = allOf(await Array.fromAsync(faults, (fault) => inject(world, fault)));
-		await expectNext(world, `critical ${code}`);
-		await expectNone(world, 6);
-		await repair();
-		await expectNext(world, `resolved ${code}`);
-	}
-});
+test(
+	'one notification covers a full node that two members share, and one covers two mounts that fail together',
+	LONG,
+	async () => {
+		const machines = [complete('disks', [1000, 1001]), { ...CHAIN, receivers: [] }];
+		using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
+		for (const [code, ...faults] of [
+			['chain-lost', 'full-node-killed lotus-1'],
+			['storage-unavailable', LOST_DISK, 'disk-unmounted /disks/1001'],
+		]) {
+			const repair = allOf(await Array.fromAsync(faults, (fault) => inject(world, fault)));
+			await expectNext(world, `critical ${code}`);
+			await expectNone(world, 6);
+			await repair();
+			await expectNext(world, `resolved ${code}`);
+		}
+	},
+);
 
 /** The code of each fault's notification. */
 const CODES = {

@@ -84,7 +84,7 @@ test('a dead server does not hide that the mining loop has stopped', LONG, async
 	await expectPage(world, /blocks-missing/, 90);
 });
 
-test('low funds and a lost sector do not hide an empty wallet', async () => {
+test('low funds and a lost sector do not hide an empty wallet', LONG, async () => {
 	using world = await startProvider({ caller: 'curio', per: 4 });
 	const { chain, callers } = world;
 	// The funds are below Curio's default limit, and the mesh does not know the real one.
@@ -116,7 +116,7 @@ test('a muted mirror does not hide that the other one has lost its files', async
 	await expectPage(world, /storage-1|sectors-at-risk/, 20);
 });
 
-test('a dead mirror does not hide that lotus-miner has dropped the other copy', async () => {
+test('a dead mirror does not hide that lotus-miner has dropped the other copy', LONG, async () => {
 	const layout = provider({ caller: 'lotus' });
 	const mirror = { name: 'mirror', roles: ['storage'], disks: { '/mnt/mirror': { 1000: range(4) } } };
 	using world = await startProvider({ caller: 'lotus', machines: [...layout.machines, mirror] });
@@ -126,7 +126,7 @@ test('a dead mirror does not hide that lotus-miner has dropped the other copy', 
 	await expectPage(world, /no longer lists \/mnt\/d0/, 20);
 });
 
-test('40 faulty sectors do not hide that lotus-miner skips 30 more', async () => {
+test('40 faulty sectors do not hide that lotus-miner skips 30 more', LONG, async () => {
 	using world = await startProvider({ caller: 'lotus', per: 60 });
 	await loseForGood(world, 1000, range(40, 60));
 	await world.epochs(10);
@@ -139,34 +139,42 @@ test('40 faulty sectors do not hide that lotus-miner skips 30 more', async () =>
 	await world.until('a page about the new loss', () => pages(world, open).length > 0, 20);
 });
 
-test('after the ack of a faulty sector, the miner is safe, and a fault of a spare prover is only a warning', async () => {
-	using world = await startProvider({ provers: 2, per: 4 });
-	await loseForGood(world, 1000, [7]);
-	await world.epochs(4);
-	await acknowledge(world);
-	await world.epochs(2);
-	for (const { state, reason } of await world.verdicts()) assert.equal(state, 'safe', reason);
-	const from = world.chain.height;
-	await inject(world, 'spool-full prover-2');
-	await world.until('a message about the spool', () => fired(world, from).length > 0, 25);
-	assert.deepEqual(headlines(pages(world, from)), []);
-});
+test(
+	'after the ack of a faulty sector, the miner is safe, and a fault of a spare prover is only a warning',
+	LONG,
+	async () => {
+		using world = await startProvider({ provers: 2, per: 4 });
+		await loseForGood(world, 1000, [7]);
+		await world.epochs(4);
+		await acknowledge(world);
+		await world.epochs(2);
+		for (const { state, reason } of await world.verdicts()) assert.equal(state, 'safe', reason);
+		const from = world.chain.height;
+		await inject(world, 'spool-full prover-2');
+		await world.until('a message about the spool', () => fired(world, from).length > 0, 25);
+		assert.deepEqual(headlines(pages(world, from)), []);
+	},
+);
 
-test('while a server is dead, a lost sector gets its own figures, and an ack of faulty sectors leaves the server unacknowledged', async () => {
-	using world = await startProvider({ due: [2, 30], per: 4 });
-	const node = world.machine('chain-1');
-	killServer(world);
-	await letFaultAge(world);
-	diskOf(world, 4).delete(1000, [4]);
-	await expectPage(world, /at risk: 32 GiB of power/, 20);
-	assert.ok(pages(world).at(-1).epochsLeft > 1000);
-	markFaulty(world, 1000, [2]);
-	await world.epochs(10);
-	const ack = async (body) => (await node.post('/alerts/ack', body)).silences.map(({ incident }) => incident.code);
-	assert.deepEqual(await ack({ ...KNOWN, target: 'sectors-faulty' }), ['sectors-faulty']);
-	await world.epochs(1);
-	assert.deepEqual((await ack({ forMs: 60_000 })).sort(), ['member-down', 'sectors-at-risk']);
-});
+test(
+	'while a server is dead, a lost sector gets its own figures, and an ack of faulty sectors leaves the server unacknowledged',
+	LONG,
+	async () => {
+		using world = await startProvider({ due: [2, 30], per: 4 });
+		const node = world.machine('chain-1');
+		killServer(world);
+		await letFaultAge(world);
+		diskOf(world, 4).delete(1000, [4]);
+		await expectPage(world, /at risk: 32 GiB of power/, 20);
+		assert.ok(pages(world).at(-1).epochsLeft > 1000);
+		markFaulty(world, 1000, [2]);
+		await world.epochs(10);
+		const ack = async (body) => (await node.post('/alerts/ack', body)).silences.map(({ incident }) => incident.code);
+		assert.deepEqual(await ack({ ...KNOWN, target: 'sectors-faulty' }), ['sectors-faulty']);
+		await world.epochs(1);
+		assert.deepEqual((await ack({ forMs: 60_000 })).sort(), ['member-down', 'sectors-at-risk']);
+	},
+);
 
 test('a miner whose Curio sends nothing stays at risk after its miss is acknowledged', LONG, async () => {
 	using world = await startProvider({ caller: 'curio', due: [1, 2] });

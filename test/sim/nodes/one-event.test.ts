@@ -59,24 +59,28 @@ test('a lost rack is resolved only when its last member is back, in any order', 
 	}
 });
 
-test('the fix of a group names the member that costs power, and a mute of the other does not hide it', async () => {
-	using world = await startHealthy([NODE, RELAY, PROVER, storage('disks')]);
-	await inject(world, 'prover-killed prover');
-	await world.epochs(2);
-	await inject(world, 'storage-killed disks');
-	await world.until('the members are notified', () => world.notifications.length > 0);
-	assert.match(
-		(await expectNext(world, 'critical member-down')).fix,
-		/^Start the poster-node service on disks.*for prover/,
-	);
-	await world.machine('chain').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
-	await world.epochs(2);
-	const { incidents } = await world.machine('chain').get('/alerts');
-	const open = incidents.filter(({ silenced }) => !silenced).map(({ code, subject }) => `${code} ${subject}`);
-	assert.deepEqual(open.slice(0, 2), ['member-down disks', 'sectors-at-risk f01000 disks']);
-});
+test(
+	'the fix of a group names the member that costs power, and a mute of the other does not hide it',
+	LONG,
+	async () => {
+		using world = await startHealthy([NODE, RELAY, PROVER, storage('disks')]);
+		await inject(world, 'prover-killed prover');
+		await world.epochs(2);
+		await inject(world, 'storage-killed disks');
+		await world.until('the members are notified', () => world.notifications.length > 0);
+		assert.match(
+			(await expectNext(world, 'critical member-down')).fix,
+			/^Start the poster-node service on disks.*for prover/,
+		);
+		await world.machine('chain').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
+		await world.epochs(2);
+		const { incidents } = await world.machine('chain').get('/alerts');
+		const open = incidents.filter(({ silenced }) => !silenced).map(({ code, subject }) => `${code} ${subject}`);
+		assert.deepEqual(open.slice(0, 2), ['member-down disks', 'sectors-at-risk f01000 disks']);
+	},
+);
 
-test('a split between sites is reported as a split, without advice to start nodes that are running', async () => {
+test('a split between sites is reported as a split, without advice to start nodes that are running', LONG, async () => {
 	const remote = [PROVER, storage('copy')].map((machine) => ({ ...machine, site: 'west' }));
 	const local = [complete('node'), RELAY].map((machine) => ({ ...machine, site: 'east' }));
 	using world = await startHealthy([...local, ...remote]);
@@ -88,7 +92,7 @@ test('a split between sites is reported as a split, without advice to start node
 	await expectNone(world);
 });
 
-test('the maintenance of one member does not hide the death of another', async () => {
+test('the maintenance of one member does not hide the death of another', LONG, async () => {
 	using world = await startHealthy([complete('node'), RELAY, PROVER, { ...PROVER, name: 'other' }]);
 	await world.machine('node').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
 	await inject(world, 'rack-lost prover other');

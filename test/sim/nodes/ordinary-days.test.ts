@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LotusChain } from '../../../src/io/chain/lotus-chain.ts';
+import { LONG } from '../sweep.ts';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
@@ -92,7 +93,7 @@ test('the verdict says that standby covers a dead program, but only while it can
 	assert.doesNotMatch(await reason(), /Standby covers/);
 });
 
-test('a parameter file that is found damaged after its slot has paged sends no second page', async () => {
+test('a parameter file that is found damaged after its slot has paged sends no second page', LONG, async () => {
 	const { challenge } = epochsOf(DUE);
 	using world = await startHealthy([complete('main')], { epochMs: 30_000, startEpoch: challenge - 8 });
 	await world.runTo(challenge - 1);
@@ -105,7 +106,7 @@ test('a parameter file that is found damaged after its slot has paged sends no s
 	await expectNone(world, 3);
 });
 
-test('an unknown proof type pages as unreadable state, and asks for an upgrade', async (t) => {
+test('an unknown proof type pages as unreadable state, and asks for an upgrade', LONG, async (t) => {
 	let windowPoStProofType = 13;
 	const { minerInfo } = LotusChain.prototype;
 	t.mock.method(LotusChain.prototype, 'minerInfo', async function (...args) {

@@ -170,58 +170,70 @@ test('funds that arrive while Curio still proves send no second page', LONG, asy
 	await expectNext(world, 'resolved sender-refused');
 });
 
-test('funds that arrive after Curio has given up leave the miner at risk, and the next page lands the proof', async () => {
-	using world = await start('shadow', { caller: 'curio', startEpoch: DEADLINE.open - 20, proveMs: 8_000 });
-	const { chain } = world;
-	await setBalances(world, 2n * FIL);
-	await expectNext(world, 'critical sender-refused');
-	await world.runTo(DEADLINE.open + 8);
-	await setBalances(world, 100n * FIL);
-	await world.epochs(16);
-	assert.deepEqual([await statesOf(world), chain.hasLanded(1000, 2)], [['at-risk'], false]);
-	const { text } = await expectAmong(world, 'critical sender-refused');
-	curioOf(world).executeAll(text);
-	assert.deepEqual(await faultsAfterDeadline(world), []);
-	await world.untilHealthy();
-});
+test(
+	'funds that arrive after Curio has given up leave the miner at risk, and the next page lands the proof',
+	LONG,
+	async () => {
+		using world = await start('shadow', { caller: 'curio', startEpoch: DEADLINE.open - 20, proveMs: 8_000 });
+		const { chain } = world;
+		await setBalances(world, 2n * FIL);
+		await expectNext(world, 'critical sender-refused');
+		await world.runTo(DEADLINE.open + 8);
+		await setBalances(world, 100n * FIL);
+		await world.epochs(16);
+		assert.deepEqual([await statesOf(world), chain.hasLanded(1000, 2)], [['at-risk'], false]);
+		const { text } = await expectAmong(world, 'critical sender-refused');
+		curioOf(world).executeAll(text);
+		assert.deepEqual(await faultsAfterDeadline(world), []);
+		await world.untilHealthy();
+	},
+);
 
-test('standby sends before a Curio whose storage machine dies just before the opening, and no sector is lost', async () => {
-	// The submitter has no record of Curio, so it must learn of the outage from the other member.
-	const machines = [
-		{ ...ONE, hasRecord: false },
-		{ ...TWO, hasRecord: true },
-	];
-	using world = await besideCurio('standby', { machines });
-	await world.runTo(DEADLINE.open - 2);
-	curioOf(world).machines[1].kill();
-	assert.deepEqual(await faultsAfterDeadline(world), []);
-	await world.runTo(DEADLINE.open + 25);
-	assert.deepEqual(
-		world.notifications.map(({ code }) => code),
-		['miner-software-down'],
-	);
-});
+test(
+	'standby sends before a Curio whose storage machine dies just before the opening, and no sector is lost',
+	LONG,
+	async () => {
+		// The submitter has no record of Curio, so it must learn of the outage from the other member.
+		const machines = [
+			{ ...ONE, hasRecord: false },
+			{ ...TWO, hasRecord: true },
+		];
+		using world = await besideCurio('standby', { machines });
+		await world.runTo(DEADLINE.open - 2);
+		curioOf(world).machines[1].kill();
+		assert.deepEqual(await faultsAfterDeadline(world), []);
+		await world.runTo(DEADLINE.open + 25);
+		assert.deepEqual(
+			world.notifications.map(({ code }) => code),
+			['miner-software-down'],
+		);
+	},
+);
 
-test('standby sends no incomplete proof early if it does not know which sectors a dead Curio machine has', async () => {
-	const three: MachineLayout = { name: 'three', roles: ['storage'], disks: { '/c': { 1000: [5] } } };
-	const miners = [{ id: 1000, mode: 'standby' as const, deadlines: { 2: SECTORS, 9: [5] } }];
-	// Curio lands its proof 6 epochs before the close. That is later than the mesh would send one that is as good.
-	const machines = [{ ...ONE, proveMs: 4_000 }, TWO, three];
-	using world = await start('standby', {
-		caller: 'curio',
-		machines,
-		miners,
-		proveMs: 208_000,
-		startEpoch: DEADLINE.open - 40,
-	});
-	const [prover, store] = curioOf(world).machines;
-	prover.stores = ['/a', '/b'];
-	Object.assign(store, { stores: ['/c'], enablesWindowPost: false, enablesWinningPost: false });
-	await world.epochs(12);
-	// Curio loses only /c. The mesh loses /b too, so it cannot tell their sectors apart.
-	store.kill();
-	world.machine('three').switchOff();
-	world.machine('two').kill();
-	await world.runTo(DEADLINE.open);
-	assert.deepEqual(await faultsAfterDeadline(world), []);
-});
+test(
+	'standby sends no incomplete proof early if it does not know which sectors a dead Curio machine has',
+	LONG,
+	async () => {
+		const three: MachineLayout = { name: 'three', roles: ['storage'], disks: { '/c': { 1000: [5] } } };
+		const miners = [{ id: 1000, mode: 'standby' as const, deadlines: { 2: SECTORS, 9: [5] } }];
+		// Curio lands its proof 6 epochs before the close. That is later than the mesh would send one that is as good.
+		const machines = [{ ...ONE, proveMs: 4_000 }, TWO, three];
+		using world = await start('standby', {
+			caller: 'curio',
+			machines,
+			miners,
+			proveMs: 208_000,
+			startEpoch: DEADLINE.open - 40,
+		});
+		const [prover, store] = curioOf(world).machines;
+		prover.stores = ['/a', '/b'];
+		Object.assign(store, { stores: ['/c'], enablesWindowPost: false, enablesWinningPost: false });
+		await world.epochs(12);
+		// Curio loses only /c. The mesh loses /b too, so it cannot tell their sectors apart.
+		store.kill();
+		world.machine('three').switchOff();
+		world.machine('two').kill();
+		await world.runTo(DEADLINE.open);
+		assert.deepEqual(await faultsAfterDeadline(world), []);
+	},
+);

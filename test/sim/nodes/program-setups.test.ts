@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import type { Layout, MachineLayout } from '../whole/layout.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
 import type { World } from '../whole/world.ts';
@@ -37,20 +38,24 @@ test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner res
 	await expectNext(world, 'resolved requests-missing');
 });
 
-test('the config of lotus-miner is read from its repo, even while the calls for its stores and workers fail', async () => {
-	using world = await start([ONE, ADAPTER], { hasNoBuiltin: true });
-	const lotus = lotusOf(world);
-	const adapter = world.machine('adapter');
-	for (const method of ['WorkerStats', 'StorageLocal', 'StorageList']) delete lotus.server.methods[method];
-	lotus.writeRepo();
-	adapter.editConfig((config) => Object.assign(config.lotus_worker, { repos: [lotus.repo] }));
-	await adapter.restart();
-	await world.untilHealthy();
-	await inject(world, 'lotus-token-changed f01000');
-	assert.match((await expectNext(world, 'critical adapter-disconnected')).text, /DisableBuiltinWindowPoSt is set/);
-});
+test(
+	'the config of lotus-miner is read from its repo, even while the calls for its stores and workers fail',
+	LONG,
+	async () => {
+		using world = await start([ONE, ADAPTER], { hasNoBuiltin: true });
+		const lotus = lotusOf(world);
+		const adapter = world.machine('adapter');
+		for (const method of ['WorkerStats', 'StorageLocal', 'StorageList']) delete lotus.server.methods[method];
+		lotus.writeRepo();
+		adapter.editConfig((config) => Object.assign(config.lotus_worker, { repos: [lotus.repo] }));
+		await adapter.restart();
+		await world.untilHealthy();
+		await inject(world, 'lotus-token-changed f01000');
+		assert.match((await expectNext(world, 'critical adapter-disconnected')).text, /DisableBuiltinWindowPoSt is set/);
+	},
+);
 
-test('a sector that was moved by hand is at risk, and one that Lotus has moved itself is not', async () => {
+test('a sector that was moved by hand is at risk, and one that Lotus has moved itself is not', LONG, async () => {
 	using world = await start([ONE, ADAPTER]);
 	const [a, b] = world.machine('one').disks;
 	const entries = (sectors: number[]) => sectors.map((number) => ({ Miner: 1000, Number: number, SectorFileType: 6 }));

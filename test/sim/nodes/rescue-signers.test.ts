@@ -4,7 +4,7 @@ import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { bannerOf } from '../../../src/node/operations/dashboard/banner.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { MachineLayout, Mode } from '../whole/layout.ts';
 import type { Machine } from '../whole/machine.ts';
 import { World } from '../whole/world.ts';
@@ -54,35 +54,42 @@ async function signToken(world: World, suffix = ''): Promise<string[]> {
 	return ['--token-file', file];
 }
 
-test('no rescue is offered while the daemon with the keys is dead, and its fallback needs no token that signs', async () => {
-	using world = await start('shadow', { fullNodes: [0, 1] });
-	const node = world.machine('chain-1');
-	const [daemon, fallback] = world.chain.fullNodes;
-	fallback.answers = { WalletHas: { result: false } };
-	const token = await signToken(world);
-	world.callers[0].kill();
-	daemon.kill();
-	await world.until('the page', () => world.notifications.some(({ severity }) => severity === 'critical'), 40);
-	assert.doesNotMatch(world.notifications.map(({ text }) => text).join(), /--borrow/);
-	assert.match((await node.cli('mode', 'active', '--borrow', ...token)).stderr, /lotus-1.* does not answer.*start it/);
+test(
+	'no rescue is offered while the daemon with the keys is dead, and its fallback needs no token that signs',
+	LONG,
+	async () => {
+		using world = await start('shadow', { fullNodes: [0, 1] });
+		const node = world.machine('chain-1');
+		const [daemon, fallback] = world.chain.fullNodes;
+		fallback.answers = { WalletHas: { result: false } };
+		const token = await signToken(world);
+		world.callers[0].kill();
+		daemon.kill();
+		await world.until('the page', () => world.notifications.some(({ severity }) => severity === 'critical'), 40);
+		assert.doesNotMatch(world.notifications.map(({ text }) => text).join(), /--borrow/);
+		assert.match(
+			(await node.cli('mode', 'active', '--borrow', ...token)).stderr,
+			/lotus-1.* does not answer.*start it/,
+		);
 
-	daemon.start();
-	const { command, advice } = await offer(world, node);
-	assert.match(advice, /` on chain-1\./);
-	assert.ok((await node.cli('status')).stdout.includes(advice));
-	assert.ok(bannerOf([await verdictOf(node)], []).reason.includes(advice));
-	const { wayBack } = await run(node, command, ...token);
-	await node.restart();
-	await lands(world);
-	await world.until('the news', () => world.notifications.some(({ text }) => text.includes('is on chain')), 20);
-	assert.ok(!world.notifications.some(({ code }) => code === 'chain-permission'));
+		daemon.start();
+		const { command, advice } = await offer(world, node);
+		assert.match(advice, /` on chain-1\./);
+		assert.ok((await node.cli('status')).stdout.includes(advice));
+		assert.ok(bannerOf([await verdictOf(node)], []).reason.includes(advice));
+		const { wayBack } = await run(node, command, ...token);
+		await node.restart();
+		await lands(world);
+		await world.until('the news', () => world.notifications.some(({ text }) => text.includes('is on chain')), 20);
+		assert.ok(!world.notifications.some(({ code }) => code === 'chain-permission'));
 
-	for (const step of wayBack) await run(node, step);
-	assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
-	await world.until('the token is gone', () => !readdirSync(node.home.paths.root).join().includes('loan'), 15);
-});
+		for (const step of wayBack) await run(node, step);
+		assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
+		await world.until('the token is gone', () => !readdirSync(node.home.paths.root).join().includes('loan'), 15);
+	},
+);
 
-test('a key is borrowed from a fallback, if only that has it', async () => {
+test('a key is borrowed from a fallback, if only that has it', LONG, async () => {
 	using world = await start('shadow', { fullNodes: [0, 1] });
 	const node = world.machine('chain-1');
 	world.chain.fullNodes[0].answers = { WalletHas: { result: false } };
@@ -130,22 +137,26 @@ for (const mode of sweep(1, ['shadow', 'standby'] as const)) {
 	});
 }
 
-test("if the operator's machine is down too, the rescue names a member on which the spare key works", async () => {
-	using world = await start('shadow', {}, [{ name: 'miner', roles: ['bootstrap'] }]);
-	const [operator, node] = world.machines;
-	const spare = join(world.folder, 'spare.key');
-	copyFileSync(operator.home.paths.operatorKey, spare);
-	world.callers[0].kill();
-	assert.equal((await offer(world, node)).member, 'miner');
-	operator.kill();
-	await world.epochs(5);
-	const { command, advice } = await offer(world, node);
-	assert.match(advice, /on chain-1, and add --operator-key/);
-	const { wayBack } = await run(node, command, '--operator-key', spare, ...(await signToken(world)));
-	await lands(world);
-	for (const step of wayBack) await run(node, step);
-	assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
-});
+test(
+	"if the operator's machine is down too, the rescue names a member on which the spare key works",
+	LONG,
+	async () => {
+		using world = await start('shadow', {}, [{ name: 'miner', roles: ['bootstrap'] }]);
+		const [operator, node] = world.machines;
+		const spare = join(world.folder, 'spare.key');
+		copyFileSync(operator.home.paths.operatorKey, spare);
+		world.callers[0].kill();
+		assert.equal((await offer(world, node)).member, 'miner');
+		operator.kill();
+		await world.epochs(5);
+		const { command, advice } = await offer(world, node);
+		assert.match(advice, /on chain-1, and add --operator-key/);
+		const { wayBack } = await run(node, command, '--operator-key', spare, ...(await signToken(world)));
+		await lands(world);
+		for (const step of wayBack) await run(node, step);
+		assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
+	},
+);
 
 test('a rescue does not void the batch of a slow program that reads more sectors than the mesh', async () => {
 	const epochMs = 6_000;

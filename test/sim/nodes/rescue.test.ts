@@ -154,27 +154,31 @@ test('with a prepared sender, the rescue borrows no key, and watch mode keeps th
 	assert.deepEqual(await sendersOf(world), [world.chain.senderOf(MINER)]);
 });
 
-test("the operator's machine rescues Curio's miner through another node, with a token that it supplies", async () => {
-	using world = await attached({ roles: [], caller: 'curio' });
-	const node = world.machine('chain');
-	// The repo belongs to another full node, so the command must not try its token.
-	const token = await writeLotusRepo(world, world.chain.fullNodes[1].url);
-	world.callers[0].kill();
-	const [borrow] = await notifiedCommands(world);
-	const config = readFileSync(node.home.paths.config, 'utf8');
-	assert.match((await world.machine('first').cli(...borrow)).stderr, /--token-file FILE.*--perm sign/);
-	assert.match((await node.cli(...borrow)).stderr, /only the operator/);
-	assert.equal(readFileSync(node.home.paths.config, 'utf8'), config);
-	const output = await run(world, [...borrow, '--token-file', join(world.folder, 'lotus/token')]);
-	assert.match(output, /Warning for f01100: Curio chooses its nonces/);
-	await lands(world);
-	assert.ok(
-		!(output + JSON.stringify(world.logs, (_, value) => (typeof value === 'bigint' ? 0 : value))).includes(token),
-	);
-	await node.restart();
-	await world.runTo(epochsOf(2).open);
-	await lands(world, 2);
-});
+test(
+	"the operator's machine rescues Curio's miner through another node, with a token that it supplies",
+	LONG,
+	async () => {
+		using world = await attached({ roles: [], caller: 'curio' });
+		const node = world.machine('chain');
+		// The repo belongs to another full node, so the command must not try its token.
+		const token = await writeLotusRepo(world, world.chain.fullNodes[1].url);
+		world.callers[0].kill();
+		const [borrow] = await notifiedCommands(world);
+		const config = readFileSync(node.home.paths.config, 'utf8');
+		assert.match((await world.machine('first').cli(...borrow)).stderr, /--token-file FILE.*--perm sign/);
+		assert.match((await node.cli(...borrow)).stderr, /only the operator/);
+		assert.equal(readFileSync(node.home.paths.config, 'utf8'), config);
+		const output = await run(world, [...borrow, '--token-file', join(world.folder, 'lotus/token')]);
+		assert.match(output, /Warning for f01100: Curio chooses its nonces/);
+		await lands(world);
+		assert.ok(
+			!(output + JSON.stringify(world.logs, (_, value) => (typeof value === 'bigint' ? 0 : value))).includes(token),
+		);
+		await node.restart();
+		await world.runTo(epochsOf(2).open);
+		await lands(world, 2);
+	},
+);
 
 /** What the node's own checks say about the token that it uses now. */
 async function tokenCheck(world: World, name = 'first'): Promise<string> {
@@ -199,7 +203,7 @@ test('a borrowed token goes back with the last key, and can be borrowed again', 
 	await lands(world);
 });
 
-test("a lender that was down gives the token back when it returns, and keeps the operator's edits", async () => {
+test("a lender that was down gives the token back when it returns, and keeps the operator's edits", LONG, async () => {
 	using world = await attached({ roles: [] });
 	const node = world.machine('chain');
 	const { root, config } = node.home.paths;
@@ -217,7 +221,7 @@ test("a lender that was down gives the token back when it returns, and keeps the
 		assert.ok(!readFileSync(join(root, file.name)).includes(token), file.name);
 });
 
-test('a token goes back if the command fails before the roster names the key', async () => {
+test('a token goes back if the command fails before the roster names the key', LONG, async () => {
 	using world = await attached();
 	await world.machine('first').post('/borrow', { miners: [MINER], token: await world.chain.newToken('sign') });
 	await run(world, ['roster', 'set', 'first', '--weight', '2']);
@@ -227,7 +231,7 @@ test('a token goes back if the command fails before the roster names the key', a
 	assert.match(await tokenCheck(world), /^ok: .* grants read/);
 });
 
-test('a borrowed token stays until the earlier one works again', async () => {
+test('a borrowed token stays until the earlier one works again', LONG, async () => {
 	using world = await attached();
 	const node = world.machine('first');
 	await writeLotusRepo(world, world.chain.fullNodes[0].url);
@@ -241,7 +245,7 @@ test('a borrowed token stays until the earlier one works again', async () => {
 	assert.match(await tokenCheck(world), /^ok: .* grants read/);
 });
 
-test('the borrowed token stays if the new sender also has its key in the full node', async () => {
+test('the borrowed token stays if the new sender also has its key in the full node', LONG, async () => {
 	using world = await attached();
 	await writeLotusRepo(world, world.chain.fullNodes[0].url);
 	world.callers[0].kill();
@@ -394,7 +398,7 @@ test('a late rescue displaces no other message of the borrowed key, even if the 
 	await assertPaidOnce(world, 2);
 });
 
-test('a rescue behind a dropped message pages in time, with the transfer that lets it land', async () => {
+test('a rescue behind a dropped message pages in time, with the transfer that lets it land', LONG, async () => {
 	using world = await attached();
 	const { chain } = world;
 	await world.machine('first').installToken('sign');
@@ -413,36 +417,40 @@ test('a rescue behind a dropped message pages in time, with the transfer that le
 	await assertPaidOnce(world, 2);
 });
 
-test('a node with a read token learns that the owner pays for proofs, and still knows it after a restart', async () => {
-	using world = await attached();
-	const { chain } = world;
-	const node = world.machine('first');
-	const { worker: owner, control } = chain.miner(MINER);
-	const key = chain.senderOf(MINER);
-	world.callers[0].server.addresses.DisableOwnerFallback = false;
-	await chain.call('Devnet.SetBalance', key, `${3n * 10n ** 18n}`);
-	chain.parts.node.chain.amend((state) => {
-		const miner = { ...state.miners.get(MINER), owner, worker: control[0], control: [] };
-		return { ...state, miners: new Map(state.miners).set(MINER, miner) };
-	});
-	await node.restart();
-	for (await world.runTo(open - 4); chain.height < open + 20; await world.epochs(3))
-		await chain.call('Filecoin.MpoolPushMessage', transferFrom(key), null);
-	await lands(world);
-	await node.restart();
-	await world.epochs(12);
-	assert.deepEqual(
-		world.notifications.map(({ status }) => status),
-		['firing', 'resolved'],
-	);
-	assert.match(world.notifications[0].text, /its next proof ends this alarm/);
-	assert.deepEqual(
-		(await world.verdicts()).map(({ state }) => state),
-		['safe'],
-	);
-});
+test(
+	'a node with a read token learns that the owner pays for proofs, and still knows it after a restart',
+	LONG,
+	async () => {
+		using world = await attached();
+		const { chain } = world;
+		const node = world.machine('first');
+		const { worker: owner, control } = chain.miner(MINER);
+		const key = chain.senderOf(MINER);
+		world.callers[0].server.addresses.DisableOwnerFallback = false;
+		await chain.call('Devnet.SetBalance', key, `${3n * 10n ** 18n}`);
+		chain.parts.node.chain.amend((state) => {
+			const miner = { ...state.miners.get(MINER), owner, worker: control[0], control: [] };
+			return { ...state, miners: new Map(state.miners).set(MINER, miner) };
+		});
+		await node.restart();
+		for (await world.runTo(open - 4); chain.height < open + 20; await world.epochs(3))
+			await chain.call('Filecoin.MpoolPushMessage', transferFrom(key), null);
+		await lands(world);
+		await node.restart();
+		await world.epochs(12);
+		assert.deepEqual(
+			world.notifications.map(({ status }) => status),
+			['firing', 'resolved'],
+		);
+		assert.match(world.notifications[0].text, /its next proof ends this alarm/);
+		assert.deepEqual(
+			(await world.verdicts()).map(({ state }) => state),
+			['safe'],
+		);
+	},
+);
 
-test('a rescue at the last moment uses every slot for the open deadline', async () => {
+test('a rescue at the last moment uses every slot for the open deadline', LONG, async () => {
 	using world = await attached();
 	await world.machine('first').installToken('sign');
 	world.callers[0].kill();

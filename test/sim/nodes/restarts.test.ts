@@ -22,7 +22,7 @@ test(
 	},
 );
 
-test('the page for a dead prover does not wait if a deadline is near or member_down_ms has passed', async () => {
+test('the page for a dead prover does not wait if a deadline is near or member_down_ms has passed', LONG, async () => {
 	for (const isNear of [true, false]) {
 		const config = isNear ? {} : { alerts: { member_down_ms: '45s' } };
 		using world = await startHealthy([{ ...CHAIN, config }, storage('disks'), PROVER], SLOW);
@@ -49,7 +49,7 @@ test('restarting a prover whose proofs are invalid resolves nothing, although it
 	await expectNext(world, 'resolved params-unusable');
 });
 
-test('graceful restarts do not count as crashes, and a single one ends the alarm for a crash loop', async () => {
+test('graceful restarts do not count as crashes, and a single one ends the alarm for a crash loop', LONG, async () => {
 	using world = await startHealthy(MESH);
 	const prover = world.machine('prover');
 	for (let round = 0; round < 4; round++) {

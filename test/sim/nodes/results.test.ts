@@ -1,6 +1,7 @@
 /** The miner software proves without the mesh and answers every probe. Only the chain shows how well it works. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import { type CallerKind, type MinerLayout, range } from '../whole/layout.ts';
 import { declareReadable, disksWith, markFaulty } from '../whole/sectors.ts';
 import type { World } from '../whole/world.ts';
@@ -33,59 +34,67 @@ async function proveAt(world: World, deadline: number, sendEpochs: number): Prom
 	await world.epochs(3);
 }
 
-test('standby reports one outage once, across miners, deadlines and a restart, and the next outage again', async () => {
-	const miners = [1000, 1001].map((id, i) => ({
-		id,
-		mode: 'standby' as const,
-		deadlines: DEADLINES,
-		periodOffset: 12 * i,
-	}));
-	using world = await beside('curio', miners);
-	const [curio] = world.callers;
-	const land = async (deadline: number, fromEpoch: number): Promise<void> => {
-		await world.skipTo(fromEpoch);
-		await untilLanded(world, [1000, 1001], deadline);
-		await world.epochs(2);
-	};
-	curio.isIdle = true;
-	await land(1, epochsOf(1).close - 25);
-	const { text } = await expectNext(world, 'warning standby-sending');
-	assert.match(text, /Curio did not prove deadline 1 of f01000.*blocks and recoveries may have stopped/);
-	await world.machine('one').restart();
-	await world.epochs(12);
-	await land(2, epochsOf(2).close - 25);
-	await expectNone(world, 4);
-	assert.deepEqual(await statesOf(world), ['safe']);
+test(
+	'standby reports one outage once, across miners, deadlines and a restart, and the next outage again',
+	LONG,
+	async () => {
+		const miners = [1000, 1001].map((id, i) => ({
+			id,
+			mode: 'standby' as const,
+			deadlines: DEADLINES,
+			periodOffset: 12 * i,
+		}));
+		using world = await beside('curio', miners);
+		const [curio] = world.callers;
+		const land = async (deadline: number, fromEpoch: number): Promise<void> => {
+			await world.skipTo(fromEpoch);
+			await untilLanded(world, [1000, 1001], deadline);
+			await world.epochs(2);
+		};
+		curio.isIdle = true;
+		await land(1, epochsOf(1).close - 25);
+		const { text } = await expectNext(world, 'warning standby-sending');
+		assert.match(text, /Curio did not prove deadline 1 of f01000.*blocks and recoveries may have stopped/);
+		await world.machine('one').restart();
+		await world.epochs(12);
+		await land(2, epochsOf(2).close - 25);
+		await expectNone(world, 4);
+		assert.deepEqual(await statesOf(world), ['safe']);
 
-	await world.skipTo(epochsOf(3).open + 12);
-	curio.isIdle = false;
-	await expectNext(world, 'resolved standby-sending');
-	curio.isIdle = true;
-	await world.skipTo(epochsOf(4).close - 25);
-	await expectNext(world, 'warning standby-sending');
-});
+		await world.skipTo(epochsOf(3).open + 12);
+		curio.isIdle = false;
+		await expectNext(world, 'resolved standby-sending');
+		curio.isIdle = true;
+		await world.skipTo(epochsOf(4).close - 25);
+		await expectNext(world, 'warning standby-sending');
+	},
+);
 
-test("a proof that is later than the miner's recent ones pages then, and the page's one command lands it", async () => {
-	using world = await beside(
-		'curio',
-		[{ id: 1000, mode: 'shadow', deadlines: DEADLINES }],
-		['chain', 'storage', 'prover'],
-	);
-	const node = world.machine('one');
-	await node.installToken('sign');
-	await buildHistory(world, 4);
-	world.callers[0].isMute = true;
-	await world.skipTo(epochsOf(4).open + 5);
-	await expectNone(world, 7);
-	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
-	assert.ok(epoch <= epochsOf(4).close - 40, `at ${epoch}`);
-	assert.match(text, /^Details: Curio has not sent the proof for deadline 4 of f01000, which closes in /m);
-	assert.match(text, /^Fix: The mesh has the proof ready\./m);
-	const [, firstCommand] = /`poster-node ([^`]+)`/.exec(text);
-	await run(node, firstCommand);
-	await untilLanded(world, [1000], 4, epoch + 6);
-	await expectNext(world, 'resolved deadline-at-risk');
-});
+test(
+	"a proof that is later than the miner's recent ones pages then, and the page's one command lands it",
+	LONG,
+	async () => {
+		using world = await beside(
+			'curio',
+			[{ id: 1000, mode: 'shadow', deadlines: DEADLINES }],
+			['chain', 'storage', 'prover'],
+		);
+		const node = world.machine('one');
+		await node.installToken('sign');
+		await buildHistory(world, 4);
+		world.callers[0].isMute = true;
+		await world.skipTo(epochsOf(4).open + 5);
+		await expectNone(world, 7);
+		const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
+		assert.ok(epoch <= epochsOf(4).close - 40, `at ${epoch}`);
+		assert.match(text, /^Details: Curio has not sent the proof for deadline 4 of f01000, which closes in /m);
+		assert.match(text, /^Fix: The mesh has the proof ready\./m);
+		const [, firstCommand] = /`poster-node ([^`]+)`/.exec(text);
+		await run(node, firstCommand);
+		await untilLanded(world, [1000], 4, epoch + 6);
+		await expectNext(world, 'resolved deadline-at-risk');
+	},
+);
 
 test('an attached Curio that requests nothing pages once, as soon as it is later than usual', async () => {
 	const disks = { '/disk': { 1000: Object.values(DEADLINES).flat() } };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { faultSectors } from '../../../src/devnet/actor/amend.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
+import { LONG } from '../sweep.ts';
 import { World } from '../whole/world.ts';
 import { CHAIN, DUE, inject, layoutOf, NOTICE_EPOCHS, PROVER, SECTORS, startHealthy, storage } from './monitored.ts';
 
@@ -31,22 +32,26 @@ test('a sector that became faulty while the chain nodes were down is critical on
 	}
 });
 
-test('a new sector leaves the miner safe until its files arrive, and the alarm for their later loss survives a restart', async () => {
-	const miners = [{ id: 1000, deadlines: { [DUE]: SECTORS, 30: [9] }, activations: { 9: 2870 } }];
-	using world = await startHealthy([CHAIN, storage('a'), PROVER], { miners });
-	await world.machine('chain').restart();
-	await world.epochs(12);
-	await world.untilHealthy();
-	assert.deepEqual(world.notifications, []);
-	const [disk] = world.machine('a').disks;
-	disk.write(1000, [9]);
-	await world.epochs(5);
-	disk.delete(1000, [9]);
-	await raised(world);
-	await world.machine('chain').restart();
-	await world.epochs(8);
-	assert.partialDeepStrictEqual(await incidents(world), [{ count: 1, node: 'a', path: '/a/1000' }]);
-});
+test(
+	'a new sector leaves the miner safe until its files arrive, and the alarm for their later loss survives a restart',
+	LONG,
+	async () => {
+		const miners = [{ id: 1000, deadlines: { [DUE]: SECTORS, 30: [9] }, activations: { 9: 2870 } }];
+		using world = await startHealthy([CHAIN, storage('a'), PROVER], { miners });
+		await world.machine('chain').restart();
+		await world.epochs(12);
+		await world.untilHealthy();
+		assert.deepEqual(world.notifications, []);
+		const [disk] = world.machine('a').disks;
+		disk.write(1000, [9]);
+		await world.epochs(5);
+		disk.delete(1000, [9]);
+		await raised(world);
+		await world.machine('chain').restart();
+		await world.epochs(8);
+		assert.partialDeepStrictEqual(await incidents(world), [{ count: 1, node: 'a', path: '/a/1000' }]);
+	},
+);
 
 test('a sector that only the proof finds damaged is at risk, also after its mount was away and all nodes restarted', async () => {
 	const config = { rehearsal: { enabled: false } };

@@ -1,6 +1,7 @@
 /** Faults that a spare member or the miner software covers, and the loss of that spare. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LONG } from '../sweep.ts';
 import {
 	CHAIN,
 	DUE,
@@ -56,7 +57,7 @@ test('a broken link from the adapter to the prover is critical, even if it endan
 	await expectNext(world, 'critical member-unreachable');
 });
 
-test('a member that resumes after a freeze does not repeat what the other one has notified', async () => {
+test('a member that resumes after a freeze does not repeat what the other one has notified', LONG, async () => {
 	const spares = ['p1', 'p2'].map((name) => ({ ...PROVER, name }));
 	const frozen = { ...storage('s1'), receivers: ['ops'] };
 	using world = await startHealthy([CHAIN, frozen, ...spares], { epochMs: 6000 });
@@ -78,18 +79,22 @@ test('an adapter that cannot reach the prover does not endanger a miner for whic
 	assert.deepEqual(await statesOf(world), ['safe']);
 });
 
-test('every member turns to the other chain node while a full node delivers heads but answers no call', async () => {
-	const chains = ['a', 'b'].map((name, index) => ({ ...CHAIN, name, fullNodes: [index] }));
-	using world = await startHealthy([...chains, PROVING_STORAGE], { epochMs: 6000 });
-	for (const fullNode of ['lotus-1', 'lotus-2']) {
-		const repair = await inject(world, `full-node-hangs ${fullNode}`);
-		await expectNext(world, 'warning chain-lost');
-		await world.epochs(12);
-		for (let epoch = 0; epoch < 6; epoch++) {
-			await expectNone(world, 1);
-			assert.deepEqual(await statesOf(world), ['safe']);
+test(
+	'every member turns to the other chain node while a full node delivers heads but answers no call',
+	LONG,
+	async () => {
+		const chains = ['a', 'b'].map((name, index) => ({ ...CHAIN, name, fullNodes: [index] }));
+		using world = await startHealthy([...chains, PROVING_STORAGE], { epochMs: 6000 });
+		for (const fullNode of ['lotus-1', 'lotus-2']) {
+			const repair = await inject(world, `full-node-hangs ${fullNode}`);
+			await expectNext(world, 'warning chain-lost');
+			await world.epochs(12);
+			for (let epoch = 0; epoch < 6; epoch++) {
+				await expectNone(world, 1);
+				assert.deepEqual(await statesOf(world), ['safe']);
+			}
+			await repair();
+			await expectNext(world, 'resolved chain-lost');
 		}
-		await repair();
-		await expectNext(world, 'resolved chain-lost');
-	}
-});
+	},
+);

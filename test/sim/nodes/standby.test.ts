@@ -50,7 +50,7 @@ for (const [caller, epochs, what, unread] of sweep(1, [
 	});
 }
 
-test('the mesh overtakes a slow batch if it can prove all of it, and leaves the next batch intact', async () => {
+test('the mesh overtakes a slow batch if it can prove all of it, and leaves the next batch intact', LONG, async () => {
 	using world = await standBy('lotus', 6, [10, 11], 36);
 	await world.runTo(close - 14);
 	assert.deepEqual(postedOf(world), [0, 1, 2]);
@@ -58,7 +58,7 @@ test('the mesh overtakes a slow batch if it can prove all of it, and leaves the 
 	assert.deepEqual(world.chain.faults(MINER), []);
 });
 
-test('beside a program that answers but sends nothing, the mesh lands all that it can prove', async () => {
+test('beside a program that answers but sends nothing, the mesh lands all that it can prove', LONG, async () => {
 	// One partition is unreadable and every fourth is half readable, so all 19 messages wait until the end.
 	const unread = [2, 3, 10, 18, 26, 34];
 	using world = await standBy('lotus', 20, unread, 10);
@@ -86,7 +86,7 @@ test('a dead program that is restarted late still lands its whole batch', LONG, 
 	assert.deepEqual(world.chain.faults(MINER), []);
 });
 
-test('beside a dead program, `maintenance` keeps the submitter until the epoch of `--before-close`', async () => {
+test('beside a dead program, `maintenance` keeps the submitter until the epoch of `--before-close`', LONG, async () => {
 	using world = await standBy('lotus', 1, [], 10);
 	const node = world.machine('one');
 	await world.runTo(challenge);

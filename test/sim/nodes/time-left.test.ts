@@ -39,7 +39,7 @@ const CASES: readonly Case[] = [
 	{ fault: 'caller-wallet-empty f01000', earliest: -3, caller: 'curio' },
 ];
 
-for (const { fault, earliest, ...setup } of sweep(2, CASES)) {
+for (const { fault, earliest, ...setup } of sweep(1, CASES)) {
 	test(`a repair in the last epoch saves every sector: ${fault} ${JSON.stringify(setup)}`, async () => {
 		const { caller, mode = caller ? 'watch' : 'active', sectors = 4, partitions = 1, proofEpochs = 2 } = setup;
 		const { miners = 1, epochMs = 5_000 } = setup;

@@ -1,7 +1,7 @@
 /** Alarms and reports must agree with the chain, and with each other. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import type { MachineLayout, MinerLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
 import { epochsOf, incidentsOf, pushPost, untilLanded, untilProven } from './deadline-steps.ts';
@@ -13,7 +13,7 @@ function minerIn(mode: Mode, partitions = 1): MinerLayout[] {
 	return [{ id: 1000, mode, deadlines: { [DUE]: SECTORS }, partitionSectors: SECTORS.length / partitions }];
 }
 
-test('the time left to repair a prover leaves out the proofs that it has finished', async () => {
+test('the time left to repair a prover leaves out the proofs that it has finished', LONG, async () => {
 	const proofEpochs = 10;
 	const machines = [{ ...complete('chain'), roles: ['chain', 'submitter', 'storage'] } as MachineLayout, PROVER];
 	using world = await startHealthy(machines, { miners: minerIn('active', 4), proveMs: proofEpochs * 2_000 });
@@ -56,7 +56,7 @@ test('a member without a full node reports no overload for partitions that Curio
 	await expectNone(world, 22);
 });
 
-test("if the node dies during Curio's call, the page says that the request may have been lost", async () => {
+test("if the node dies during Curio's call, the page says that the request may have been lost", LONG, async () => {
 	const layout = { caller: 'curio', miners: minerIn('watch'), proveMs: 10_000 } as const;
 	using world = await startHealthy([{ ...complete('one'), hasAdapter: true }], layout);
 	const node = world.machine('one');
@@ -75,7 +75,7 @@ test("if the node dies during Curio's call, the page says that the request may h
 	await untilLanded(world, [1000], DUE);
 });
 
-test('Curio is not blamed for a deadline during which its adapter was down', async () => {
+test('Curio is not blamed for a deadline during which its adapter was down', LONG, async () => {
 	const machines = [complete('one'), { ...storage('adapter'), hasAdapter: true }];
 	using world = await startHealthy(machines, { caller: 'curio', miners: minerIn('standby') });
 	await world.skipTo(challenge);

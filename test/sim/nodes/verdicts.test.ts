@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutPeer } from '../../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, saveRoster } from '../../../src/node/base/membership/roster-file.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import {
@@ -218,7 +218,7 @@ test('a mesh that has no adapter and sends nothing is never safe', async () => {
 	}
 });
 
-test('the remaining copy is checked again when its mirror is lost', async () => {
+test('the remaining copy is checked again when its mirror is lost', LONG, async () => {
 	const sectors = range(200);
 	const mirror = (name: string) => ({ ...storage(name), disks: { [`/${name}`]: { 1000: sectors } } });
 	const miners = [{ id: 1000, deadlines: { 2: sectors } }];

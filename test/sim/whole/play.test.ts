@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { provider } from '../nodes/old-trouble.ts';
-import { sweep } from '../sweep.ts';
+import { LONG, sweep } from '../sweep.ts';
 import { LATER } from './old-trouble.ts';
 import { isFailure } from './oracle.ts';
 import { CHALLENGE, CLOSE, DUE, OLD_EPOCHS, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
@@ -33,8 +33,9 @@ test('a new fault pages while an old page is open', () =>
 
 test('a covered fault sends its warning', () => assertPasses('prover-killed', 'prover-2', { provers: 2 }));
 
-test('a dead Curio is not resolved when the next deadline opens', () =>
-	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }));
+test('a dead Curio is not resolved when the next deadline opens', LONG, () =>
+	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }),
+);
 
 for (const [kind, place, caller, leftEpochs] of sweep(1, [
 	['proofs-killed', 'prover-1', undefined, 9],
