@@ -2,7 +2,17 @@
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LANES, type Need, REPOSITORY, runStages, type Stages, simulations, tests, WORKER } from './stages.ts';
+import {
+	LANES,
+	type Need,
+	REPOSITORY,
+	runStages,
+	type Stage,
+	type Stages,
+	simulations,
+	tests,
+	WORKER,
+} from './stages.ts';
 
 const PROMETHEUS: Need = {
 	probe: 'command -v prometheus && command -v promtool && command -v prometheus-alertmanager',
@@ -33,19 +43,23 @@ const LOTUS: Need = {
 };
 
 const hasSweep = (file: string): boolean => readFileSync(file, 'utf8').includes('/sweep.ts');
-const SWEEPS = simulations(globSync(join(REPOSITORY, 'test/sim/**/*.test.ts')).filter(hasSweep));
-const MIXED = tests('test/e2e/mixed-versions.test.ts');
+
+/** Runs every case and long test of those files of the stage that have any. */
+function fullSweeps({ command, files = [] }: Stage): Stage {
+	const paths = globSync(files.map((pattern) => join(REPOSITORY, pattern)));
+	return { command: `env FULL_SWEEPS=1 ${command}`, files: paths.filter(hasSweep) };
+}
 
 /** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
 	worker: WORKER,
 	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true },
-	'mixed-versions': { ...MIXED, command: `env FULL_SWEEPS=1 ${MIXED.command}`, isAlone: true },
+	'e2e-sweeps': { ...fullSweeps(tests('test/e2e/**/*.test.ts')), isAlone: true },
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },
 	whole: { command: 'npm run sim -- --whole --seeds 82' },
-	sweeps: { ...SWEEPS, command: `env FULL_SWEEPS=1 ${SWEEPS.command}` },
+	sweeps: fullSweeps(simulations(['test/sim/**/*.test.ts'])),
 	'short-faults': { command: 'node test/sim/short-faults/main.ts' },
 	operator: { command: 'node test/sim/operator/main.ts' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { sweep } from '../sim/sweep.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
@@ -61,10 +62,10 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 	assert.equal(existsSync(folder), false, 'a successful demo leaves no files');
 });
 
-for (const [signal, rule] of [
+for (const [signal, rule] of sweep(1, [
 	['SIGTERM', 'SIGTERM ends the demo and its child processes'],
 	['SIGKILL', 'the child processes exit when the demo is killed'],
-] as const) {
+] as const)) {
 	test(rule, async (t) => {
 		const demo = spawn(process.execPath, [CLI_MAIN, 'demo', '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
 		t.after(() => demo.kill('SIGKILL'));

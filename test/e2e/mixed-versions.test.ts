@@ -9,23 +9,22 @@ import { openStore } from '../../src/io/level/store.ts';
 import { sweep } from '../sim/sweep.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
-import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts';
+import { releasedSource } from '../support/released-source.ts';
+
+const VERSIONS = ['0.1', '0.10', '0.9', '0.8', '0.7', '0.6', '0.5', '0.2'] as const;
 
 /**
  * Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on that
  * server and whose sector 1 is on the current storage node.
  *
- * The nodes of all releases overload two cores. So only the gate runs them all, and the tests run the two oldest
- * releases and the latest.
+ * The nodes of all releases overload two cores. So only the gate runs them all, and the tests run the oldest
+ * release and the latest.
  */
-const RELEASES = sweep(3, [
-	...RELEASED_SOURCES,
-	...(['0.10', '0.9', '0.8', '0.7', '0.6', '0.5'] as const).map((one) => releasedSource(one)),
-]).map((source, i) => ({
-	...source,
+const RELEASES = sweep(2, VERSIONS).map((version, i) => ({
+	...releasedSource(version),
 	miner: 1101 + i,
-	prover: `prover-${source.version}`,
-	server: `server-${source.version}`,
+	prover: `prover-${version}`,
+	server: `server-${version}`,
 }));
 /** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */
 const NEW_MINER = 1100;

@@ -9,21 +9,32 @@ import { loadConfig } from '../../src/node/base/config/config.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
 import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
+import { sweep } from '../sim/sweep.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
 import { freePort } from '../support/free-port.ts';
-import { assertReleasedJson, RELEASE_0_8, RELEASE_0_9, RELEASE_0_10, RELEASES } from '../support/release.ts';
+import {
+	assertReleasedJson,
+	RELEASE_0_2,
+	RELEASE_0_8,
+	RELEASE_0_9,
+	RELEASE_0_10,
+	RELEASES,
+} from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
-const STORED = RELEASES.flatMap((release) =>
-	(['home', 'backup'] as const)
-		.filter((source) => source === 'home' || source in release.read('home'))
-		.map((source) => [release, source] as const),
-);
+/** Together, these homes have every kind of data that the test checks. Only the gate starts the others. */
+const SAMPLE = [RELEASE_0_10, RELEASE_0_9, RELEASE_0_8, RELEASE_0_2];
+const HOMES = [...new Set([...SAMPLE, ...RELEASES])];
+const BACKUPS = RELEASES.filter((release) => 'backup' in release.read('home')).reverse();
+const STORED = [
+	...sweep(SAMPLE.length, HOMES).map((release) => [release, 'home'] as const),
+	...sweep(1, BACKUPS).map((release) => [release, 'backup'] as const),
+];
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, async (t) => {

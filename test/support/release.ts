@@ -32,13 +32,14 @@ class Release {
 
 export type { Release };
 
+export const RELEASE_0_2 = new Release('0.2');
 export const RELEASE_0_7 = new Release('0.7');
 export const RELEASE_0_8 = new Release('0.8');
 export const RELEASE_0_9 = new Release('0.9');
 export const RELEASE_0_10 = new Release('0.10');
 export const RELEASES = [
 	new Release('0.1'),
-	new Release('0.2'),
+	RELEASE_0_2,
 	new Release('0.5'),
 	new Release('0.6'),
 	RELEASE_0_7,
