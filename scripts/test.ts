@@ -9,12 +9,15 @@ const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node 
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
 
-/** The stages with real timeouts run alone. Of the others, the longest comes first. */
+/**
+ * The stages with real timeouts run alone. Of the others, the longest comes first. The unit tests need no worker, so CI
+ * builds it while they run.
+ */
 export const STAGES: Stages = {
-	worker: WORKER,
 	unit: { command: UNIT, files: [UNIT_FILES], isAlone: true },
+	worker: WORKER,
 	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
-	integration: { ...tests('test/integration/**/*.test.ts', 2), isAlone: true },
+	integration: { ...tests('test/integration/**/*.test.ts', 3), isAlone: true },
 	sim: simulations(['test/sim/**/*.test.ts']),
 	native: { command: 'node scripts/test-native.ts' },
 	types,
@@ -25,7 +28,11 @@ const SLOW_UNIT_FILES = [
 	'test/unit/core/leases/slow-holders.test.ts',
 	'test/unit/core/sectors/holdings-pages.test.ts',
 	'test/unit/node/base/recorder/recorder.test.ts',
+	'test/unit/node/monitoring/notifications/announced-losses.test.ts',
+	'test/unit/node/setup/discovery/beside-miner.test.ts',
 	'test/unit/node/setup/discovery/discovery.test.ts',
+	'test/unit/node/setup/discovery/gpus.test.ts',
+	'test/unit/node/setup/discovery/software.test.ts',
 ];
 const quickFiles = globSync(UNIT_FILES, { cwd: REPOSITORY, exclude: SLOW_UNIT_FILES });
 const sample = CATCHERS.map(testOf).filter(({ file }) => !quickFiles.includes(file));
