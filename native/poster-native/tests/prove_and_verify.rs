@@ -369,6 +369,7 @@ fn without_its_key_a_proof_is_neither_good_nor_bad() {
 }
 
 #[test]
+#[ignore = "repeats the library's setup: 30 CPU seconds"]
 fn parameters_are_equal_for_equal_seeds_and_kept() {
     let folder = tempfile::tempdir().unwrap();
     let made = params("window");

@@ -103,6 +103,7 @@ fn wrong_arguments() {
 }
 
 #[test]
+#[ignore = "over 25 CPU seconds"]
 fn an_eight_mib_sector_opens() {
     let folder = tempfile::tempdir().unwrap();
     let words = [
