@@ -16,11 +16,11 @@ use ff::{Field, PrimeField};
 use memmap2::MmapMut;
 use rayon::prelude::*;
 
+use crate::arithmetic::Curve;
 use crate::batch::{Batch, BATCH};
-use crate::fma::avx2;
+use crate::fma::{avx2, avx512};
 use crate::group::{Affine, G1, G2};
 use crate::lanes::{Addition, Lanes};
-use crate::plain::{PlainG1, PlainG2};
 
 const SCALAR_BITS: usize = Scalar::NUM_BITS as usize;
 /// Twelve windows take 1.5 GB in G1 and 3 GB in G2. Eleven would take 3.5 times as much.
@@ -37,7 +37,7 @@ pub trait SetupPoint: Affine {
 }
 
 macro_rules! setup_point {
-    ($point:ty, $plain:ty, $fma:ty, $generator:ident, $serialize:ident) => {
+    ($point:ty, $generator:ident, $serialize:ident) => {
         impl SetupPoint for $point {
             fn from_scalar(scalar: &Scalar) -> Self {
                 // SAFETY: blst returns a pointer to a constant.
@@ -49,9 +49,12 @@ macro_rules! setup_point {
             fn add_each<'a>(targets: &mut [Self], sources: impl Iterator<Item = (&'a Self, bool)>) {
                 // SAFETY: the CPU supports the instructions.
                 unsafe {
-                    match avx2::is_available() {
-                        true => add_batched::<$fma>(targets, sources),
-                        false => add_batched::<$plain>(targets, sources),
+                    if avx512::is_available() {
+                        add_batched::<<Self as Curve>::Avx512>(targets, sources);
+                    } else if avx2::is_available() {
+                        add_batched::<<Self as Curve>::Avx2>(targets, sources);
+                    } else {
+                        add_batched::<<Self as Curve>::Plain>(targets, sources);
                     }
                 }
             }
@@ -68,20 +71,8 @@ macro_rules! setup_point {
     };
 }
 
-setup_point!(
-    G1,
-    PlainG1,
-    avx2::G1,
-    blst_p1_generator,
-    blst_p1_affine_serialize
-);
-setup_point!(
-    G2,
-    PlainG2,
-    avx2::G2,
-    blst_p2_generator,
-    blst_p2_affine_serialize
-);
+setup_point!(G1, blst_p1_generator, blst_p1_affine_serialize);
+setup_point!(G2, blst_p2_generator, blst_p2_affine_serialize);
 
 /// # Safety
 /// The CPU must support the instructions of `L`, whose points must have blst's form.
