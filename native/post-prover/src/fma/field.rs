@@ -77,6 +77,9 @@ pub(super) const fn splat(value: f64) -> Doubles {
 }
 
 /// A sum of limb products. Its magnitude must stay below 2^99.
+///
+/// The upper halves are the carry into the next column, and their sum starts at `ROUNDER`. So the sum of the lower halves starts at
+/// `-ROUNDER / RADIX`. The two offsets cancel, and one instruction adds a carry.
 #[derive(Clone, Copy)]
 struct Column<const N: usize> {
     high: Doubles,
@@ -84,6 +87,7 @@ struct Column<const N: usize> {
 }
 
 impl<const N: usize> Column<N> {
+    const LOW_START: f64 = -Field::<N>::ROUNDER / Field::<N>::RADIX;
     const EMPTY: Self = Self {
         high: splat(Field::<N>::ROUNDER),
         low: None,
@@ -93,22 +97,36 @@ impl<const N: usize> Column<N> {
         /// Adds `a · b`. Assembly keeps the order of the source. The compiler's own order spills most values and takes twice as long.
         #[inline]
         unsafe fn add(&mut self, a: Doubles, b: &Doubles) {
-            let mut low;
+            let low;
             macro_rules! instructions {
                 ($register:ident) => {
-                    asm!(
-                        "vmovapd {high}, [{b}]",
-                        "vfmadd213pd {high}, {a}, {low}",
-                        "vsubpd {low}, {low}, {high}",
-                        "vfmadd231pd {low}, {a}, [{b}]",
-                        a = in($register) a,
-                        b = in(reg) b,
-                        low = inout($register) self.high => low,
-                        high = out($register) self.high,
-                        options(nostack, preserves_flags),
-                    );
-                    if let Some(sum) = self.low {
-                        asm!("vaddpd {0}, {0}, {1}", inout($register) low, in($register) sum, options(nomem, nostack, preserves_flags));
+                    match self.low {
+                        None => asm!(
+                            "vmovapd {high}, [{b}]",
+                            "vfmadd213pd {high}, {a}, {rounder}",
+                            "vsubpd {low}, {start}, {high}",
+                            "vfmadd231pd {low}, {a}, [{b}]",
+                            a = in($register) a,
+                            b = in(reg) b,
+                            rounder = in($register) self.high,
+                            start = in($register) splat(Field::<N>::ROUNDER + Self::LOW_START),
+                            low = out($register) low,
+                            high = out($register) self.high,
+                            options(nostack, preserves_flags),
+                        ),
+                        Some(sum) => asm!(
+                            "vmovapd {high}, [{b}]",
+                            "vfmadd213pd {high}, {a}, {low}",
+                            "vsubpd {low}, {low}, {high}",
+                            "vfmadd231pd {low}, {a}, [{b}]",
+                            "vaddpd {low}, {low}, {sum}",
+                            a = in($register) a,
+                            b = in(reg) b,
+                            sum = in($register) sum,
+                            low = inout($register) self.high => low,
+                            high = out($register) self.high,
+                            options(nostack, preserves_flags),
+                        ),
                     }
                 };
             }
@@ -117,23 +135,11 @@ impl<const N: usize> Column<N> {
         }
     );
 
-    /// The column's limb, given the carry of the previous column.
+    /// The column's limb, given `high` of the previous column.
     #[inline(always)]
     unsafe fn limb(&self, carry: Doubles) -> Doubles {
-        match self.low {
-            Some(low) => v::add(low, carry),
-            None => carry,
-        }
-    }
-
-    /// What the column adds to the next limb.
-    #[inline(always)]
-    unsafe fn carry(&self) -> Doubles {
-        v::fmadd(
-            self.high,
-            splat(1.0 / Field::<N>::RADIX),
-            splat(-Field::<N>::ROUNDER / Field::<N>::RADIX),
-        )
+        let low = self.low.unwrap_or(splat(Self::LOW_START));
+        v::fmadd(carry, splat(1.0 / Field::<N>::RADIX), low)
     }
 }
 
@@ -163,7 +169,7 @@ with_features!(
     ) {
         for half in 0..2 {
             let (a, b) = (&a[half], &b[half]);
-            let mut carry = splat(-0.0);
+            let mut carry = splat(Field::<N>::ROUNDER);
             // Four columns at a time keep the multipliers busy and fit the registers.
             unroll!(first in [0 4 8 12] {
                 let mut columns = [Column::<N>::EMPTY; 4];
@@ -182,7 +188,7 @@ with_features!(
                 unroll!(column in [0 1 2 3] {
                     if first < 2 * N {
                         (*out)[half][first + column] = columns[column].limb(carry);
-                        carry = columns[column].carry();
+                        carry = columns[column].high;
                     }
                 });
             });
@@ -218,32 +224,30 @@ with_features!(
         let mut factors = [[MaybeUninit::<Doubles>::uninit(); 8]; 2];
         let mut columns = [[Column::<N>::EMPTY; 17]; 2];
         let mut newest = [splat(0.0); 2];
-        let mut carries = [splat(-0.0); 2];
+        let mut carries = [splat(Field::<N>::ROUNDER); 2];
         unroll!(k in [0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15] {
             if k == 2 * N {
                 return;
             }
             unroll!(half in [0 1] {
                 let column = &mut columns[half][k];
-                column.low = Some(column.limb(v::add((*wide)[half][k], carries[half])));
+                column.low = Some(v::add(column.limb(carries[half]), (*wide)[half][k]));
                 if (1..=N).contains(&k) {
                     column.add(newest[half], &const { Field::<N>::modulus(1) });
                 }
-                let limb = column.limb(splat(-0.0));
+                let limb = column.low.expect("it was just set");
                 if k < N {
-                    carries[half] = if k == 0 { splat(-0.0) } else { column.carry() };
                     let high = v::fmadd(limb, splat(Field::<N>::MONTGOMERY), splat(Field::<N>::ROUNDER));
                     newest[half] = v::fmadd(limb, splat(Field::<N>::MONTGOMERY), v::sub(splat(Field::<N>::ROUNDER), high));
                     factors[half][k % 8].write(newest[half]);
                     // The lowest limb of p is small, and the sum is a multiple of the radix, so it is exact.
                     let cleared = v::fmadd(newest[half], Field::<N>::modulus(0), limb);
-                    carries[half] = v::fmadd(cleared, splat(1.0 / Field::<N>::RADIX), carries[half]);
+                    carries[half] = v::add(column.high, cleared);
                 } else if k + 1 < 2 * N {
                     // The limb's excess joins the upper half of the column.
                     let high = v::add(column.high, limb);
                     (*out)[half][k % N] = v::add(limb, v::sub(column.high, high));
-                    column.high = high;
-                    carries[half] = column.carry();
+                    carries[half] = high;
                 } else {
                     (*out)[half][k % N] = limb;
                 }
