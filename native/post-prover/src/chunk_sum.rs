@@ -171,6 +171,7 @@ impl ChunkSums<'_> {
                 Msm::new(
                     arithmetic,
                     Windows::new(count, size_of::<P>(), threads, self.memory),
+                    span.len(),
                 )
             });
             msm.add(&terms, &|pieces| advance(work(chunk) / pieces));

@@ -3,7 +3,7 @@
 //! A round adds one window of every scalar to its buckets. The threads share the rounds as [`Schedule`] describes.
 //!
 //! The terms arrive in parts, and the buckets stay filled from one part to the next. So a large MSM pays for its bucket reductions
-//! once, and can use wider windows than one part could.
+//! once, and can use wider windows than one part could. A small MSM has only one part, and frees the buckets of its rounds as it goes.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -73,30 +73,36 @@ fn standalone<P: Curve>(mut points: Vec<P>, scalars: &[Signed]) -> P::Sum {
         .for_each(|point| arithmetic.import(point));
     let threads = rayon::current_num_threads();
     let windows = Windows::new(points.len(), size_of::<P>(), threads, Memory::default());
-    let mut msm = Msm::new(arithmetic, windows);
+    let mut msm = Msm::new(arithmetic, windows, 1);
     msm.add(&[Terms::borrowed(&points, scalars)], &|_| {});
     msm.sum(&|| {})
 }
 
 /// One MSM, between its parts.
-pub(crate) struct Msm<P> {
+pub(crate) struct Msm<P: Affine> {
     arithmetic: Arithmetic,
     windows: Windows,
+    parts_left: usize,
     /// Each round's sets of buckets that no thread is using. A set is allocated when it is first needed.
     free_sets: Vec<Mutex<Vec<BucketSet<P>>>>,
+    /// Each round's sum of the sets that are reduced.
+    sums: Mutex<Vec<P::Sum>>,
 }
 
 impl<P: Curve> Msm<P> {
-    pub(crate) fn new(arithmetic: Arithmetic, windows: Windows) -> Self {
+    pub(crate) fn new(arithmetic: Arithmetic, windows: Windows, parts: usize) -> Self {
         Self {
             arithmetic,
             windows,
+            parts_left: parts,
             free_sets: (0..windows.rounds).map(|_| Mutex::default()).collect(),
+            sums: Mutex::new(vec![P::infinity(); windows.rounds]),
         }
     }
 
     /// Adds one part, whose points must be in the form of the arithmetic. Calls `on_piece` after each piece with their total number.
     pub(crate) fn add(&mut self, terms: &[Terms<'_, P>], on_piece: &(dyn Fn(usize) + Sync)) {
+        self.parts_left -= 1;
         let windows = self.windows;
         let len: usize = terms.iter().map(|terms| terms.scalars.len()).sum();
         let piece = (len / PIECES).clamp(PIECE_MIN, PIECE_MAX);
@@ -117,13 +123,18 @@ impl<P: Curve> Msm<P> {
                     pieces: &pieces[turn.pieces.clone()],
                     on_piece: &|| on_piece(windows.rounds * pieces.len()),
                 });
-                lock(free_sets).push(set);
+                let is_whole_round = turn.pieces.len() == pieces.len();
+                if is_whole_round && self.parts_left == 0 {
+                    self.reduce(turn.round, set);
+                } else {
+                    lock(free_sets).push(set);
+                }
                 next = lock(&schedule).next(Some(turn));
             }
         });
     }
 
-    /// Reduces the buckets, and returns the sum of all parts. Calls `on_set` after each set of buckets.
+    /// Reduces the remaining buckets, and returns the sum of all parts. Calls `on_set` after each set of buckets.
     pub(crate) fn sum(self, on_set: &(dyn Fn() + Sync)) -> P::Sum {
         let mut sets = Vec::new();
         for (round, free_sets) in self.free_sets.iter().enumerate() {
@@ -131,20 +142,21 @@ impl<P: Curve> Msm<P> {
         }
         // The largest sets go first, so that the last thread does not start one when the others are done.
         sets.sort_by_key(|(_, set)| Reverse(set.count));
-        let reduce = |(round, set)| {
-            let sum = self.arithmetic.run(Reduction(set));
+        sets.into_iter().par_bridge().for_each(|(round, set)| {
+            self.reduce(round, set);
             on_set();
-            (round, sum)
-        };
-        let sums: Vec<(usize, P::Sum)> = sets.into_iter().par_bridge().map(reduce).collect();
+        });
         let mut total = P::infinity();
-        for round in (0..self.windows.rounds).rev() {
+        for (round, sum) in lock(&self.sums).iter().enumerate().rev() {
             P::double(&mut total, self.windows.bits(round));
-            for (_, sum) in sums.iter().filter(|(other, _)| *other == round) {
-                P::add(&mut total, sum);
-            }
+            P::add(&mut total, sum);
         }
         total
+    }
+
+    fn reduce(&self, round: usize, set: BucketSet<P>) {
+        let sum = self.arithmetic.run(Reduction(set));
+        P::add(&mut lock(&self.sums)[round], &sum);
     }
 }
 
@@ -292,7 +304,7 @@ mod tests {
             .iter()
             .map(|(base, scalar)| base * scalar)
             .sum::<Scalar>();
-        let mut msm = Msm::new(arithmetic, windows);
+        let mut msm = Msm::new(arithmetic, windows, 1);
         msm.add(&all, &|_| {});
         assert_eq!(
             G1::to_affine(&msm.sum(&|| {})),
@@ -300,7 +312,7 @@ mod tests {
             "{arithmetic:?}, {windows:?}"
         );
         // Each term comes twice, and the last part has none.
-        let mut msm = Msm::new(arithmetic, windows);
+        let mut msm = Msm::new(arithmetic, windows, 4);
         for part in [&all[..1], &all[..], &all[1..], &[]] {
             msm.add(part, &|_| {});
         }
@@ -336,6 +348,26 @@ mod tests {
     fn sums_are_right_for_the_windows_of_large_queries() {
         let windows = Windows::new(11_000_000, 96, 2, Memory::Streaming);
         check(&terms(1500), windows, false);
+    }
+
+    #[test]
+    fn two_threads_keep_the_buckets_of_few_rounds_in_an_msm_of_one_part() {
+        let points = vec![times_generator(Scalar::ONE).unwrap(); 1000];
+        let scalars = vec![Signed::from(&Scalar::ONE); 1000];
+        let pool = rayon::ThreadPoolBuilder::new()
+            .num_threads(2)
+            .build()
+            .unwrap();
+        let kept_sets = |parts| {
+            let mut msm = Msm::new(Arithmetic::Plain, Windows { rounds: 20 }, parts);
+            pool.install(|| msm.add(&[Terms::borrowed(&points, &scalars)], &|_| {}));
+            msm.free_sets
+                .iter()
+                .map(|sets| lock(sets).len())
+                .sum::<usize>()
+        };
+        assert_eq!(kept_sets(1), 3);
+        assert_eq!(kept_sets(2), 20);
     }
 
     #[test]

@@ -6,6 +6,9 @@
 //! For example, 32 threads work on 12 rounds with three sets each. If they stayed in their rounds, the four rounds with only two
 //! threads would take half as long again as the others. Instead, a thread returns its set after each turn, and moves to the round
 //! that has the most work left. Turns get shorter towards the end, so that all threads finish together.
+//!
+//! Two threads need no such care at first. Each takes a whole round while plenty of rounds are left, so that the MSM can free that
+//! round's buckets before it allocates the next ones.
 
 use std::ops::Range;
 
@@ -69,7 +72,10 @@ impl Schedule {
             .max_by_key(|(index, round)| (Some(*index) != previous, round.left.len()))?;
         let share = total.div_ceil(self.threads);
         let least = TURN_TERMS.div_ceil(self.piece_terms).min(share.div_ceil(2));
-        let count = least.max(share / TURNS_PER_SHARE);
+        let count = match round.left.len() <= share / 2 {
+            true => round.left.len(),
+            false => least.max(share / TURNS_PER_SHARE),
+        };
         let pieces = round.left.start..round.left.end.min(round.left.start + count);
         round.left.start = pieces.end;
         round.free_sets -= 1;

@@ -54,7 +54,7 @@ impl Windows {
         self.rounds * terms + self.all_buckets(threads)
     }
 
-    /// The buckets in all sets of all rounds. They exist at the same time.
+    /// The buckets in all sets of all rounds. They may exist at the same time.
     pub fn all_buckets(&self, threads: usize) -> usize {
         let one_set_each: usize = (0..self.rounds).map(|round| self.buckets(round)).sum();
         one_set_each * sets_per_round(self.rounds, threads)
