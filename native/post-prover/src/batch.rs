@@ -8,8 +8,8 @@ use crate::lanes::{Addition, Lanes};
 /// Additions per inversion. A larger batch amortizes the inversion better but needs more cache.
 pub(crate) const BATCH: usize = 1024;
 
-/// How far ahead points are prefetched.
-const PREFETCH_GROUPS: usize = 6;
+/// How many additions ahead points are prefetched. They must still be in the smallest cache when their turn comes.
+const PREFETCH_ADDITIONS: usize = 32;
 
 /// Scratch memory for one thread's batches. Two spare points fill unused lanes.
 pub(crate) struct Batch<L: Lanes> {
@@ -74,14 +74,7 @@ impl<L: Lanes> Batch<L> {
         *products = L::one();
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate() {
             // The cache misses of later points overlap with this group's multiplication.
-            let later = self.additions.get((i + PREFETCH_GROUPS) * L::COUNT..);
-            for addition in later
-                .and_then(|later| later.get(..L::COUNT))
-                .unwrap_or_default()
-            {
-                prefetch(addition.target);
-                prefetch(addition.source);
-            }
+            self.prefetch_group(i + PREFETCH_ADDITIONS / L::COUNT);
             let difference = &mut self.differences[i];
             L::difference(difference, group);
             L::multiply(products.add(i + 1), products.add(i), difference);
@@ -91,6 +84,8 @@ impl<L: Lanes> Batch<L> {
             return false;
         };
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate().rev() {
+            // A batch exceeds the smallest cache, so the first pass has pushed these points out again.
+            self.prefetch_group(i.saturating_sub(1));
             // This prefix product is no longer needed, so the difference's inverse overwrites it.
             let (product, difference) = (products.add(i), &self.differences[i]);
             L::multiply(product, &raw const inverse, product);
@@ -98,6 +93,15 @@ impl<L: Lanes> Batch<L> {
             L::add(group, difference, &*product);
         }
         true
+    }
+
+    #[inline(always)]
+    fn prefetch_group(&self, index: usize) {
+        let group = self.additions.chunks_exact(L::COUNT).nth(index);
+        for addition in group.unwrap_or_default() {
+            prefetch(addition.target);
+            prefetch(addition.source);
+        }
     }
 
     fn fill_lanes(&mut self) {
