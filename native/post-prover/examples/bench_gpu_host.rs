@@ -24,9 +24,7 @@ use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G1Projective, G2Affine, G2Projective, Scalar};
 use common::{comparable, shape, Sample};
 use group::{prime::PrimeCurveAffine, Group};
-use post_prover::{
-    Arithmetic, Assignment, Circuit, Exponent, Fft, Kernels, Options, Padding, Prover,
-};
+use post_prover::{Assignment, Circuit, Exponent, Fft, Kernels, Memory, Options, Padding, Prover};
 use rand::{RngCore, SeedableRng};
 use rayon::prelude::*;
 use rustix::fd::BorrowedFd;
@@ -242,10 +240,7 @@ fn main() {
         shape: shape(9, true, false),
     };
     let file = sparse_parameters(&circuit, disk_speed);
-    let options = Options {
-        arithmetic: Arithmetic::Plain,
-        ..Options::default()
-    };
+    let options = Options::for_gpu(Memory::Streaming);
     let prover = Prover::open(file.path(), circuit, options).unwrap();
 
     Sample::window(circuit, sectors).with_blocks(|blocks| {

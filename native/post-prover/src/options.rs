@@ -2,6 +2,11 @@
 
 use crate::Arithmetic;
 
+/// A GPU pays for a bucket reduction with each chunk, so it gets the largest ones.
+const CHUNK_BYTES_MAX: usize = 1 << 30;
+/// On a CPU, the threads only wait for each other after each chunk. This much keeps a thread busy for seconds.
+const CHUNK_BYTES_PER_THREAD: usize = 128 << 20;
+
 /// How much memory a proof may use. The node chooses, because only it knows all slots of the machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -26,12 +31,24 @@ pub struct Options {
     pub chunk_bytes: usize,
 }
 
+impl Options {
+    /// The settings for a GPU, whose kernels take points in blst's form.
+    pub fn for_gpu(memory: Memory) -> Self {
+        Self {
+            arithmetic: Arithmetic::Plain,
+            memory,
+            chunk_bytes: CHUNK_BYTES_MAX,
+        }
+    }
+}
+
 impl Default for Options {
+    /// The settings for this CPU and this process's threads.
     fn default() -> Self {
         Self {
             arithmetic: Arithmetic::detect(),
             memory: Memory::default(),
-            chunk_bytes: 1 << 30,
+            chunk_bytes: CHUNK_BYTES_MAX.min(CHUNK_BYTES_PER_THREAD * rayon::current_num_threads()),
         }
     }
 }

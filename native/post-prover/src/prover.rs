@@ -1,7 +1,7 @@
 //! One Groth16 proof on a CPU or a GPU: synthesis, FFTs, MSMs and the final three points.
 //!
-//! Synthesis is under 1 % of a proof, so it runs three times: for A and B, for C, and for the variables. The prover then never holds
-//! more than two vectors of the domain's size. With the two chunks that are read meanwhile, that is 11 GB for a 32 GiB partition.
+//! Synthesis is about 1 % of a proof, so it runs three times: for A and B, for C, and for the variables. The prover then never holds
+//! more than two vectors of the domain's size. With the two chunks that are read meanwhile, that is up to 11 GB at 32 GiB.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -114,11 +114,13 @@ impl OwnEngine {
         memory: Memory,
         blst: bool,
     ) -> Result<Arc<OpenProver>, JobError> {
-        let arithmetic = self.arithmetic.filter(|_| !blst);
-        let options = Options {
-            arithmetic: arithmetic.unwrap_or(Arithmetic::Plain),
-            memory,
-            ..Options::default()
+        let options = match self.arithmetic {
+            None => Options::for_gpu(memory),
+            Some(arithmetic) => Options {
+                arithmetic: if blst { Arithmetic::Plain } else { arithmetic },
+                memory,
+                ..Options::default()
+            },
         };
         let open = self.provers.get(&proof_type.number());
         if let Some(open) = open.filter(|open| open.prover.options() == options) {

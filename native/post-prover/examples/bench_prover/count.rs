@@ -4,8 +4,7 @@
 use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G2Affine, Scalar};
 use post_prover::{
-    Arithmetic, Assignment, Circuit, Exponent, Fft, Kernels, Memory, Options, Padding, Prover,
-    Windows, G1, G2,
+    Assignment, Circuit, Exponent, Fft, Kernels, Memory, Options, Padding, Prover, Windows, G1, G2,
 };
 use serde_json::json;
 
@@ -61,10 +60,7 @@ fn terms_per_sector(partition: Circuit) -> [usize; 3] {
         ..partition
     };
     let sample = Sample::window(circuit, 1);
-    let options = Options {
-        arithmetic: Arithmetic::Plain,
-        ..Options::default()
-    };
+    let options = Options::for_gpu(Memory::Streaming);
     let prover = Prover::open(&sample.fast_parameters(), circuit, options).unwrap();
     let mut counter = TermCounter(Vec::new());
     sample.with_blocks(|blocks| {
