@@ -33,7 +33,8 @@ export async function proveDirectly(prover: DirectProver, statement: PostStateme
 		);
 	const source = new NativeVanillaSource(child('vanilla', '--storage', storage), clock);
 	const checker = new NativeChecker(child('check'), clock);
-	const slot = new NativeProverSlot('demo', child('prove', '--params', testParameters, '--test-params'), clock);
+	const worker = child('prove', '--params', testParameters, '--test-params', '--engine', 'own');
+	const slot = new NativeProverSlot('demo', worker, clock);
 	try {
 		const session = await checker.begin(statement, join(scratch, 'spool'));
 		for await (const generated of source.generate(statement, signal)) {
