@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
 import { applySnippet, blocksOf, guideCommands, needOf } from '../support/guides.ts';
+import { copyParams } from '../support/native-fixtures.ts';
 import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
@@ -186,7 +187,7 @@ test("the guides' commands work as written", async (t) => {
 	await t.test('the remaining commands succeed', async (each) => {
 		assert.match((await run(next('bans lift'), '--json', 1)).stdout, /ban-unknown/);
 		// The generator checks and keeps existing files.
-		await cp(parameters, join(home, 'test-params'), { recursive: true });
+		await copyParams(join(home, 'test-params'));
 		for (const command of waiting) if (!DISRUPTIVE.test(command)) await each.test(command, () => run(command));
 	});
 

@@ -26,7 +26,7 @@ import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { SENDER } from '../support/founder.ts';
 import { freePort } from '../support/free-port.ts';
 import { memoryLog } from '../support/memory-log.ts';
-import { ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
+import { copyParams, ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const MINER = 1001;
@@ -54,14 +54,7 @@ after(async () => {
 
 await mkdir(at('empty'));
 await writeFile(at('bad-token'), 'eyJhbGciOiJIUzI1NiJ9.eyJBbGxvdyI6WyJzaWduIl19.c2VjcmV0c2VjcmV0', { mode: 0o600 });
-await cp(params, at('truncated'), { recursive: true });
-await truncate(
-	at(
-		'truncated',
-		(await readdir(params)).find((name) => name.endsWith('.params')),
-	),
-	100_000,
-);
+await truncate(await copyParams(at('truncated')), 100_000);
 for (const copy of ['partial', 'dangling']) {
 	await cp(sealed.dir, at(copy), { recursive: true });
 	await rm(at(copy, 'sealed/s-t01001-2'));

@@ -4,12 +4,13 @@
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Manifest } from '../../src/codec/mesh/manifest.ts';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
+import { parameterFiles } from '../../src/domain/parameters.ts';
 import { defaultCacheDir, ensureNative as findNative } from '../../src/io/native/build/build.ts';
 import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { memoryLog } from './memory-log.ts';
@@ -47,6 +48,20 @@ export async function ensureParams(kind: 'window' | 'both' = 'window'): Promise<
 	const setup = kind === 'window' ? [] : ['--fast'];
 	await run(await ensureNative(), ['params', 'generate-test', '--dir', dir, '--kind', kind, ...setup]);
 	return dir;
+}
+
+/**
+ * Copies the 2 KiB WindowPoSt parameters and their key, and returns the path of the parameters. The cache also holds the
+ * files of the Rust tests and benchmarks, which can fill a disk.
+ */
+export async function copyParams(to: string): Promise<string> {
+	const from = await ensureParams();
+	const names = parameterFiles([10], true).map(({ name }) => name);
+	for (const name of names) await cp(join(from, name), join(to, name));
+	return join(
+		to,
+		names.find((name) => name.endsWith('.params')),
+	);
 }
 
 /** Sectors 0 to `count - 1` of the miner, of 2 KiB, the same in every run. */
