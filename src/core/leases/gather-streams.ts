@@ -9,7 +9,7 @@ import { noteFailedAttempt } from '../sectors/index.ts';
 import { releaseJob } from './jobs.ts';
 import type { Job, Share, Uses } from './state.ts';
 
-/** Starts one stream per share. The peers must be idle. */
+/** Starts one stream per share. The peers must have no pending sectors. */
 export function startStreams(
 	state: Runtime,
 	job: Job,
@@ -25,6 +25,7 @@ export function startStreams(
 			started: false,
 			received: 0,
 			broadcast,
+			openStreams: 1 + (job.shares.get(peer)?.openStreams ?? 0),
 		});
 	}
 	if (shares.length > 0) emit(state, { type: 'gather', work: partition.item, shares });
@@ -56,6 +57,8 @@ export function onGatherEnded(state: Uses<'jobs'>, { work: id, peer, code }: Eve
 	const job = state.jobs.get(id);
 	const share = job?.shares.get(peer);
 	if (job === undefined || share === undefined) return;
+	share.openStreams--;
+	if (share.openStreams > 0) return;
 	job.shares.delete(peer);
 	state.dirty = true;
 	// The holder is not asked for sectors that the spool or another stream has supplied.

@@ -113,6 +113,11 @@ export interface Share {
 	received: number;
 	/** The peer was asked only to avoid a skip. Its holdings do not list the sectors. */
 	readonly broadcast: boolean;
+	/**
+	 * A peer is asked again as soon as its last sector arrives, which is before that stream ends. The end of the earlier
+	 * stream must not count as a failure of the new one, so the share lasts until both have ended.
+	 */
+	openStreams: number;
 }
 
 /** How a peer has handled leases so far. */
