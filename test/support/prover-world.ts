@@ -64,6 +64,8 @@ export class ProverWorld {
 	readonly #owed = new Map<WorkId, { left: Bitfield; nextAt: number }>();
 	readonly #proofs = new Map<WorkId, { readonly slot: string; readonly beganAt: number }>();
 	readonly #proven = new Set<WorkId>();
+	/** The epoch at which each partition's best proof was stored. */
+	readonly #storedAt = new Map<WorkId, number>();
 	#at: number;
 	#isFarHere = false;
 	/** The hung proof, and when its supervisor gives it up. */
@@ -95,6 +97,14 @@ export class ProverWorld {
 	/** The number of sectors skipped by each partition's best proof. */
 	leftOut(): readonly (number | undefined)[] {
 		return this.#items.map(({ id }) => this.bench.state.results.get(id)?.best?.result.skipped.size);
+	}
+
+	/** The partitions that had no complete proof when their safety margin began. Call it after `missed`. */
+	incompleteAtMargin(): readonly string[] {
+		const skips = this.leftOut();
+		return this.#items
+			.filter(({ id, close }, i) => skips[i] !== 0 || this.#storedAt.get(id) > close - limits.marginEpochs)
+			.map(({ id, miner }) => `${miner} at ${this.#storedAt.get(id)}`);
 	}
 
 	runTo(end: number): void {
@@ -232,8 +242,9 @@ export class ProverWorld {
 		switch (effect.type) {
 			case 'decision': {
 				const item = this.#items.find(({ id }) => id === effect.decision.work);
-				const isInTime = item !== undefined && this.#at <= item.close - limits.lastEpochs;
-				if (isInTime && effect.decision.name === 'result-stored') this.#proven.add(item.id);
+				if (item === undefined || effect.decision.name !== 'result-stored') return [];
+				this.#storedAt.set(item.id, this.#at);
+				if (this.#at <= item.close - limits.lastEpochs) this.#proven.add(item.id);
 				return [];
 			}
 			case 'find-holders':

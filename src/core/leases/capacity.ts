@@ -5,7 +5,6 @@ import { limits } from '../../domain/limits.ts';
 import type { WaitReason } from '../api.ts';
 import { isConfirmed, manifestOf, orderingClose, type Partition, soleAnnouncer, urgency } from '../deadlines/index.ts';
 import { hasRole } from '../membership/index.ts';
-import { bestResult } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
 import { eligibleSlots, filterOf, ownCapacity, supportsProofType, whyFiltered } from '../slots/index.ts';
@@ -13,13 +12,13 @@ import { isQueued, ordinaryJobs } from './jobs.ts';
 import type { Job, LeasesContext, Uses } from './state.ts';
 
 /**
- * True if `partition` may displace `other`. Confirmed partitions come first, then the earlier close. Improving a result
- * never displaces an unproven partition, and unconfirmed partitions of different announcers never displace each other.
+ * True if `partition` may displace `other`. Confirmed partitions come first, then the earlier close. Unconfirmed
+ * partitions of different announcers never displace each other. A job that improves a result has the same priority as
+ * any other, because `isTight` ends it once unproven partitions need the time.
  */
-export function hasPriority(state: Uses<'roster' | 'results'>, partition: Partition, other: Partition): boolean {
+export function hasPriority(state: Uses<'roster'>, partition: Partition, other: Partition): boolean {
 	const confirmed = isConfirmed(state, partition);
 	if (confirmed !== isConfirmed(state, other)) return confirmed;
-	if (bestResult(state, partition) !== null && bestResult(state, other) === null) return false;
 	return (
 		(confirmed || soleAnnouncer(partition) === soleAnnouncer(other)) && orderingClose(partition) < orderingClose(other)
 	);
@@ -121,7 +120,7 @@ function isCrowded(state: LeasesContext, wanted: Partition, eligible: readonly s
 	return competingJobs(state, wanted).filter((job) => !isDisplaceable(state, wanted, job)).length > eligible.length;
 }
 
-function isDisplaceable(state: Uses<'roster' | 'partitions' | 'results'>, wanted: Partition, job: Job): boolean {
+function isDisplaceable(state: Uses<'roster' | 'partitions'>, wanted: Partition, job: Job): boolean {
 	const partition = state.partitions.get(job.work);
 	if (wanted.item.kind === 'dry' || partition === undefined) return false;
 	return partition.item.kind === 'dry' || (isQueued(job) && hasPriority(state, wanted, partition));

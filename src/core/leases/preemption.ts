@@ -1,10 +1,18 @@
 /** Gives up less important jobs for more urgent partitions. */
 
 import type { WorkId } from '../../domain/ids.ts';
-import { isRejected, orderingClose, type Partition, tierOf } from '../deadlines/index.ts';
+import { isRejected, type Partition, tierOf } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
-import { halfProofMs, isInTime, isTooLate, ownCapacity, pastNoReturn, timelySlots } from '../slots/index.ts';
+import {
+	halfProofMs,
+	isInTime,
+	isTooLate,
+	ownCapacity,
+	pastNoReturn,
+	slotEstimate,
+	timelySlots,
+} from '../slots/index.ts';
 import { activeJobs, competingJobs, hasPriority, roomFor } from './capacity.ts';
 import { allLeasesStalled } from './copies.ts';
 import { isSlow, liveLeases } from './expiry.ts';
@@ -95,32 +103,45 @@ function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load
 
 /**
  * Frees a slot for the partition. An early proof always gives way. Another proof of lower priority does so if the
- * partition is past the point of no return with no other copy, and then it is the one that started last.
+ * partition cannot wait and that proof can start again later. Of several, it is the one that started last.
  */
 export function preempt(state: LeasesContext, partition: Partition, load: Load): void {
 	if (state.jobs.get(partition.item.id)?.reserve != null) return;
 	if (partition.item.kind === 'dry' || cancelEarlyProof(state, partition, load)) return;
-	if (!allLeasesStalled(state, partition, load, liveLeases(state, partition))) return;
+	if (canWaitForSlot(state, partition, load)) return;
 	const later: Job[] = [];
 	for (const slot of timelySlots(state, partition)) {
 		const job = state.jobs.get(state.slots.busy.get(slot) ?? partition.item.id);
 		// This slot is free or about to be.
 		if (job?.slot !== slot) return;
 		const other = state.partitions.get(job.work);
-		if (other === undefined) continue;
-		if (!hasPriority(state, partition, other) && !mayImproveFirst(state, partition, other, load, slot)) continue;
-		// A proof past its own point of no return is cancelled only for a partition of a lower tier.
-		if (tierOf(state, other) <= tierOf(state, partition) && pastNoReturn(state, other, 0)) continue;
-		if (!shouldFinishFirst(state, partition, other, job.proveAt, slot)) later.push(job);
+		if (other === undefined || !hasPriority(state, partition, other)) continue;
+		const mayCancel =
+			bestResult(state, partition) === null
+				? mayProveFirst(state, partition, other) && !shouldFinishFirst(state, partition, other, job.proveAt, slot)
+				: mayImproveFirst(state, partition, other, load, slot);
+		if (mayCancel) later.push(job);
 	}
 	const [youngest] = later.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
 	if (youngest !== undefined) releaseJob(state, youngest.work, 'withdrawn', 'earlier-close-first');
 }
 
 /**
- * True if a result with an earlier close can be improved first, leaving `other` time to restart with half a proof to
- * spare.
+ * A partition waits until its point of no return, and longer if another copy is running. A better proof that nobody else
+ * makes does not wait: when storage returns, several held proofs must be repeated, and the load counts none of them.
  */
+function canWaitForSlot(state: LeasesContext, partition: Partition, load: Load): boolean {
+	const leases = liveLeases(state, partition);
+	if (bestResult(state, partition) !== null && leases.length === 0) return false;
+	return !allLeasesStalled(state, partition, load, leases);
+}
+
+/** A proof past its own point of no return is cancelled only for a partition of a lower tier. */
+function mayProveFirst(state: LeasesContext, partition: Partition, other: Partition): boolean {
+	return tierOf(state, partition) < tierOf(state, other) || !pastNoReturn(state, other, 0);
+}
+
+/** True if the better proof would be in time, and `other` could begin again after it, by its own latest start. */
 function mayImproveFirst(
 	state: LeasesContext,
 	partition: Partition,
@@ -128,13 +149,8 @@ function mayImproveFirst(
 	load: Load,
 	slot: string,
 ): boolean {
-	if (
-		bestResult(state, partition) === null ||
-		orderingClose(partition) >= orderingClose(other) ||
-		isTight(state, partition, load)
-	)
-		return false;
-	return !isLatestStart(state, other, load, undefined, 3 * halfProofMs(state, partition, slot));
+	const { p95Ms, p99Ms } = slotEstimate(state, partition.item.proofType, slot);
+	return isInTime(state, partition, p95Ms) && !isLatestStart(state, other, load, undefined, p99Ms);
 }
 
 /** True if the proof of `other` is at least half done and waiting for it does not make the partition late. */

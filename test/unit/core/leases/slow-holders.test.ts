@@ -149,6 +149,35 @@ test('an improvement preempts a fresh proof that closes much later', () => {
 	assert.deepEqual(world.leftOut(), [0, 0]);
 });
 
+// In each case the holder returns while there is just time for all proofs, if the earliest close comes first.
+for (const [what, { partitions, proofEpochs, shift, near, back }] of Object.entries({
+	'an early proof is running': { partitions: 1, proofEpochs: 18, shift: 40, near: 900, back: 209 },
+	'a later deadline is unproven': { partitions: 1, proofEpochs: 18, shift: 11, near: 0, back: 205 },
+	'the next close follows at once': { partitions: 1, proofEpochs: 18, shift: 6, near: 0, back: 200 },
+	'a later deadline fills the queue': { partitions: 2, proofEpochs: 8, shift: 20, near: 0, back: 214 },
+	'a later proof is nearly done': { partitions: 2, proofEpochs: 8, shift: 40, near: SECTORS, back: 214 },
+})) {
+	test(`every sector of a returning holder is proven in time when ${what}`, () => {
+		const miners = [
+			{ miner: MINER, due: { 160: partitions }, near: 900 },
+			{ miner: OTHER_MINER, due: { [160 + shift]: partitions }, near },
+		];
+		const world = new ProverWorld({ miners, far: (at) => (at < back ? null : 0), proofMs: proofEpochs * 30_000 });
+		assert.deepEqual(world.missed(), []);
+		assert.deepEqual(world.incompleteAtMargin(), []);
+	});
+}
+
+test('an improvement cancels no proof that could not be repeated in time', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: 900 },
+		{ miner: OTHER_MINER, due: { 162: 1 }, near: 0 },
+	];
+	const world = new ProverWorld({ miners, far: (at) => (at < 208 ? null : 0), proofMs: 540_000 });
+	assert.deepEqual(world.missed(), []);
+	assert.deepEqual(world.leftOut(), [100, 0]);
+});
+
 test('an improvement that would be late does not block one that is in time', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
