@@ -14,7 +14,7 @@ import type { Job, LeasesContext, Uses } from './state.ts';
 /**
  * True if `partition` may displace `other`. Confirmed partitions come first, then the earlier close. Unconfirmed
  * partitions of different announcers never displace each other. A job that improves a result has the same priority as
- * any other, because `isTight` ends it once unproven partitions need the time.
+ * any other, because it leaves the queue once unproven partitions need the time.
  */
 export function hasPriority(state: Uses<'roster'>, partition: Partition, other: Partition): boolean {
 	const confirmed = isConfirmed(state, partition);

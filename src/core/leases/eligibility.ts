@@ -9,8 +9,9 @@ import { isReached } from '../runtime/index.ts';
 import { eligibleSlots, endsInTime, isInTime, isTooLate, pastNoReturn } from '../slots/index.ts';
 import { liveMessageOf } from '../submission/index.ts';
 import { canProve, hasIdleSlot, whyNoSlot } from './capacity.ts';
+import { hasNothingToProve, isOffered } from './gather-sources.ts';
 import { isTight, type Load } from './load.ts';
-import { isOffered, whySkip } from './missing-sectors.ts';
+import { whySkip } from './missing-sectors.ts';
 import { hasReleased, servesMiner } from './peer-leases.ts';
 import { isQuarantined } from './quarantine.ts';
 import { yieldsToRequests } from './requests.ts';
@@ -85,9 +86,9 @@ function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean
 
 /** After an incomplete gather, retry only when a holder is available again or the missing sectors may be skipped. */
 function whyNotGather(state: LeasesContext, partition: Partition, load: Load): WaitReason | null {
-	const { missing, nothingGathered } = claimOf(state, partition);
+	if (hasNothingToProve(state, partition)) return 'nothing-left-to-prove';
+	const { missing } = claimOf(state, partition);
 	if (missing === null || isOffered(state, partition, missing)) return null;
-	if (nothingGathered) return 'nothing-left-to-prove';
 	if (missing.size >= (bestResult(state, partition)?.result.skipped.size ?? missing.size + 1)) return 'incomplete';
 	const reason = whySkip(state, partition, missing, load);
 	return reason === null || (reason === 'prover-idle' && !hasIdleSlot(state)) ? 'incomplete' : null;

@@ -166,6 +166,20 @@ export function onHoldersFound(state: Uses<'partitions' | 'jobs'>, { miner, peer
 	state.dirty = true;
 }
 
+/** True if a holder of the sectors may be asked now. */
+export function isOffered(state: LeasesContext, partition: Partition, missing: Bitfield): boolean {
+	const { exhausted } = claimOf(state, partition);
+	return holdersOf(state, partition.item.miner, missing).some(
+		(id) => isReached(state, exhausted.get(id) ?? 0) && isReachable(state, id),
+	);
+}
+
+/** True if the last gather got no sector, and no holder may be asked again yet. */
+export function hasNothingToProve(state: LeasesContext, partition: Partition): boolean {
+	const { missing, nothingGathered } = claimOf(state, partition);
+	return nothingGathered && missing !== null && !isOffered(state, partition, missing);
+}
+
 /** Forgets a holder's failures after it has reconnected. */
 export function retryHolder(state: Uses<'jobs' | 'claims'>, id: NodeId): void {
 	for (const claim of state.claims.values()) claim.exhausted.delete(id);

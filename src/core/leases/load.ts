@@ -31,11 +31,12 @@ import {
 	supportsProofType,
 } from '../slots/index.ts';
 import { isReserveOnTime, isSlow, liveLeases } from './expiry.ts';
+import { hasNothingToProve } from './gather-sources.ts';
 import { isQueued } from './jobs.ts';
 import { servesMiner } from './peer-leases.ts';
 import { yieldsToRequests } from './requests.ts';
 import { isBeingVerified, type RunningProof, runningIn, runningOn } from './running-proofs.ts';
-import { claimOf, type LeasesContext, type Uses } from './state.ts';
+import type { LeasesContext, Uses } from './state.ts';
 
 type Timing = Uses<'peers' | 'slots' | 'durations'>;
 
@@ -321,7 +322,7 @@ export function isTight(state: LeasesContext, extra: Partition, load: Load): boo
 			!isBeingProven(state, partition) &&
 			liveLeases(state, partition).every((held) => isSlow(state, partition, held)) &&
 			tierOf(state, partition) <= tier &&
-			!claimOf(state, partition).nothingGathered &&
+			!hasNothingToProve(state, partition) &&
 			ownSlots(state, partition).length > 0 &&
 			isLatestStart(state, partition, load, undefined, proofEstimate(state, partition.item.proofType).p99Ms),
 	);

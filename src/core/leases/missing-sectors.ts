@@ -13,6 +13,7 @@ import { isReached, longEpochMs } from '../runtime/index.ts';
 import { givenUp, holdersOf, holdingsOf } from '../sectors/index.ts';
 import { pastNoReturn, proofEstimate } from '../slots/index.ts';
 import { hasIdleSlot } from './capacity.ts';
+import { isOffered } from './gather-sources.ts';
 import { isBeingProven, isLatestStart, type Load } from './load.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
@@ -54,14 +55,6 @@ function isPatienceOver(state: Uses<'claims'>, partition: Partition): boolean {
 	const { missingAt } = claimOf(state, partition);
 	const patienceMs = Math.max(MISSING_LEAST_MS, MISSING_EPOCHS * longEpochMs(state.clock));
 	return missingAt !== null && isReached(state, missingAt + patienceMs);
-}
-
-/** True if a holder of the sectors may be asked now. */
-export function isOffered(state: LeasesContext, partition: Partition, missing: Bitfield): boolean {
-	const { exhausted } = claimOf(state, partition);
-	return holdersOf(state, partition.item.miner, missing).some(
-		(id) => isReached(state, exhausted.get(id) ?? 0) && isReachable(state, id),
-	);
 }
 
 /** True if this node would claim the partition only to prove it early. */

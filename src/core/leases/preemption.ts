@@ -10,6 +10,7 @@ import {
 	isTooLate,
 	ownCapacity,
 	pastNoReturn,
+	proofEstimate,
 	slotEstimate,
 	timelySlots,
 } from '../slots/index.ts';
@@ -103,7 +104,7 @@ function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load
 
 /**
  * Frees a slot for the partition. An early proof always gives way. Another proof of lower priority does so if the
- * partition cannot wait and that proof can start again later. Of several, it is the one that started last.
+ * partition cannot wait and may go first. Of several, it is the one that started last.
  */
 export function preempt(state: LeasesContext, partition: Partition, load: Load): void {
 	if (state.jobs.get(partition.item.id)?.reserve != null) return;
@@ -150,7 +151,9 @@ function mayImproveFirst(
 	slot: string,
 ): boolean {
 	const { p95Ms, p99Ms } = slotEstimate(state, partition.item.proofType, slot);
-	return isInTime(state, partition, p95Ms) && !isLatestStart(state, other, load, undefined, p99Ms);
+	// `isTight` uses the node's time. With a shorter one, the two partitions would keep displacing each other.
+	const delayMs = Math.max(p99Ms, proofEstimate(state, other.item.proofType).p99Ms);
+	return isInTime(state, partition, p95Ms) && !isLatestStart(state, other, load, undefined, delayMs);
 }
 
 /** True if the proof of `other` is at least half done and waiting for it does not make the partition late. */

@@ -178,6 +178,28 @@ test('an improvement cancels no proof that could not be repeated in time', () =>
 	assert.deepEqual(world.leftOut(), [100, 0]);
 });
 
+test('improvements leave time for partitions that had no sector until the holder returned', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 2 }, near: 900 },
+		{ miner: OTHER_MINER, due: { 179: 2 }, near: 0 },
+	];
+	assert.deepEqual(missedIn({ miners, far: (at) => (at < 206 ? null : 0), proofMs: 390_000 }), []);
+});
+
+test('an improvement does not keep cancelling a proof in a slot that is faster than its node', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: 900 },
+		{ miner: OTHER_MINER, due: { 191: 1 }, near: SECTORS },
+	];
+	const proofMs = 720_000;
+	const world = new ProverWorld({ miners, far: (at) => (at < 211 ? null : 0), proofMs });
+	const estimate = { proofType: 10, device: '', p50Ms: proofMs, p95Ms: proofMs, p99Ms: proofMs };
+	world.give({ type: 'slot-time', slot: 'slot0', estimate });
+	world.give({ type: 'measured', proofType: 10, sectors: SECTORS, ms: proofMs + 120_000 });
+	assert.deepEqual(world.missed(), []);
+	assert.equal(world.begun, 2, 'one proof each');
+});
+
 test('an improvement that would be late does not block one that is in time', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
