@@ -213,6 +213,12 @@ async function askAgain({ callers: [caller], notifications, running }: World): P
 	for (const text of texts) caller.executeAll(text);
 }
 
+/** Funds that come late do not make Curio send the next deadline either. The operator follows the page that says so. */
+function sendAgain({ callers: [caller] }: World, notifications: readonly Notification[]): void {
+	if (!(caller instanceof Curio)) return;
+	for (const { code, text } of notifications) if (code === 'sender-refused') caller.executeAll(text);
+}
+
 /** Returns the miners that lost their block. */
 async function mineBlocks(world: World, { seed, layout }: Plan): Promise<string[]> {
 	const random = Random.of(seed, 'blocks');
@@ -234,7 +240,10 @@ async function settle(
 	lost: readonly string[] = [],
 ): Promise<Finding[]> {
 	let findings: Finding[] = [];
+	let read = world.notifications.length;
 	await world.find(async () => {
+		sendAgain(world, world.notifications.slice(read));
+		read = world.notifications.length;
 		const faulty = plan.layout.miners.flatMap(({ id }) => (hasNewFaults(world, id) ? `f0${id}` : []));
 		const { notifications } = world;
 		findings = judgeAftermath(
