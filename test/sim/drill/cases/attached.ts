@@ -78,7 +78,9 @@ export const ATTACHED_FAULTS: Record<string, Fault> = {
 			};
 			await configure((config) => delete config.curio);
 			return (operator) =>
-				operator.told(/Curio/, () => configure((config) => Object.assign(config, curio.adapterConfig(callers))));
+				operator.told(/restore the adapter .* in the config/, () =>
+					configure((config) => Object.assign(config, curio.adapterConfig(callers))),
+				);
 		},
 	},
 	'curio-prover-killed': killed('prover', watching('curio')),

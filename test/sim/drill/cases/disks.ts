@@ -13,7 +13,7 @@ const SPOOL = { codes: ['spool-unusable'], names: (world: World) => ['prover-1',
 
 export const DISK_FAULTS: Record<string, Fault> = {
 	'disk-unmounted': { ...PATH, inject: simulated('disk-unmounted', DISK, /mount/i) },
-	'disk-unreadable': { ...PATH, inject: simulated('disk-unreadable', DISK, /permission|chmod|chown/i) },
+	'disk-unreadable': { ...PATH, inject: simulated('disk-unreadable', DISK, /`sudo setfacl -m u:poster-node:rX /) },
 	'disk-errors': { ...PATH, inject: simulated('mount-stale', DISK, /disk|mount/i) },
 	'mount-hangs': { ...PATH, layout: LONG_EPOCHS, inject: simulated('mount-hangs', DISK, /mount|server/i) },
 	'sector-deleted': { ...SECTOR, inject: simulated('sector-deleted', `${DISK} ${MINER}`, /restore/i) },
