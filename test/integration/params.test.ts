@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { residentCli as cli } from '../support/cli.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
-import { ensureParams } from '../support/native-fixtures.ts';
+import { copyParams, ensureParams } from '../support/native-fixtures.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-params-cli-'));
 after(() => rm(root, { recursive: true, force: true }));
@@ -46,7 +46,8 @@ test('fetch requests the key by CID and reports a digest mismatch', async (t) =>
 });
 
 test('verify distinguishes test parameters and missing files from published ones', async () => {
-	const folder = await ensureParams();
+	const folder = join(root, 'generated');
+	await copyParams(folder);
 	const words = ['params', 'verify', '--home', home, '--dir', folder, '--json'];
 	const { code, stdout } = await cli(...words);
 	assert.equal(code, 1);
