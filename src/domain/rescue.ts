@@ -26,7 +26,10 @@ export function rescueCommand(miners: string, { hasSender, needsSudo, standsBy }
 	return `${needsSudo ? 'sudo ' : ''}poster-node mode ${miners} ${mode}${hasSender ? '' : ' --borrow'}`;
 }
 
-/** Says whether the mesh's proofs are ready, and gives the command that sends them. */
+/**
+ * Says whether the mesh's proofs are ready, and gives the command that sends them. It says which deadline they are for,
+ * because the alarm may be about one that has closed.
+ */
 export function rescueAdvice(miners: string, state: RescueState): string {
 	const { hasSender, proofs, member = "the operator's machine", signer } = state;
 	const place = member ?? `${signer}, and add --operator-key with the file of your spare key`;
@@ -38,9 +41,9 @@ export function rescueAdvice(miners: string, state: RescueState): string {
 	const { ready, due } = proofs;
 	const all = due === 1 ? 'the proof' : `the ${due} proofs`;
 	const them = due === 1 ? 'it' : 'them';
-	if (ready === due) return `The mesh has ${all} ready. To send ${them}, ${run}`;
-	if (ready > 0) return `The mesh has ${ready} of ${all} ready. To finish and send them, ${run}`;
-	return `The mesh has not made ${all} yet. To make and send ${them}, ${run}`;
+	if (ready === due) return `The mesh has ${all} ready for the open deadline. To send ${them}, ${run}`;
+	if (ready > 0) return `The mesh has ${ready} of ${all} ready for the open deadline. To finish and send them, ${run}`;
+	return `The mesh has not made ${all} for the open deadline yet. To make and send ${them}, ${run}`;
 }
 
 /** A token without an address goes to the first full node, so one for a fallback must name it. */

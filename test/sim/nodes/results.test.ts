@@ -88,7 +88,7 @@ test(
 		const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
 		assert.ok(epoch <= epochsOf(4).close - 40, `at ${epoch}`);
 		assert.match(text, /^Details: Curio has not sent the proof for deadline 4 of f01000, which closes in /m);
-		assert.match(text, /^Fix: The mesh has the proof ready\./m);
+		assert.match(text, /^Fix: The mesh has the proof ready for the open deadline\./m);
 		const [, firstCommand] = /`poster-node ([^`]+)`/.exec(text);
 		await run(node, firstCommand);
 		await untilLanded(world, [1000], 4, epoch + 6);
@@ -111,7 +111,7 @@ test('an attached Curio that requests nothing pages once, as soon as it is later
 	await world.skipTo(epochsOf(4).open + 5);
 	const { text, epoch } = await expectNext(world, 'critical requests-missing');
 	assert.ok(epoch <= epochsOf(4).open + 20, `at ${epoch}`);
-	assert.match(text, /^Fix: The mesh has not made the proof yet\./m);
+	assert.match(text, /^Fix: The mesh has not made the proof for the open deadline yet\./m);
 	await expectNone(world);
 });
 
