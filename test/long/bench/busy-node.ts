@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { createState, step } from '../../../src/core/poster.ts';
 import { CoreReader } from '../../../src/core/reader.ts';
 import { openStore } from '../../../src/io/level/store.ts';
+import { systemMachine } from '../../../src/io/machine/system-machine.ts';
 import { createMetrics } from '../../../src/io/observe/metrics.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { ControlServer } from '../../../src/node/base/control/server.ts';
@@ -78,6 +79,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	const config = parseConfig('', homePaths(home).config);
 	const node = {
 		...host,
+		machine: systemMachine,
 		home: { paths: homePaths(home) },
 		config,
 		settings: { current: config, follow: ignore },
