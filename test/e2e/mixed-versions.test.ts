@@ -11,43 +11,49 @@ import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { releasedSource } from '../support/released-source.ts';
 
-const VERSIONS = ['0.1', '0.10', '0.9', '0.8', '0.7', '0.6', '0.5', '0.2'] as const;
-
 /**
- * Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on that
- * server and whose sector 1 is on the current storage node.
- *
- * The nodes of all releases overload two cores. So only the gate runs them all, and the tests run the oldest
- * release and the latest.
+ * Each mesh has two releases, because the nodes of all releases would overload two cores. The tests run the first mesh,
+ * with the oldest release and the latest, and the gate runs them all.
  */
-const RELEASES = sweep(2, VERSIONS).map((version, i) => ({
-	...releasedSource(version),
-	miner: 1101 + i,
-	prover: `prover-${version}`,
-	server: `server-${version}`,
-}));
+const MESHES = [
+	['0.1', '0.10'],
+	['0.2', '0.9'],
+	['0.5', '0.8'],
+	['0.6', '0.7'],
+] as const;
+
 /** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */
 const NEW_MINER = 1100;
-const NEW_SECTORS = [...RELEASES.keys(), RELEASES.length];
 const DEADLINE = 1;
-const MINERS = [
-	{ id: NEW_MINER, deadlines: { [DEADLINE]: NEW_SECTORS } },
-	...RELEASES.map(({ miner }) => ({ id: miner, deadlines: { [DEADLINE]: [0, 1] } })),
-];
 const partitionsOf = ({ deadlines }) => Math.ceil(deadlines[DEADLINE].length / 2);
-const PARTITIONS = MINERS.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 
-test('a mesh of current nodes and nodes of earlier releases', {
-	skip: RELEASES.find(({ skip }) => skip)?.skip,
-}, async (t) => {
-	const bench = await MeshBench.startWithStandIn(t, MINERS);
+for (const versions of sweep(1, MESHES)) {
+	// Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on
+	// that server and whose sector 1 is on the current storage node.
+	const releases = versions.map((version, i) => ({
+		...releasedSource(version),
+		miner: 1101 + i,
+		prover: `prover-${version}`,
+		server: `server-${version}`,
+	}));
+	const skip = releases.find(({ skip }) => skip)?.skip;
+	test(`a mesh of current nodes and nodes of ${versions.join(' and ')}`, { skip }, (t) => proveTogether(t, releases));
+}
+
+async function proveTogether(t, releases) {
+	const miners = [
+		{ id: NEW_MINER, deadlines: { [DEADLINE]: [...releases.keys(), releases.length] } },
+		...releases.map(({ miner }) => ({ id: miner, deadlines: { [DEADLINE]: [0, 1] } })),
+	];
+	const partitions = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
+	const bench = await MeshBench.startWithStandIn(t, miners);
 	const { cluster } = bench;
 	const mains = new Map<string, string>();
-	for (const { version, extract, prover, server } of RELEASES) {
+	for (const { version, extract, prover, server } of releases) {
 		const main = join(extract(join(bench.folder, version)), 'cli/main.ts');
 		mains.set(prover, main).set(server, main);
 	}
-	await bench.createMesh(bench.mesh(await members(bench)));
+	await bench.createMesh(bench.mesh(await members(bench, releases)));
 	const names: string[] = [];
 	const start = async (...added: readonly string[]) => {
 		const peers = names.flatMap((name) => cluster.node(name).addresses).flatMap((address) => ['--bootstrap', address]);
@@ -61,17 +67,17 @@ test('a mesh of current nodes and nodes of earlier releases', {
 		}
 		await cluster.untilConnected(names, PATIENCE_MS);
 	};
-	await start(...RELEASES.map(({ prover }) => prover), 'new-storage');
+	await start(...releases.map(({ prover }) => prover), 'new-storage');
 	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
 	// Pages wait for the first epoch, so they are gossiped while the old provers are connected.
-	await start(...RELEASES.map(({ server }) => server));
+	await start(...releases.map(({ server }) => server));
 	// These nodes missed that gossip and depend on anti-entropy.
 	await start('new-prover', 'new-chain');
-	await bench.confirmed('new-chain', DEADLINE, PARTITIONS);
-	for (const { server } of RELEASES) {
+	await bench.confirmed('new-chain', DEADLINE, partitions);
+	for (const { server } of releases) {
 		const hasConfirmed = async () => {
 			const { claims } = await cluster.node(server).claims();
-			return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === PARTITIONS;
+			return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === partitions;
 		};
 		await bench.mineUntil(`${server} has confirmed the deadline`, hasConfirmed, epochsOf(DEADLINE).close);
 	}
@@ -89,7 +95,7 @@ test('a mesh of current nodes and nodes of earlier releases', {
 	});
 	await Promise.all(names.map((name) => cluster.node(name).stop()));
 	await bench.rule(t, 'provers of every version prove every sector', async () => {
-		for (const miner of MINERS) {
+		for (const miner of miners) {
 			await bench.assertProven(miner.id, DEADLINE, partitionsOf(miner));
 			assert.deepEqual(await bench.faults(miner.id), []);
 		}
@@ -106,14 +112,14 @@ test('a mesh of current nodes and nodes of earlier releases', {
 				await store.close();
 				return [`h/${author}/${miner}`, `ext/${author}/holdings/${NEW_MINER}/0`].map((key) => keys.includes(key));
 			};
-			for (const { prover, miner, version } of RELEASES) {
+			for (const { prover, miner, version } of releases) {
 				assert.deepEqual(await storedBy('new-prover', miner), [true, true]);
 				assert.deepEqual(await storedBy(prover, miner), [true, version !== '0.1'], prover);
 			}
 		},
 	);
 	bench.finish();
-});
+}
 
 /** Links 40,000 more sector numbers to one real sector. They encode to 35 KB, which is too large for a HOLD. */
 function addScatteredSectors(storage: string, real: number) {
@@ -124,7 +130,7 @@ function addScatteredSectors(storage: string, real: number) {
 	}
 }
 
-async function members(bench: MeshBench): Promise<MemberPlan[]> {
+async function members(bench: MeshBench, releases): Promise<MemberPlan[]> {
 	const prover = (name: string, miner: number): MemberPlan => ({
 		name,
 		example: 'prover',
@@ -134,20 +140,20 @@ async function members(bench: MeshBench): Promise<MemberPlan[]> {
 		config: bench.standInConfig(),
 	});
 	const { chain, submitter } = bench.chainConfig();
-	const servers = RELEASES.map(async ({ server, miner }, i): Promise<MemberPlan> => {
+	const servers = releases.map(async ({ server, miner }, i): Promise<MemberPlan> => {
 		const paths = [await bench.storage(server, { [miner]: [0], [NEW_MINER]: [i] })];
 		// The example lists `wallets`, which releases 0.1 and 0.2 do not know.
 		const config = { chain, submitter: { ...submitter, wallets: null }, storage: { paths } };
 		return { name: server, example: 'chain-submitter', roles: ['chain', 'submitter', 'storage'], config };
 	});
-	const holdings = { ...Object.fromEntries(RELEASES.map(({ miner }) => [miner, [1]])), [NEW_MINER]: [RELEASES.length] };
+	const holdings = { ...Object.fromEntries(releases.map(({ miner }) => [miner, [1]])), [NEW_MINER]: [releases.length] };
 	const path = await bench.storage('new-storage', holdings);
-	addScatteredSectors(path, RELEASES.length);
+	addScatteredSectors(path, releases.length);
 	return [
 		{ name: 'new-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: { chain, submitter } },
 		{ name: 'new-storage', example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } },
 		prover('new-prover', NEW_MINER),
-		...RELEASES.map((release) => prover(release.prover, release.miner)),
+		...releases.map((release) => prover(release.prover, release.miner)),
 		...(await Promise.all(servers)),
 	];
 }
