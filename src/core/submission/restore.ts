@@ -11,8 +11,8 @@
 import type { CidText } from '../../domain/ids.ts';
 import { partitionReader } from '../deadlines/index.ts';
 import { type StoreReader, storedStatements } from '../runtime/index.ts';
+import { onRecoveryStatement } from './content/recoveries.ts';
 import { addMessage, noteStored, submissionIn } from './messages.ts';
-import { onRecoveryStatement } from './recoveries.ts';
 import { type MessageStatement, progressOf, type SubmissionContext } from './state.ts';
 
 export function submissionReaders(state: SubmissionContext): readonly StoreReader[] {

@@ -14,11 +14,11 @@ import type { ChainView } from '../api.ts';
 import { isSynced } from '../membership/index.ts';
 import { logDecision } from '../runtime/index.ts';
 import { awaitsValidation, isLive, isNonceUsed, markDead, messagesFrom } from './messages.ts';
-import { isKnownElsewhere } from './nonces.ts';
+import { isKnownElsewhere } from './nonces/nonces.ts';
+import { acceptIfValid } from './peers/validate.ts';
 import type { Message, Sender, SubmissionContext } from './state.ts';
 import { isDead } from './status.ts';
 import { isLastChance } from './timing.ts';
-import { acceptIfValid } from './validate.ts';
 
 /** Releases withheld messages that are known elsewhere or still needed, and marks the superseded ones dead. */
 export function resolveWithheld(state: SubmissionContext, view: ChainView, sender: Sender): void {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Submission } from '../../../../src/codec/mesh/submission.ts';
 import { shortHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf, PoolMessage } from '../../../../src/core/api.ts';
-import { leastPremiumAt } from '../../../../src/core/submission/fee-policy.ts';
+import { leastPremiumAt } from '../../../../src/core/submission/fees/fee-policy.ts';
 import { buildRecord } from '../../../../src/core/sync/heartbeat.ts';
 import { attoFil, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

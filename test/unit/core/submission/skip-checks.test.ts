@@ -9,8 +9,8 @@ import { objectedSectors, ownObjections } from '../../../../src/core/proofs/inde
 import { objectionsOf } from '../../../../src/core/proofs/state.ts';
 import type { Message } from '../../../../src/core/submission/index.ts';
 import { addMessage } from '../../../../src/core/submission/messages.ts';
-import { QUESTION_SECTORS } from '../../../../src/core/submission/skip-checks.ts';
-import { availableSubmitters } from '../../../../src/core/submission/turns.ts';
+import { QUESTION_SECTORS } from '../../../../src/core/submission/schedule/skip-checks.ts';
+import { availableSubmitters } from '../../../../src/core/submission/schedule/turns.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

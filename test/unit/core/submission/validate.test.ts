@@ -6,15 +6,15 @@ import { type Submission, submissionOf } from '../../../../src/codec/mesh/submis
 import type { Effect, Event } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { type State, step } from '../../../../src/core/poster.ts';
-import { leastPremiumAt } from '../../../../src/core/submission/fee-policy.ts';
+import { leastPremiumAt } from '../../../../src/core/submission/fees/fee-policy.ts';
 import type { Message } from '../../../../src/core/submission/index.ts';
 import { addMessage, markDead } from '../../../../src/core/submission/messages.ts';
-import { nextNonce } from '../../../../src/core/submission/nonces.ts';
+import { nextNonce } from '../../../../src/core/submission/nonces/nonces.ts';
 import {
 	FORGED_SUBMISSIONS,
 	MESSAGE_CHECKS,
 	MESSAGE_CHECKS_PER_AUTHOR,
-} from '../../../../src/core/submission/validate.ts';
+} from '../../../../src/core/submission/peers/validate.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

@@ -16,15 +16,15 @@
  *     the first message, if it is signed only at 154          400      1,400
  */
 
-import { max, min } from '../../domain/fees.ts';
-import { attoFil } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { Gas } from '../../domain/message.ts';
-import type { ChainView } from '../api.ts';
+import { max, min } from '../../../domain/fees.ts';
+import { attoFil } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Gas } from '../../../domain/message.ts';
+import type { ChainView } from '../../api.ts';
+import { isInMpool, isLive, messagesFor, messagesFrom } from '../messages.ts';
+import type { Message, Target, Uses } from '../state.ts';
+import { isUrgent, urgentFrom } from '../timing.ts';
 import { exceedsBalance, fitToBudget, paysMarket, projectedBaseFee } from './funds.ts';
-import { isInMpool, isLive, messagesFor, messagesFrom } from './messages.ts';
-import type { Message, Target, Uses } from './state.ts';
-import { isUrgent, urgentFrom } from './timing.ts';
 
 /** The FVM's SysErrOutOfGas (FIP-0030). */
 const OUT_OF_GAS = 7;

@@ -14,22 +14,22 @@
  *     4 nanoFIL       1.24 FIL                the fallback is sent
  */
 
-import { Bitfield } from '../../domain/bitfield.ts';
-import { findShortfall } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView, EventOf, RequestedProof } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
-import { selfHasRole, senderOf } from '../membership/index.ts';
-import { bestResult } from '../proofs/index.ts';
-import { emit, longEpochMs } from '../runtime/index.ts';
-import { paysMarket } from './funds.ts';
-import { estimatedGas, expectedGas, recoveringIn } from './gas.ts';
-import { isNonceUsed, liveMessageOf } from './messages.ts';
-import { maySend } from './modes.ts';
-import { nextNonce } from './nonces.ts';
-import { type Proof, progressOf, type SubmissionContext, type Uses } from './state.ts';
-import { recentOf } from './targets.ts';
-import { isUrgent, mayLand } from './timing.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { findShortfall } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView, EventOf, RequestedProof } from '../../api.ts';
+import type { Partition } from '../../deadlines/index.ts';
+import { selfHasRole, senderOf } from '../../membership/index.ts';
+import { bestResult } from '../../proofs/index.ts';
+import { emit, longEpochMs } from '../../runtime/index.ts';
+import { paysMarket } from '../fees/funds.ts';
+import { estimatedGas, expectedGas, recoveringIn } from '../fees/gas.ts';
+import { isNonceUsed, liveMessageOf } from '../messages.ts';
+import { nextNonce } from '../nonces/nonces.ts';
+import { maySend } from '../schedule/modes.ts';
+import { type Proof, progressOf, type SubmissionContext, type Uses } from '../state.ts';
+import { recentOf } from '../targets.ts';
+import { isUrgent, mayLand } from '../timing.ts';
 
 /** The best result, unless only the fallback can pay. Near the close, the fallback is also better than no proof. */
 export function proofToSend(state: SubmissionContext, view: ChainView, partition: Partition): Proof | null {

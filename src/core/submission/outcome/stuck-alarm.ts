@@ -9,17 +9,17 @@
  * relay it.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import type { Diagnosis } from '../../domain/alarms.ts';
-import { findShortfall, pricesText, priceText } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView } from '../api.ts';
-import { raiseAlarm, updateAlarm } from '../runtime/index.ts';
-import { gasOf, tipOf } from './fee-policy.ts';
-import { firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import { hasOwnersGap } from './nonces.ts';
-import type { Message, Sender, SubmissionContext, Uses } from './state.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { Diagnosis } from '../../../domain/alarms.ts';
+import { findShortfall, pricesText, priceText } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView } from '../../api.ts';
+import { raiseAlarm, updateAlarm } from '../../runtime/index.ts';
+import { gasOf, tipOf } from '../fees/fee-policy.ts';
+import { firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from '../messages.ts';
+import { hasOwnersGap } from '../nonces/nonces.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import type { Message, Sender, SubmissionContext, Uses } from '../state.ts';
 
 const RELAY_FIX = {
 	advice: "Check the full node's connections, or add another full node to [chain] fallback.",

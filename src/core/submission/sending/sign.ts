@@ -9,15 +9,15 @@
  * 1 with the same nonce. So alpha discards its own message, and prepares partition 0 again for nonce 8.
  */
 
-import type { Submission } from '../../codec/mesh/submission.ts';
-import { findShortfall, max } from '../../domain/fees.ts';
-import type { CidText } from '../../domain/ids.ts';
-import type { MinerCall } from '../../domain/message.ts';
-import type { ChainView, EffectOf, EventOf } from '../api.ts';
-import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
-import { emit, logDecision } from '../runtime/index.ts';
-import { firstBid, mayLandAt } from './fee-policy.ts';
-import { paysMarket, type Spending } from './funds.ts';
+import type { Submission } from '../../../codec/mesh/submission.ts';
+import { findShortfall, max } from '../../../domain/fees.ts';
+import type { CidText } from '../../../domain/ids.ts';
+import type { MinerCall } from '../../../domain/message.ts';
+import type { ChainView, EffectOf, EventOf } from '../../api.ts';
+import { nameOf, selfHasRole, senderOf } from '../../membership/index.ts';
+import { emit, logDecision } from '../../runtime/index.ts';
+import { firstBid, mayLandAt } from '../fees/fee-policy.ts';
+import { paysMarket, type Spending } from '../fees/funds.ts';
 import {
 	addMessage,
 	compareMessages,
@@ -26,14 +26,14 @@ import {
 	pendingMessages,
 	trackedMessagesOf,
 	viewEpoch,
-} from './messages.ts';
+} from '../messages.ts';
+import { mayUseNonce } from '../nonces/nonces.ts';
+import { mustYield } from '../nonces/precedence.ts';
+import { acceptIfValid } from '../peers/validate.ts';
+import { progressOf, type SubmissionContext, senderAt, senderBusyWith, type Target, type Uses } from '../state.ts';
+import { isRecovery, raiseTargetAlarm, targetOf } from '../targets.ts';
+import { isUrgent } from '../timing.ts';
 import { noteRejection, noteShortfall, pushMessage } from './mpool.ts';
-import { mayUseNonce } from './nonces.ts';
-import { mustYield } from './precedence.ts';
-import { progressOf, type SubmissionContext, senderAt, senderBusyWith, type Target, type Uses } from './state.ts';
-import { isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
-import { isUrgent } from './timing.ts';
-import { acceptIfValid } from './validate.ts';
 
 /** Prices a message from its estimate and has it signed. One that cannot pay takes no nonce, and is tried again. */
 export function signNew(

@@ -21,22 +21,22 @@
  * Before epoch 152, nothing is signed again while another partition is about to get a message. That one takes nonce 7.
  */
 
-import { limits } from '../../domain/limits.ts';
-import type { MinerCall } from '../../domain/message.ts';
-import type { ChainView } from '../api.ts';
-import { bidAt, gasOf, mayLandAt } from './fee-policy.ts';
-import { projectedBaseFee } from './funds.ts';
-import { currentMessages, isInMpool, isLive, messagesFrom } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import { pushMessage } from './mpool.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { MinerCall } from '../../../domain/message.ts';
+import type { ChainView } from '../../api.ts';
+import { bidAt, gasOf, mayLandAt } from '../fees/fee-policy.ts';
+import { projectedBaseFee } from '../fees/funds.ts';
+import { maySignReplacement, signReplacement } from '../fees/replace-by-fee.ts';
+import { currentMessages, isInMpool, isLive, messagesFrom } from '../messages.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import { dueProofs } from '../schedule/readiness.ts';
+import { availableSubmitters, isSigner } from '../schedule/turns.ts';
+import { pushMessage } from '../sending/mpool.ts';
+import type { Message, Sender, SubmissionContext, Target, Uses } from '../state.ts';
+import { isDead } from '../status.ts';
+import { carriesProof, isRecovery, isUnposted, targetOf } from '../targets.ts';
+import { isUrgent, rankStep, urgentFrom } from '../timing.ts';
 import { mayUseNonce, mpoolNonces } from './nonces.ts';
-import { dueProofs } from './readiness.ts';
-import { maySignReplacement, signReplacement } from './replace-by-fee.ts';
-import type { Message, Sender, SubmissionContext, Target, Uses } from './state.ts';
-import { isDead } from './status.ts';
-import { carriesProof, isRecovery, isUnposted, targetOf } from './targets.ts';
-import { isUrgent, rankStep, urgentFrom } from './timing.ts';
-import { availableSubmitters, isSigner } from './turns.ts';
 
 const EMPTY_RECOVERY: MinerCall = { kind: 'declare-recovered', declarations: [] };
 

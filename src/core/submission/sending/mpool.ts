@@ -8,24 +8,32 @@
  * lacks the message, so beta pushes it. If that fails too, gamma pushes it at 108.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import type { Submission } from '../../codec/mesh/submission.ts';
-import type { Shortfall } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
-import { senderOf } from '../membership/index.ts';
-import { alarmFacts, clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
-import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import { mayUseNonce } from './nonces.ts';
-import { findMismatch } from './peer-messages.ts';
-import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
-import { includedAt } from './status.ts';
-import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
-import { landingEpochs, rankStep } from './timing.ts';
-import { rankForMessage } from './turns.ts';
-import { acceptIfValid, isRefuted } from './validate.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { Submission } from '../../../codec/mesh/submission.ts';
+import type { Shortfall } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../../api.ts';
+import type { Partition } from '../../deadlines/index.ts';
+import { senderOf } from '../../membership/index.ts';
+import {
+	alarmFacts,
+	clearAlarm,
+	emit,
+	logDecision,
+	type Runtime,
+	raiseAlarm,
+	updateAlarm,
+} from '../../runtime/index.ts';
+import { addMessage, messagesFrom, pendingMessages } from '../messages.ts';
+import { mayUseNonce } from '../nonces/nonces.ts';
+import { findMismatch } from '../peers/peer-messages.ts';
+import { acceptIfValid, isRefuted } from '../peers/validate.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import { rankForMessage } from '../schedule/turns.ts';
+import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from '../state.ts';
+import { includedAt } from '../status.ts';
+import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from '../targets.ts';
+import { landingEpochs, rankStep } from '../timing.ts';
 
 export function pushMessage(state: Runtime, message: Message, why: string): void {
 	const { cid, signed, work } = message.submission;

@@ -14,23 +14,23 @@
  * If alpha's message has arrived by then, the reason is 'message-known' instead.
  */
 
-import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView } from '../api.ts';
-import { type Partition, partitionsIn } from '../deadlines/index.ts';
-import { isSynced } from '../membership/index.ts';
-import { bestResult, isDoubtful } from '../proofs/index.ts';
-import { isEpochReached, isReached } from '../runtime/index.ts';
-import { proofToSend } from './fallback.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView } from '../../api.ts';
+import { type Partition, partitionsIn } from '../../deadlines/index.ts';
+import { isSynced } from '../../membership/index.ts';
+import { bestResult, isDoubtful } from '../../proofs/index.ts';
+import { isEpochReached, isReached } from '../../runtime/index.ts';
+import { proofToSend } from '../content/fallback.ts';
+import { awaitsValidation, liveMessageOf, pendingMessages, trackedMessagesOf } from '../messages.ts';
+import { mayUseNextNonce } from '../nonces/nonces.ts';
+import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from '../state.ts';
+import { isDead } from '../status.ts';
+import { recentOf } from '../targets.ts';
+import { isLastChance, isUrgent, mayLand, stepsSince, urgentFrom } from '../timing.ts';
 import { currentHold, isPriceEscaping } from './holds.ts';
-import { awaitsValidation, liveMessageOf, pendingMessages, trackedMessagesOf } from './messages.ts';
 import { whyModeHolds } from './modes.ts';
-import { mayUseNextNonce } from './nonces.ts';
 import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
-import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
-import { isDead } from './status.ts';
-import { recentOf } from './targets.ts';
-import { isLastChance, isUrgent, mayLand, stepsSince, urgentFrom } from './timing.ts';
 import { submittersOnTurn } from './turns.ts';
 
 /** A view older than this has an outdated nonce and mpool, and is used for signing only near the close. */

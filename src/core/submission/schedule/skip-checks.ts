@@ -9,19 +9,26 @@
  * holder delivers one. The submitter objects to that skip, and the partition is proven again.
  */
 
-import type { Objection } from '../../codec/mesh/record.ts';
-import { Bitfield } from '../../domain/bitfield.ts';
-import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { EventOf } from '../api.ts';
-import { isClosed, manifestOf, type Partition } from '../deadlines/index.ts';
-import { isReachable, selfHasRole } from '../membership/index.ts';
-import { backedSkips, bestResult, isReopened, objectedSectorsAt, raiseObjections, resultsOf } from '../proofs/index.ts';
-import { emit, epochNow, isReached, logDecision } from '../runtime/index.ts';
-import { holdersOf, holdingsOf, noteFailedAttempt } from '../sectors/index.ts';
-import { liveMessageOf } from './messages.ts';
-import { progressOf, type SubmissionContext, type Uses } from './state.ts';
-import { rankStep } from './timing.ts';
+import type { Objection } from '../../../codec/mesh/record.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { EventOf } from '../../api.ts';
+import { isClosed, manifestOf, type Partition } from '../../deadlines/index.ts';
+import { isReachable, selfHasRole } from '../../membership/index.ts';
+import {
+	backedSkips,
+	bestResult,
+	isReopened,
+	objectedSectorsAt,
+	raiseObjections,
+	resultsOf,
+} from '../../proofs/index.ts';
+import { emit, epochNow, isReached, logDecision } from '../../runtime/index.ts';
+import { holdersOf, holdingsOf, noteFailedAttempt } from '../../sectors/index.ts';
+import { liveMessageOf } from '../messages.ts';
+import { progressOf, type SubmissionContext, type Uses } from '../state.ts';
+import { rankStep } from '../timing.ts';
 import { availableSubmitters } from './turns.ts';
 
 /** Skipped sectors that a submitter requests per check (0.4 MB). One delivered sector reopens the partition. */

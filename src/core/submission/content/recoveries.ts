@@ -8,16 +8,16 @@
  * Example: a check finds sectors 3 and 4 good. A later one finds 4 bad and 5 good. The recovery now has 3 and 5.
  */
 
-import { readRecovery } from '../../codec/mesh/recovery.ts';
-import { Bitfield } from '../../domain/bitfield.ts';
-import { limits } from '../../domain/limits.ts';
-import type { RecoveryItem } from '../../domain/recovery.ts';
-import type { EventOf } from '../api.ts';
-import { hasRole, selfHasRole, senderOf } from '../membership/index.ts';
-import { clearAlarm, clearAlarmsOf, ignore, isEpochReached, type StatementOf } from '../runtime/index.ts';
-import { addMessage, forgetSubmissions, messagesFor } from './messages.ts';
-import { noteOtherSender } from './sender-change.ts';
-import type { Recovery, SubmissionContext, Uses } from './state.ts';
+import { readRecovery } from '../../../codec/mesh/recovery.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { RecoveryItem } from '../../../domain/recovery.ts';
+import type { EventOf } from '../../api.ts';
+import { hasRole, selfHasRole, senderOf } from '../../membership/index.ts';
+import { clearAlarm, clearAlarmsOf, ignore, isEpochReached, type StatementOf } from '../../runtime/index.ts';
+import { addMessage, forgetSubmissions, messagesFor } from '../messages.ts';
+import { noteOtherSender } from '../schedule/sender-change.ts';
+import type { Recovery, SubmissionContext, Uses } from '../state.ts';
 
 function addRecovery(state: Uses<'recoveries'>, item: RecoveryItem): Recovery {
 	return state.recoveries.obtain(item.id, () => ({ item, sectors: Bitfield.empty, dueEpoch: null, preparing: false }));

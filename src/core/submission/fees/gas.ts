@@ -8,12 +8,12 @@
  * and that figure counts from now on. For a proof of the same partition that skips a sector, the model applies again.
  */
 
-import { Bitfield } from '../../domain/bitfield.ts';
-import { proofGas } from '../../domain/gas.ts';
-import type { ChainView, ChallengeView } from '../api.ts';
-import { manifestOf, type Partition } from '../deadlines/index.ts';
-import { isAccepted, messagesFor } from './messages.ts';
-import { progressOf, type Uses } from './state.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { proofGas } from '../../../domain/gas.ts';
+import type { ChainView, ChallengeView } from '../../api.ts';
+import { manifestOf, type Partition } from '../../deadlines/index.ts';
+import { isAccepted, messagesFor } from '../messages.ts';
+import { progressOf, type Uses } from '../state.ts';
 
 export function expectedGas(
 	state: Uses<'manifests' | 'submissions' | 'messages'>,

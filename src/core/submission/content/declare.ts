@@ -12,22 +12,22 @@
  * nonce 8.
  */
 
-import { findShortfall, max, STAYS_FAULTY } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView, EventOf } from '../api.ts';
-import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
-import { clearAlarm, emit, isEpochReached, type Runtime } from '../runtime/index.ts';
-import { messagesFrom } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import { noteShortfall } from './mpool.ts';
-import { hasNeededProof, nextNonce } from './nonces.ts';
-import { dueProofs, isClosedElsewhere, whyViewUnusable } from './readiness.ts';
-import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
-import { signNew } from './sign.ts';
-import { progressOf, type Recovery, type SubmissionContext, senderAt, type Uses } from './state.ts';
-import { carriesProof } from './targets.ts';
-import { mayLand, stepsSince } from './timing.ts';
-import { submittersOnTurn, whyNotStart } from './turns.ts';
+import { findShortfall, max, STAYS_FAULTY } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView, EventOf } from '../../api.ts';
+import { isSynced, selfHasRole, senderOf } from '../../membership/index.ts';
+import { clearAlarm, emit, isEpochReached, type Runtime } from '../../runtime/index.ts';
+import { messagesFrom } from '../messages.ts';
+import { hasNeededProof, nextNonce } from '../nonces/nonces.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import { dueProofs, isClosedElsewhere, whyViewUnusable } from '../schedule/readiness.ts';
+import { awaitsOtherSender, awaitsRoster } from '../schedule/sender-change.ts';
+import { submittersOnTurn, whyNotStart } from '../schedule/turns.ts';
+import { noteShortfall } from '../sending/mpool.ts';
+import { signNew } from '../sending/sign.ts';
+import { progressOf, type Recovery, type SubmissionContext, senderAt, type Uses } from '../state.ts';
+import { carriesProof } from '../targets.ts';
+import { mayLand, stepsSince } from '../timing.ts';
 
 /** How long a recovery waits for the sender's pending messages before it queues behind them. */
 const RECOVERY_WAIT_EPOCHS = 10;

@@ -13,10 +13,10 @@
  *     114    another search finds it there too                                    confirmed
  */
 
-import { limits } from '../../domain/limits.ts';
-import type { ChainView, EventOf } from '../api.ts';
-import { raisePartitionAlarm } from '../deadlines/index.ts';
-import { clearAlarm, emit, logDecision, type Runtime } from '../runtime/index.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView, EventOf } from '../../api.ts';
+import { raisePartitionAlarm } from '../../deadlines/index.ts';
+import { clearAlarm, emit, logDecision, type Runtime } from '../../runtime/index.ts';
 import {
 	isInvalid,
 	isNonceUsed,
@@ -26,12 +26,12 @@ import {
 	messagesFrom,
 	messagesOf,
 	stuckSubject,
-} from './messages.ts';
-import { isOpen } from './readiness.ts';
-import { type Message, progressOf, type Sender, type Target, type Uses } from './state.ts';
-import { includedAt, isDead, PENDING, statusCode } from './status.ts';
-import { carriesProof, isPosted, isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
-import { availableSubmitters } from './turns.ts';
+} from '../messages.ts';
+import { isOpen } from '../schedule/readiness.ts';
+import { availableSubmitters } from '../schedule/turns.ts';
+import { type Message, progressOf, type Sender, type Target, type Uses } from '../state.ts';
+import { includedAt, isDead, PENDING, statusCode } from '../status.ts';
+import { carriesProof, isPosted, isRecovery, raiseTargetAlarm, targetOf } from '../targets.ts';
 
 export function trackInclusion(
 	state: Uses<'roster' | 'partitions' | 'recoveries' | 'messages'>,

@@ -10,15 +10,15 @@
  * proof. If those queries keep failing, it raises the alarm from 180.
  */
 
-import { ALARMS, CODES } from '../../domain/alarms.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView, EventOf } from '../api.ts';
-import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
-import { clearAlarm, currentEpoch, del, emit, keys, put, type Runtime, writeNumbers } from '../runtime/index.ts';
+import { ALARMS, CODES } from '../../../domain/alarms.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView, EventOf } from '../../api.ts';
+import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../../deadlines/index.ts';
+import { clearAlarm, currentEpoch, del, emit, keys, put, type Runtime, writeNumbers } from '../../runtime/index.ts';
+import { isInvalid, liveMessageOf, messagesFor } from '../messages.ts';
+import { type Message, progressOf, type Uses } from '../state.ts';
+import { includedAt } from '../status.ts';
 import { searchMessage } from './inclusion.ts';
-import { isInvalid, liveMessageOf, messagesFor } from './messages.ts';
-import { type Message, progressOf, type Uses } from './state.ts';
-import { includedAt } from './status.ts';
 
 /** The alarms that warn of a miss also end when the chain shows the partition's proof, whoever submitted it. */
 const WARNINGS = CODES.filter((code) => ALARMS[code].ends === 'close');

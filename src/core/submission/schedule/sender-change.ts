@@ -12,13 +12,13 @@
  *     seen at 150    from 152    the proof is urgent
  */
 
-import { limits } from '../../domain/limits.ts';
-import { isPresent, membersWith, senderOf } from '../membership/index.ts';
-import { messagesFor } from './messages.ts';
-import { progressOf, type Target, type Uses } from './state.ts';
-import { isDead } from './status.ts';
-import { isRecovery } from './targets.ts';
-import { isUrgent } from './timing.ts';
+import { limits } from '../../../domain/limits.ts';
+import { isPresent, membersWith, senderOf } from '../../membership/index.ts';
+import { messagesFor } from '../messages.ts';
+import { progressOf, type Target, type Uses } from '../state.ts';
+import { isDead } from '../status.ts';
+import { isRecovery } from '../targets.ts';
+import { isUrgent } from '../timing.ts';
 
 /** Remembers a submitter's message that is refused for its sender. After a restart, the first sync shows it again. */
 export function noteOtherSender(state: Uses<'submissions'>, target: Target, address: string, epoch: number): void {

@@ -16,18 +16,18 @@
  * of such a sender. The full node assigns it, under the lock that the owner's messages pass too.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import { minerMethod } from '../../codec/chain/miner-params.ts';
-import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { MinerCall } from '../../domain/message.ts';
-import type { ChainView, PoolMessage } from '../api.ts';
-import { connectedPeers, isPresent } from '../membership/index.ts';
-import { tipOf } from './fee-policy.ts';
-import { awaitsValidation, currentMessages, messagesFrom, messageWithHash } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import type { Message, Sender, Uses } from './state.ts';
-import { isDead } from './status.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { minerMethod } from '../../../codec/chain/miner-params.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { MinerCall } from '../../../domain/message.ts';
+import type { ChainView, PoolMessage } from '../../api.ts';
+import { connectedPeers, isPresent } from '../../membership/index.ts';
+import { tipOf } from '../fees/fee-policy.ts';
+import { awaitsValidation, currentMessages, messagesFrom, messageWithHash } from '../messages.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import type { Message, Sender, Uses } from '../state.ts';
+import { isDead } from '../status.ts';
 
 /** A message leaves the mpool one epoch before the state shows its nonce as used. */
 const GAP_EPOCHS = 2;

@@ -10,20 +10,28 @@
  * partition still gets a real message.
  */
 
-import { recoveryExtension } from '../../codec/mesh/recovery.ts';
-import { submissionExtension } from '../../codec/mesh/submission.ts';
-import type { CidText, NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { EventOf } from '../api.ts';
-import { manifestOf, raisePartitionAlarm } from '../deadlines/index.ts';
-import { extensionsOf, publishExtension } from '../extensions/index.ts';
-import { acknowledge, publish, selfHasRole } from '../membership/index.ts';
-import { bestResult } from '../proofs/index.ts';
-import { emit, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../runtime/index.ts';
-import { awaitsValidation, isAccepted, markDead, messagesOf, noteStored, submissionIn, viewEpoch } from './messages.ts';
-import { type Message, type SubmissionContext, senderAt, type Uses } from './state.ts';
-import { PENDING } from './status.ts';
-import { ranksBeforeSelf } from './turns.ts';
+import { recoveryExtension } from '../../../codec/mesh/recovery.ts';
+import { submissionExtension } from '../../../codec/mesh/submission.ts';
+import type { CidText, NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { EventOf } from '../../api.ts';
+import { manifestOf, raisePartitionAlarm } from '../../deadlines/index.ts';
+import { extensionsOf, publishExtension } from '../../extensions/index.ts';
+import { acknowledge, publish, selfHasRole } from '../../membership/index.ts';
+import { bestResult } from '../../proofs/index.ts';
+import { emit, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../../runtime/index.ts';
+import {
+	awaitsValidation,
+	isAccepted,
+	markDead,
+	messagesOf,
+	noteStored,
+	submissionIn,
+	viewEpoch,
+} from '../messages.ts';
+import { ranksBeforeSelf } from '../schedule/turns.ts';
+import { type Message, type SubmissionContext, senderAt, type Uses } from '../state.ts';
+import { PENDING } from '../status.ts';
 
 /** Concurrent signature checks, overall and per author, so that a flood delays only its sender. */
 export const MESSAGE_CHECKS = 32;

@@ -10,25 +10,25 @@
  * it signs at nonce 8.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import { Bitfield } from '../../domain/bitfield.ts';
-import { limits } from '../../domain/limits.ts';
-import type { PostParams } from '../../domain/message.ts';
-import type { ChainView, EventOf, PoolMessage } from '../api.ts';
-import { markPosted, type Partition } from '../deadlines/index.ts';
-import { emit } from '../runtime/index.ts';
-import { proofToSend } from './fallback.ts';
-import { estimatedGas, expectedGas, noteEstimate } from './gas.ts';
-import { currentHold } from './holds.ts';
-import { viewEpoch } from './messages.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PostParams } from '../../../domain/message.ts';
+import type { ChainView, EventOf, PoolMessage } from '../../api.ts';
+import { markPosted, type Partition } from '../../deadlines/index.ts';
+import { emit } from '../../runtime/index.ts';
+import { proofToSend } from '../content/fallback.ts';
+import { estimatedGas, expectedGas, noteEstimate } from '../fees/gas.ts';
+import { viewEpoch } from '../messages.ts';
+import { nextNonce } from '../nonces/nonces.ts';
+import { currentHold } from '../schedule/holds.ts';
+import { whyNotSign, whyViewUnusable } from '../schedule/readiness.ts';
+import { isAnySubmitterUnavailable, whyNotStart } from '../schedule/turns.ts';
+import { progressOf, type Sender, type SubmissionContext, senderBusyWith, type Uses } from '../state.ts';
+import { isRecovery, recentOf, targetOf } from '../targets.ts';
+import { isLastChance, mayLand } from '../timing.ts';
 import { noteRejection } from './mpool.ts';
-import { nextNonce } from './nonces.ts';
-import { whyNotSign, whyViewUnusable } from './readiness.ts';
 import { signNew } from './sign.ts';
-import { progressOf, type Sender, type SubmissionContext, senderBusyWith, type Uses } from './state.ts';
-import { isRecovery, recentOf, targetOf } from './targets.ts';
-import { isLastChance, mayLand } from './timing.ts';
-import { isAnySubmitterUnavailable, whyNotStart } from './turns.ts';
 
 /** Starts a message for the most urgent partition that is ready. If none is, has the gas of a held proof estimated. */
 export function prepareNext(state: SubmissionContext, view: ChainView, sender: Sender): void {

@@ -10,18 +10,18 @@
  * have another roster version.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import type { Submission } from '../../codec/mesh/submission.ts';
-import { shortHash } from '../../codec/mesh/work-id.ts';
-import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import { PROOF_BYTES } from '../../domain/proof.ts';
-import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
-import { hasRole, senderOf } from '../membership/index.ts';
-import { ignore, logDecision } from '../runtime/index.ts';
-import { addMessage, awaitsValidation, submissionIn } from './messages.ts';
-import { noteOtherSender } from './sender-change.ts';
-import type { Message, MessageStatement, SubmissionContext, Uses } from './state.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { Submission } from '../../../codec/mesh/submission.ts';
+import { shortHash } from '../../../codec/mesh/work-id.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { PROOF_BYTES } from '../../../domain/proof.ts';
+import { type Partition, raisePartitionAlarm } from '../../deadlines/index.ts';
+import { hasRole, senderOf } from '../../membership/index.ts';
+import { ignore, logDecision } from '../../runtime/index.ts';
+import { addMessage, awaitsValidation, submissionIn } from '../messages.ts';
+import { noteOtherSender } from '../schedule/sender-change.ts';
+import type { Message, MessageStatement, SubmissionContext, Uses } from '../state.ts';
 import { unacceptedMessages } from './validate.ts';
 
 /** The method number, from go-state-types `builtin/methods.go`. */

@@ -14,14 +14,14 @@
  *     6 nanoFIL    none         7.5 nanoFIL    it exceeds its half to pay 1.25 times the base fee
  */
 
-import { marketPrice, max, min } from '../../domain/fees.ts';
-import { attoFil } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import type { Gas } from '../../domain/message.ts';
-import type { ChainView } from '../api.ts';
-import { currentMessages, liveMessageOf, pendingMessages } from './messages.ts';
-import type { Message, Target, Uses } from './state.ts';
-import { carriesProof, isRecovery, recentOf } from './targets.ts';
+import { marketPrice, max, min } from '../../../domain/fees.ts';
+import { attoFil } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Gas } from '../../../domain/message.ts';
+import type { ChainView } from '../../api.ts';
+import { currentMessages, liveMessageOf, pendingMessages } from '../messages.ts';
+import type { Message, Target, Uses } from '../state.ts';
+import { carriesProof, isRecovery, recentOf } from '../targets.ts';
 
 /** A proof that needs more gas than this is expensive. Any other is plain. */
 const EXPENSIVE_GAS = 2 * limits.postGas;

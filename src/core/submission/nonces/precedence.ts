@@ -11,19 +11,19 @@
  * yields at once. The cheaper proof takes nonce 7, and the other partition gets a new message when it can pay.
  */
 
-import { marketPrice } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { MinerCall } from '../../domain/message.ts';
-import type { ChainView } from '../api.ts';
-import { logDecision } from '../runtime/index.ts';
-import { proofToSend } from './fallback.ts';
-import { gasOf, replacingPremium } from './fee-policy.ts';
-import { exceedsBalance, paysMarket, type Spending } from './funds.ts';
-import { expectedGas } from './gas.ts';
-import { isLive, markDead, messagesFrom, pendingMessages } from './messages.ts';
-import { dueProofs } from './readiness.ts';
-import { type Message, progressOf, type Sender, type SubmissionContext } from './state.ts';
-import { carriesProof, isRecovery, isUnposted, targetOf } from './targets.ts';
+import { marketPrice } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { MinerCall } from '../../../domain/message.ts';
+import type { ChainView } from '../../api.ts';
+import { logDecision } from '../../runtime/index.ts';
+import { proofToSend } from '../content/fallback.ts';
+import { gasOf, replacingPremium } from '../fees/fee-policy.ts';
+import { exceedsBalance, paysMarket, type Spending } from '../fees/funds.ts';
+import { expectedGas } from '../fees/gas.ts';
+import { isLive, markDead, messagesFrom, pendingMessages } from '../messages.ts';
+import { dueProofs } from '../schedule/readiness.ts';
+import { type Message, progressOf, type Sender, type SubmissionContext } from '../state.ts';
+import { carriesProof, isRecovery, isUnposted, targetOf } from '../targets.ts';
 
 /** Frees the nonces of stuck messages. Their targets get new messages afterwards. */
 export function yieldNonces(state: SubmissionContext, view: ChainView, sender: Sender): void {

@@ -13,17 +13,17 @@
  * Had alpha died, beta would have made the first replacement at 111.
  */
 
-import { limits } from '../../domain/limits.ts';
-import type { ChainView, EffectOf } from '../api.ts';
-import { emit, logDecision } from '../runtime/index.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView, EffectOf } from '../../api.ts';
+import { emit, logDecision } from '../../runtime/index.ts';
+import { currentMessages, firstSeen, isInMpool, pendingMessages } from '../messages.ts';
+import { hasOwnersGap, mayUseNonce } from '../nonces/nonces.ts';
+import { isBorrowed } from '../schedule/modes.ts';
+import { isSigner, rankForMessage } from '../schedule/turns.ts';
+import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from '../state.ts';
+import { isRecovery, targetOf } from '../targets.ts';
+import { isUrgent, landingEpochs, mayLand, rankStep } from '../timing.ts';
 import { gasOf, replacementPrice } from './fee-policy.ts';
-import { currentMessages, firstSeen, isInMpool, pendingMessages } from './messages.ts';
-import { isBorrowed } from './modes.ts';
-import { hasOwnersGap, mayUseNonce } from './nonces.ts';
-import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
-import { isRecovery, targetOf } from './targets.ts';
-import { isUrgent, landingEpochs, mayLand, rankStep } from './timing.ts';
-import { isSigner, rankForMessage } from './turns.ts';
 
 /** Replaces at most one pending message, lowest nonce first. */
 export function replaceStuck(state: SubmissionContext, view: ChainView, sender: Sender): void {

@@ -13,17 +13,17 @@
  *     152    the same, but the software is down
  */
 
-import { Bitfield } from '../../domain/bitfield.ts';
-import { limits } from '../../domain/limits.ts';
-import { sendsNothing } from '../../domain/mode.ts';
-import { type StandbyTurn, standbySendEpoch } from '../../domain/standby.ts';
-import type { ChainView, SoftwareView } from '../api.ts';
-import { manifestOf, type Partition, partitionsIn, partitionsOf } from '../deadlines/index.ts';
-import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
-import { isEpochReached } from '../runtime/index.ts';
-import { givenUp } from '../sectors/index.ts';
-import type { Uses } from './state.ts';
-import { urgentFrom } from './timing.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { limits } from '../../../domain/limits.ts';
+import { sendsNothing } from '../../../domain/mode.ts';
+import { type StandbyTurn, standbySendEpoch } from '../../../domain/standby.ts';
+import type { ChainView, SoftwareView } from '../../api.ts';
+import { manifestOf, type Partition, partitionsIn, partitionsOf } from '../../deadlines/index.ts';
+import { awaitedSkips, bestResult, hasManySkips } from '../../proofs/index.ts';
+import { isEpochReached } from '../../runtime/index.ts';
+import { givenUp } from '../../sectors/index.ts';
+import type { Uses } from '../state.ts';
+import { urgentFrom } from '../timing.ts';
 
 type StandbyContext = Uses<
 	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections'

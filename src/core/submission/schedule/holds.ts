@@ -8,15 +8,15 @@
  * limit is 0.1 FIL. The hold ends as soon as the market price exceeds 1 nanoFIL, although the limit would pay up to 2.
  */
 
-import { findShortfall } from '../../domain/fees.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
-import { type Hold, holdOf } from '../proofs/index.ts';
-import { gasAtStake } from './fallback.ts';
-import { firstSeen, pendingMessages } from './messages.ts';
+import { findShortfall } from '../../../domain/fees.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView } from '../../api.ts';
+import type { Partition } from '../../deadlines/index.ts';
+import { type Hold, holdOf } from '../../proofs/index.ts';
+import { gasAtStake } from '../content/fallback.ts';
+import { firstSeen, pendingMessages } from '../messages.ts';
+import type { Uses } from '../state.ts';
 import { standbyEpoch } from './modes.ts';
-import type { Uses } from './state.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
 export function currentHold(

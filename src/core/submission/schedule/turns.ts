@@ -12,14 +12,14 @@
  *     alpha reports no full node             104     106      alpha cannot sign, so nobody waits for it
  */
 
-import { decodeKeyless } from '../../codec/mesh/keyless.ts';
-import type { NodeId } from '../../domain/ids.ts';
-import type { ChainView } from '../api.ts';
-import { isPresent, ranking, senderOf } from '../membership/index.ts';
-import { derived, isReached, longEpochMs, type StatementOf } from '../runtime/index.ts';
+import { decodeKeyless } from '../../../codec/mesh/keyless.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import type { ChainView } from '../../api.ts';
+import { isPresent, ranking, senderOf } from '../../membership/index.ts';
+import { derived, isReached, longEpochMs, type StatementOf } from '../../runtime/index.ts';
+import type { Message, Target, Uses } from '../state.ts';
+import { isLastChance } from '../timing.ts';
 import { isBorrowed } from './modes.ts';
-import type { Message, Target, Uses } from './state.ts';
-import { isLastChance } from './timing.ts';
 
 /** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
 export const ABSENT_STEPS = 3;

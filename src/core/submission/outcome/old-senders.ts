@@ -9,14 +9,14 @@
  * over.
  */
 
-import { minerAddress } from '../../codec/chain/address.ts';
-import { limits } from '../../domain/limits.ts';
-import type { ChainView } from '../api.ts';
-import { clearAlarm, raiseAlarm } from '../runtime/index.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ChainView } from '../../api.ts';
+import { clearAlarm, raiseAlarm } from '../../runtime/index.ts';
+import { currentMessages, sendersTo, stuckSubject } from '../messages.ts';
+import type { Message, Uses } from '../state.ts';
+import { carriesProof, isPosted, targetOf } from '../targets.ts';
 import { searchMessage } from './inclusion.ts';
-import { currentMessages, sendersTo, stuckSubject } from './messages.ts';
-import type { Message, Uses } from './state.ts';
-import { carriesProof, isPosted, targetOf } from './targets.ts';
 
 type Tracking = Uses<'partitions' | 'recoveries' | 'senders' | 'messages'>;
 
