@@ -6,7 +6,8 @@ import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/io/chain/call-priority.ts';
-import { KEYS_PER_CHECK, LotusChain } from '../../src/io/chain/lotus-chain.ts';
+import { KEYS_PER_CHECK } from '../../src/io/chain/health-check.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../src/io/chain/share-chain.ts';
 import {
 	HEALTH_DEADLINES_PER_EPOCH,

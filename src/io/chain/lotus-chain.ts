@@ -1,6 +1,9 @@
 /**
  * The chain port over the Lotus JSON-RPC API, which Forest and Venus also implement. State is always read at an
  * explicit tipset, because the head can move between two calls.
+ *
+ * This file has the calls: their methods, parameters and results. Which full node gets a call is decided by
+ * failover.ts, or by key-holders.ts for a borrowed key.
  */
 import { WebSocket } from 'ws';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
@@ -9,15 +12,7 @@ import * as lotus from '../../codec/chain/lotus-json.ts';
 import * as state from '../../codec/chain/lotus-json-state.ts';
 import { minerMethod } from '../../codec/chain/miner-params.ts';
 import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
-import {
-	readBigInt,
-	readBoolean,
-	readBytes,
-	readInteger,
-	readObject,
-	readString,
-	writeBytes,
-} from '../../codec/json-read.ts';
+import { readBigInt, readBytes, readInteger, readObject, readString, writeBytes } from '../../codec/json-read.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type {
 	ActorState,
@@ -33,55 +28,36 @@ import type {
 	TipSetKey,
 } from '../../domain/chain.ts';
 import { openDeadline } from '../../domain/chain.ts';
-import { assert, expected, isPosterError, PosterError } from '../../domain/errors.ts';
+import { assert, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
-import { canonicalNetwork } from '../../domain/network.ts';
 import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
-import {
-	badResponse,
-	behind,
-	isUnreachable,
-	missingPermission,
-	rpcError,
-	staleTokenFile,
-	timedOut,
-	wrongNetwork,
-} from './errors.ts';
+import { badResponse, rpcError } from './errors.ts';
 import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
+import { HealthCheck } from './health-check.ts';
 import { post } from './json-rpc.ts';
+import { KeyHolders, type LendersOf, walletHas } from './key-holders.ts';
 import { searchMessage } from './message-search.ts';
-import { MethodCheck, WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
+import { WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
+import { NETWORK_NAME, NetworkCheck } from './network-check.ts';
 import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
 /** Timeout of an optional read, such as the market premium, for which every view waits. */
 const OPTIONAL_CALL_MS = 3_000;
-/** Keys that a periodic check looks up again in the wallet of each full node, if there are several. */
-export const KEYS_PER_CHECK = 2;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;
 const POST_CHAIN_COMMIT = 9;
-
-const NETWORK_NAME: RpcRequest<string> = {
-	method: 'StateNetworkName',
-	params: [],
-	read: (result) => readString(result, 'network name'),
-};
-
-function walletHas(address: string): RpcRequest<boolean> {
-	return { method: 'WalletHas', params: [address], read: (result) => readBoolean(result, 'WalletHas') };
-}
 
 export interface LotusChainComponents {
 	readonly clock: Clock;
@@ -102,8 +78,7 @@ export interface LotusChainOptions {
 	readonly network?: string;
 	/** Timeout of one call. */
 	readonly timeoutMs?: number;
-	/** The URLs of the only full nodes to ask for a key. Undefined if every full node should have it. */
-	readonly lendersOf?: (address: string) => readonly string[] | undefined;
+	readonly lendersOf?: LendersOf;
 }
 
 /** The wallet of one full node. Its calls do not fail over. */
@@ -118,15 +93,12 @@ export class LotusChain implements StateSource {
 	readonly #failover: Failover;
 	readonly #forkChoice: ForkChoice;
 	readonly #broadcast: Broadcast;
-	readonly #methods: MethodCheck;
-	/** Endpoints on the wrong network. They are logged once, although every failover checks them again. */
-	readonly #refused = new Set<RpcEndpoint>();
-	/** The senders whose keys each full node's wallet held at the last look. */
-	readonly #foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
+	readonly #network: NetworkCheck;
+	readonly #health: HealthCheck;
+	readonly #keyHolders: KeyHolders;
 	readonly #reader: BulkDecoder;
 	readonly #closing = new AbortController();
 	readonly #open: (options: EndpointOptions) => RpcEndpoint;
-	readonly #lendersOf: LotusChainOptions['lendersOf'];
 	/** As of the last head subscription, or 0 before the first. */
 	blockDelaySeconds = 0;
 	/** Selects the pending messages that go to every full node, besides those that this process pushed. */
@@ -137,17 +109,17 @@ export class LotusChain implements StateSource {
 		{ endpoints, network, timeoutMs = limits.chainCallMs, lendersOf }: LotusChainOptions,
 	) {
 		const { clock, log, metrics, http = SOCKETS, decoder = new BulkDecoder() } = components;
+		const { signal } = this.#closing;
 		this.#reader = decoder;
-		this.#lendersOf = lendersOf;
 		this.#components = components;
 		this.#open = (options) => new RpcEndpoint({ clock, metrics, http, reader: this.#reader }, options, timeoutMs);
-		this.#failover = new Failover(endpoints.map(this.#open), (endpoint) => this.#check(endpoint, network), {
-			clock,
-			log,
-		});
-		this.#forkChoice = new ForkChoice(this.#failover, clock);
-		this.#methods = new MethodCheck(clock);
-		this.#broadcast = new Broadcast(this.#failover, components, this.#closing.signal);
+		this.#network = new NetworkCheck(network, log);
+		const failover = new Failover(endpoints.map(this.#open), (one) => this.#network.run(one, signal), { clock, log });
+		this.#failover = failover;
+		this.#forkChoice = new ForkChoice(failover, clock);
+		this.#broadcast = new Broadcast(failover, components, signal);
+		this.#health = new HealthCheck({ failover, forkChoice: this.#forkChoice, clock, signal });
+		this.#keyHolders = new KeyHolders({ failover, refused: this.#network.refused, lendersOf, signal });
 	}
 
 	get hasFallback(): boolean {
@@ -172,7 +144,7 @@ export class LotusChain implements StateSource {
 	/** Moves the head subscription and all later calls to these full nodes. */
 	replaceEndpoints(endpoints: readonly EndpointOptions[]): void {
 		this.#failover.replace(endpoints.map(this.#open));
-		this.#refused.clear();
+		this.#network.refused.clear();
 		this.#forkChoice.restart();
 	}
 
@@ -219,53 +191,13 @@ export class LotusChain implements StateSource {
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
 	}
 
-	/**
-	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `permission`,
-	 * `chain-token` if only the token in use works and its file does not, `wallet-no-key` if the node cannot sign for one of the
-	 * `senders`, `chain-rpc` if it lags or cannot serve a method that a deadline needs (`meta.methods`), `chain-network`, or
-	 * the reason why it does not answer.
-	 */
+	/** One check per full node, by URL. health-check.ts lists its errors. */
 	checks(
 		permission: string | ((url: string) => string),
 		senders: readonly string[] = [],
 	): ReadonlyMap<string, () => Promise<void>> {
-		const neededAt = ({ url }: RpcEndpoint): string => (typeof permission === 'string' ? permission : permission(url));
-		const checkToken = async (endpoint: RpcEndpoint): Promise<void> => {
-			const needed = neededAt(endpoint);
-			// Any call proves read permission, and hosted providers may block AuthVerify.
-			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
-			else if (!(await permissionsOf(endpoint, needed, this.#closing.signal)).includes(needed)) {
-				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
-			}
-		};
-		const check = async (endpoint: RpcEndpoint): Promise<void> => {
-			const needed = neededAt(endpoint);
-			await this.#failover.use(endpoint, () => this.#methods.run(endpoint, needed, this.#closing.signal));
-			if (needed !== 'read') await checkToken(endpoint);
-			// A fork has its own alarm.
-			const lag = this.#failover.forks.has(endpoint) ? 0 : (this.#forkChoice.lags.get(endpoint) ?? 0);
-			if (lag >= limits.chainStallEpochs) throw behind(endpoint.url, lag);
-			// Keys that were found take turns, longest ago first. A missing one is looked for in every check.
-			const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
-			this.#foundKeys.set(endpoint, found);
-			const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
-			for (const sender of [...senders.filter((one) => !found.has(one)), ...inTurn]) {
-				found.delete(sender);
-				if (await endpoint.call(walletHas(sender), this.#closing.signal)) {
-					found.add(sender);
-					continue;
-				}
-				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
-					advice: 'Import the key into every full node, or name a key file under [submitter].',
-					meta: { step: 'import', target: sender },
-				});
-			}
-			if (this.#failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);
-			await endpoint.adoptToken(checkToken).catch((error: unknown) => {
-				throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
-			});
-			if (needed !== 'read') await this.#methods.runMarket(endpoint, this.#closing.signal);
-		};
+		const permissionAt = typeof permission === 'string' ? (): string => permission : permission;
+		const check = (endpoint: RpcEndpoint): Promise<void> => this.#health.run(endpoint, permissionAt, senders);
 		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}
 
@@ -454,15 +386,10 @@ export class LotusChain implements StateSource {
 		return this.#broadcast.push(signed);
 	}
 
-	/**
-	 * Each full node counts nonces by itself, so this uses the first configured one that answers and has the key, even
-	 * while another is followed. A failed call is not repeated on the next, because it may have sent the message.
-	 */
+	/** A failed call is not repeated on the next full node, because it may have sent the message. */
 	async pushMessage(message: Message): Promise<SignedMessage> {
 		const { signal } = this.#closing;
-		const lenders = this.#lenders(message.from);
-		const holder = this.hasFallback ? await this.#firstWithKey(message.from, lenders).catch(expected) : undefined;
-		const endpoint = holder instanceof RpcEndpoint ? holder : (lenders?.[0] ?? this.#failover.current);
+		const endpoint = await this.#keyHolders.choose(message.from);
 		// Without MaxFee, the full node lowers the fee cap to its own default.
 		const params = [lotus.messageToJson(message), sendSpec(message.gasFeeCap * BigInt(message.gasLimit))];
 		const request = {
@@ -473,34 +400,12 @@ export class LotusChain implements StateSource {
 		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
 	}
 
-	/** Undefined if no wallet has the key. If one of them could not be asked, it rejects instead. */
-	async #firstWithKey(address: string, endpoints = this.#failover.endpoints): Promise<RpcEndpoint | undefined> {
-		const request = { ...walletHas(address), timeoutMs: limits.chainOthersMs };
-		let failure: PosterError | undefined;
-		for (const endpoint of endpoints) {
-			if (this.#refused.has(endpoint) && endpoint !== this.#failover.current) continue;
-			const answer = await endpoint.call(request, this.#closing.signal).catch(expected);
-			if (answer === true) return endpoint;
-			if (answer !== false) failure ??= answer;
-		}
-		if (failure !== undefined) throw failure;
-		return undefined;
-	}
-
-	/** Undefined unless only some of several full nodes are meant to have the key. */
-	#lenders(address: string): readonly RpcEndpoint[] | undefined {
-		const lenders = this.#failover.endpoints.filter(({ url }) => this.#lendersOf?.(address)?.includes(url));
-		return this.hasFallback && lenders.length > 0 ? lenders : undefined;
-	}
-
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
 		return searchMessage(this.#failover, { cid, from: key(at), lookback }, this.#closing.signal);
 	}
 
-	async walletHas(address: string): Promise<boolean> {
-		const lenders = this.#lenders(address);
-		if (lenders === undefined) return this.#request(walletHas(address));
-		return (await this.#firstWithKey(address, lenders)) !== undefined;
+	walletHas(address: string): Promise<boolean> {
+		return this.#keyHolders.has(address);
 	}
 
 	wallets(): readonly FullNodeWallet[] {
@@ -515,18 +420,6 @@ export class LotusChain implements StateSource {
 	walletSignMessage(message: Message): Promise<SignedMessage> {
 		const params = [message.from, lotus.messageToJson(message)];
 		return this.#call('WalletSignMessage', params, (result) => lotus.signedMessageFromJson(result));
-	}
-
-	async #check(endpoint: RpcEndpoint, network: string | undefined): Promise<void> {
-		if (network === undefined) return;
-		const found = await endpoint.call(NETWORK_NAME, this.#closing.signal);
-		if (canonicalNetwork(found) === canonicalNetwork(network)) return;
-		const error = wrongNetwork(endpoint.url, found, network);
-		if (!this.#refused.has(endpoint)) {
-			this.#refused.add(endpoint);
-			this.#components.log.error({ error, url: endpoint.url }, 'ignoring a full node on the wrong network');
-		}
-		throw error;
 	}
 
 	#call<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {

@@ -1,0 +1,87 @@
+/** Checks the health of one full node. No call fails over, so a broken fallback shows before a deadline needs it. */
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { behind, isUnreachable, missingPermission, staleTokenFile, timedOut } from './errors.ts';
+import type { Failover } from './failover.ts';
+import type { ForkChoice } from './fork-choice.ts';
+import { walletHas } from './key-holders.ts';
+import { MethodCheck } from './methods.ts';
+import { NETWORK_NAME } from './network-check.ts';
+import { permissionsOf } from './permissions.ts';
+import type { RpcEndpoint } from './rpc-endpoint.ts';
+
+/** Keys that a periodic check looks up again in the wallet of each full node, if there are several. */
+export const KEYS_PER_CHECK = 2;
+
+interface HealthCheckParts {
+	readonly failover: Pick<Failover, 'use' | 'forks' | 'isSlow'>;
+	readonly forkChoice: Pick<ForkChoice, 'lags'>;
+	readonly clock: Clock;
+	readonly signal: AbortSignal;
+}
+
+export class HealthCheck {
+	readonly #parts: HealthCheckParts;
+	readonly #methods: MethodCheck;
+	/** The senders whose keys each full node's wallet held at the last look. */
+	readonly #foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
+
+	constructor(parts: HealthCheckParts) {
+		this.#parts = parts;
+		this.#methods = new MethodCheck(parts.clock);
+	}
+
+	/**
+	 * `permissionAt` gives the permission that the token for a URL needs. Rejects with the reason why the full node does
+	 * not answer, or with the first fault that it finds:
+	 *
+	 *     chain-network      the full node serves another network
+	 *     chain-rpc          it lags, or cannot serve a method that a deadline needs (`meta.methods`)
+	 *     chain-permission   the token is refused, or lacks the permission
+	 *     wallet-no-key      it cannot sign for one of the `senders`
+	 *     chain-token        the token in use works, but the one in its file does not
+	 */
+	async run(endpoint: RpcEndpoint, permissionAt: (url: string) => string, senders: readonly string[]): Promise<void> {
+		const { failover, forkChoice, signal } = this.#parts;
+		const needed = permissionAt(endpoint.url);
+		const checkToken = (one: RpcEndpoint): Promise<void> => this.#checkToken(one, permissionAt(one.url));
+		await failover.use(endpoint, () => this.#methods.run(endpoint, needed, signal));
+		if (needed !== 'read') await checkToken(endpoint);
+		// A fork has its own alarm.
+		const lag = failover.forks.has(endpoint) ? 0 : (forkChoice.lags.get(endpoint) ?? 0);
+		if (lag >= limits.chainStallEpochs) throw behind(endpoint.url, lag);
+		await this.#checkKeys(endpoint, senders);
+		if (failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);
+		await endpoint.adoptToken(checkToken).catch((error: unknown) => {
+			throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
+		});
+		if (needed !== 'read') await this.#methods.runMarket(endpoint, signal);
+	}
+
+	async #checkToken(endpoint: RpcEndpoint, needed: string): Promise<void> {
+		const { signal } = this.#parts;
+		// Any call proves read permission, and hosted providers may block AuthVerify.
+		if (needed === 'read') await endpoint.call(NETWORK_NAME, signal);
+		else if (!(await permissionsOf(endpoint, needed, signal)).includes(needed)) {
+			throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
+		}
+	}
+
+	/** Keys that were found take turns, longest ago first. A missing one is looked for in every check. */
+	async #checkKeys(endpoint: RpcEndpoint, senders: readonly string[]): Promise<void> {
+		const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
+		this.#foundKeys.set(endpoint, found);
+		const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
+		for (const sender of [...senders.filter((one) => !found.has(one)), ...inTurn]) {
+			found.delete(sender);
+			if (!(await endpoint.call(walletHas(sender), this.#parts.signal))) {
+				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
+					advice: 'Import the key into every full node, or name a key file under [submitter].',
+					meta: { step: 'import', target: sender },
+				});
+			}
+			found.add(sender);
+		}
+	}
+}
