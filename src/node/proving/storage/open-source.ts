@@ -9,7 +9,8 @@ import { readToken } from '../../base/config/load/token-file.ts';
 import type { LiveConfig } from '../../base/config/reload/live-config.ts';
 import { PATH_KEYS } from '../../base/config/reload/reloadable.ts';
 import { localMinerPaths } from '../../base/config/resolve/compat-targets.ts';
-import { type ListPaths, LocalSource, type LocalSourceParts } from './local-source.ts';
+import { LocalSource, type LocalSourceParts } from './local-source.ts';
+import type { ListPaths } from './wanted-paths.ts';
 
 type StorageConfig = NonNullable<Config['storage']>;
 type OpenChild = (
