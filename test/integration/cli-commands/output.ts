@@ -1,0 +1,51 @@
+/** What scripts read: errors as JSON, the version, and output into a closed pipe. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { CLI_MAIN, residentCli as cli } from '../../support/cli.ts';
+import { madeHome, newHome } from './homes.ts';
+
+test('a closed stdout ends a command quietly', async () => {
+	const home = await madeHome();
+	const command = `set -o pipefail; "${process.execPath}" "${CLI_MAIN}" roster show --json --home "${home}" | true`;
+	const shell = spawn('bash', ['-c', command], { stdio: ['ignore', 'ignore', 'pipe'] });
+	const [[code], complaint] = await Promise.all([once(shell, 'close'), text(shell.stderr)]);
+	assert.deepEqual([code, complaint], [0, '']);
+});
+
+test('with --json a failure is one JSON object on stdout; with --verbose it shows its stack', async () => {
+	const home = newHome();
+	const json = await cli('start', '--home', home, '--json');
+	assert.equal(JSON.parse(json.stdout).error.code, 'home-missing');
+	assert.equal(json.code, 3);
+	assert.match((await cli('--verbose', 'start', '--home', home)).stderr, /code: home-missing\n.*\n {4}at /);
+});
+
+test('with --json a wrong command line is one JSON object too, and nothing else', async () => {
+	const wrong: readonly (readonly [args: readonly string[], message: RegExp, advice: RegExp])[] = [
+		[['claims', '--wach', '--json'], /unknown option '--wach'/, /Did you mean --watch/],
+		[['compute', '--deadline', 'x', '--json'], /'x' is invalid.*integer/, /--help/],
+		[['frobnicate', '--json'], /unknown command 'frobnicate'/, /--help/],
+		[['roster', 'add', '--json'], /'--id <peer id>' not specified/, /--help/],
+		[['init', '--home', newHome(), '--json'], /init found no miner/, /Example/],
+	];
+	for (const [args, message, advice] of wrong) {
+		const { code, stdout, stderr } = await cli(...args);
+		assert.equal(code, 2, args.join(' '));
+		assert.equal(stderr, '', args.join(' '));
+		const { error } = JSON.parse(stdout);
+		assert.equal(error.code, 'usage');
+		assert.match(error.message, message);
+		assert.match(error.advice, advice);
+	}
+});
+
+test('the version is that of the package', async () => {
+	const { version } = JSON.parse(await readFile(join(import.meta.dirname, '../../../package.json'), 'utf8'));
+	assert.equal((await cli('version')).stdout, `${version}\n`);
+	assert.deepEqual(JSON.parse((await cli('version', '--json')).stdout), { version });
+});
