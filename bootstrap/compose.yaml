@@ -27,6 +27,12 @@ x-node: &node
   restart: unless-stopped
   # On SIGTERM the node finishes its callers' open requests, for up to 10 minutes, and then releases its leases.
   stop_grace_period: 630s
+  # By default Docker never rotates a container's log, and a full disk stalls the node's store. This keeps 500 MB per node.
+  logging:
+    driver: json-file
+    options:
+      max-size: "50m"
+      max-file: "10"
 
 services:
   bootstrap:
