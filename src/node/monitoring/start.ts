@@ -2,6 +2,9 @@
  * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. One such run is a pass.
  * docs/development/monitoring.md follows a fault through them.
  *
+ * This file also hands a few facts back to an earlier stage: whether a fault was retested, the operator's acks and
+ * mutes, and this node's receivers. docs/development/architecture.md says why, under "Where monitoring turns back".
+ *
  * Invariant: every report reads the result of the last pass, and changes nothing. If that pass has failed or is too
  * old, every verdict is "unknown".
  *
