@@ -1,5 +1,6 @@
 /** Runs one prover through deadlines second by second, with slow or absent holders and hung proofs. */
 
+import assert from 'node:assert/strict';
 import type { Objection } from '../../src/codec/mesh/record.ts';
 import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
@@ -43,6 +44,8 @@ export interface WorldOptions {
 	readonly far: (at: number) => number | null;
 	/** Simulates a lost disk: until this epoch, `near` refuses its last `DISK_SECTORS` sectors. */
 	readonly refusesUntil?: number;
+	/** A fault of the mount of `far`, by fractional epoch. It answers `unavailable` at once, or never answers. */
+	readonly mount?: (at: number) => 'gone' | 'hung' | null;
 	/** The stream of `far` breaks after each sector. */
 	readonly breaks?: boolean;
 	readonly proofMs: number;
@@ -59,6 +62,8 @@ export class ProverWorld {
 	readonly bench: CoreBench;
 	/** Proofs that were begun. */
 	begun = 0;
+	/** The fractional epoch at which each of them began. */
+	readonly starts: number[] = [];
 	readonly #options: WorldOptions;
 	readonly #items: readonly WorkItem[];
 	readonly #owed = new Map<WorkId, { left: Bitfield; nextAt: number }>();
@@ -67,6 +72,7 @@ export class ProverWorld {
 	/** The epoch at which each partition's best proof was stored. */
 	readonly #storedAt = new Map<WorkId, number>();
 	#at: number;
+	#second = 0;
 	#isFarHere = false;
 	/** The hung proof, and when its supervisor gives it up. */
 	#hung: { readonly work: WorkId; readonly slot: string; readonly endsAt: number } | undefined;
@@ -110,11 +116,14 @@ export class ProverWorld {
 	runTo(end: number): void {
 		for (; this.#at < end; this.#at++) {
 			this.#see();
-			for (let i = 0; i < EPOCH_SECONDS; i++) {
+			for (this.#second = 0; this.#second < EPOCH_SECONDS; this.#second++) {
 				this.#deliver();
 				this.#prove();
 				this.answer(this.bench.second());
+				for (const { phase, skipped } of this.bench.state.jobs.values())
+					assert.ok(phase !== 'ready' || skipped.size === 0, 'a job without a slot has not settled its skips');
 			}
+			this.#second = 0;
 		}
 	}
 
@@ -126,6 +135,10 @@ export class ProverWorld {
 	answer(effects: readonly Effect[]): void {
 		const events = effects.flatMap((effect) => this.#carryOut(effect));
 		for (const event of events) events.push(...this.bench.give(event).flatMap((effect) => this.#carryOut(effect)));
+	}
+
+	get #moment(): number {
+		return this.#at + this.#second / EPOCH_SECONDS;
 	}
 
 	/** Delivers the records and chain view of a new epoch. */
@@ -190,6 +203,7 @@ export class ProverWorld {
 
 	/** Objections to the skipped sectors that the holder has. */
 	#objections(name: 'near' | 'far'): readonly Objection[] {
+		if (name === 'far' && this.#options.mount?.(this.#moment)) return [];
 		return this.#options.miners.flatMap(({ miner, near }) => {
 			const here = heldBy(name, near).subtract(name === 'near' ? this.#refused(miner) : Bitfield.empty);
 			return this.#items.flatMap(({ id: work, close, ...item }) => {
@@ -206,7 +220,14 @@ export class ProverWorld {
 		const peer = this.bench.id('far');
 		const everyMs = this.#options.far(this.#at) ?? 0;
 		for (const [work, share] of [...this.#owed]) {
-			if (this.bench.now < share.nextAt) continue;
+			const fault = this.#options.mount?.(this.#moment);
+			if (fault === 'gone') {
+				this.#owed.delete(work);
+				const failed = [...share.left].map((sector) => ({ sector: sectorNumber(sector), code: 'unavailable' }));
+				this.give({ type: 'gathered', work, peer, ok: Bitfield.empty, failed });
+				this.give({ type: 'gather-ended', work, peer, code: null });
+			}
+			if (fault || this.bench.now < share.nextAt) continue;
 			const ok = Bitfield.of([...share.left].slice(0, everyMs === 0 ? SECTORS : Math.ceil(1_000 / everyMs)));
 			share.left = share.left.subtract(ok);
 			share.nextAt = this.bench.now + everyMs;
@@ -255,6 +276,7 @@ export class ProverWorld {
 				this.#owed.delete(effect.work);
 				return [];
 			case 'prove':
+				this.starts.push(this.#moment);
 				if (this.begun++ !== this.#options.hangs)
 					this.#proofs.set(effect.work.id, { slot: effect.slot, beganAt: bench.now });
 				else if (hungAfterMs(effect.usualMs, effect.attempts) < effect.spareMs)

@@ -21,39 +21,42 @@ import { hasPriority, jobsByUrgency } from './capacity.ts';
 import { isLatestStart, type Load, neededMs, needsEverySlot, ownRounds } from './load.ts';
 import { preempt } from './preemption.ts';
 import { keepsCrashing } from './quarantine.ts';
-import { claimOf, type LeasesContext, type Uses } from './state.ts';
+import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
-/** Starts proofs in free slots, most urgent job first. */
-export function assignSlots(state: LeasesContext, load: Load): void {
-	for (const { job, partition } of jobsByUrgency(state)) {
-		if (job.phase !== 'ready' || !state.jobs.has(job.work)) continue;
-		if (job.reserve === null && areSlotsReserved(state, partition, load)) continue;
-		const slot = pickSlot(state, partition, load);
-		if (slot === undefined) {
-			preempt(state, partition, load);
-			continue;
-		}
-		job.slot = slot;
-		job.phase = 'prove';
-		job.progressAt = state.now;
-		occupySlot(state, job.work, slot);
-		emit(state, {
-			type: 'prove',
-			work: partition.item,
-			slot,
-			skipped: job.skipped,
-			attempts: attemptsBefore(state, partition),
-			spareMs: spareMs(
-				state,
-				partition,
-				job.reserve === null ? undefined : slotEstimate(state, partition.item.proofType, slot),
-			),
-			leftMs: allowedMs(state, partition, load),
-			fitMs: fitMs(state, partition, load),
-			usualMs: watchdogEstimate(state, partition, slot)?.p95Ms ?? null,
-		});
-		logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
+/** Starts the job's proof if a slot is free. More urgent jobs keep the free slots in `held`. */
+export function assignSlot(
+	state: LeasesContext,
+	job: Job,
+	partition: Partition,
+	load: Load,
+	held: ReadonlySet<string>,
+): void {
+	if (areSlotsReserved(state, job, partition, load)) return;
+	const slot = pickSlot(state, partition, load, held);
+	if (slot === undefined) {
+		preempt(state, partition, load);
+		return;
 	}
+	job.slot = slot;
+	job.phase = 'prove';
+	job.progressAt = state.now;
+	occupySlot(state, job.work, slot);
+	emit(state, {
+		type: 'prove',
+		work: partition.item,
+		slot,
+		skipped: job.skipped,
+		attempts: attemptsBefore(state, partition),
+		spareMs: spareMs(
+			state,
+			partition,
+			job.reserve === null ? undefined : slotEstimate(state, partition.item.proofType, slot),
+		),
+		leftMs: allowedMs(state, partition, load),
+		fitMs: fitMs(state, partition, load),
+		usualMs: watchdogEstimate(state, partition, slot)?.p95Ms ?? null,
+	});
+	logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
 }
 
 /**
@@ -82,10 +85,10 @@ function fitMs(state: LeasesContext, partition: Partition, load: Load): number {
 }
 
 /** True if the free slots must be kept for more urgent jobs that are still gathering and cannot wait for this proof. */
-function areSlotsReserved(state: LeasesContext, partition: Partition, load: Load): boolean {
+export function areSlotsReserved(state: LeasesContext, { reserve }: Job, partition: Partition, load: Load): boolean {
 	const free = timelySlots(state, partition).filter((name) => !state.slots.busy.has(name));
 	const [slot] = free;
-	if (slot === undefined) return false;
+	if (slot === undefined || reserve !== null) return false;
 	const proofMs = 2 * halfProofMs(state, partition, slot);
 	const waiting = jobsByUrgency(state).filter(
 		({ job, partition: other }) =>
@@ -103,7 +106,12 @@ function areSlotsReserved(state: LeasesContext, partition: Partition, load: Load
  * Picks the free slot in which the partition failed least, then a healthy, restricted and fast one. After a failure it
  * waits for an untried slot, unless the deadline needs every slot.
  */
-export function pickSlot(state: LeasesContext, partition: Partition, load: Load): string | undefined {
+export function pickSlot(
+	state: LeasesContext,
+	partition: Partition,
+	load: Load,
+	held?: ReadonlySet<string>,
+): string | undefined {
 	const reserve = state.jobs.get(partition.item.id)?.reserve ?? null;
 	if (reserve !== null) return state.slots.busy.has(reserve) ? undefined : reserve;
 	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
@@ -115,7 +123,7 @@ export function pickSlot(state: LeasesContext, partition: Partition, load: Load)
 			generality(state, a) - generality(state, b) ||
 			speedRank(state, partition, a) - speedRank(state, partition, b),
 	);
-	const best = eligible.find((name) => !state.slots.busy.has(name));
+	const best = eligible.find((name) => !state.slots.busy.has(name) && !held?.has(name));
 	const hasUntriedSlot = eligible.some((name) => failures(name) === 0);
 	if (best === undefined || failures(best) === 0 || !hasUntriedSlot) return best;
 	return needsEverySlot(state, partition, load) ? best : undefined;

@@ -16,7 +16,26 @@ import {
 	type Source,
 	sourcesOf,
 } from '../sectors/index.ts';
+import { pendingAt } from './gather-streams.ts';
 import { claimOf, forgetShortfall, type Job, type LeasesContext, type Uses } from './state.ts';
+
+/** The stages of gather-patience.ts. Each implies those before it. */
+export interface Lateness {
+	readonly late: boolean;
+	readonly tooLate: boolean;
+	readonly lastChance: boolean;
+}
+
+export interface QueuedJob {
+	readonly job: Job;
+	readonly partition: Partition;
+	readonly lateness: Lateness;
+}
+
+/** A job that lacks sectors, during one run of the rules. */
+export interface Gather extends QueuedJob {
+	readonly sources: readonly Source[];
+}
 
 interface IdleHolder extends Source {
 	/** The wanted sectors that it lists. */
@@ -28,21 +47,19 @@ interface IdleHolder extends Source {
 
 /**
  * Spreads sectors over the sources that list them. It prefers untried holders, then those that the DHT has found, and
- * then lightly loaded ones. `later` holds the sectors whose holders are all backing off or waiting for a stream.
+ * then lightly loaded ones. A sector waits if its holders are backing off or have no stream yet. It is `unassigned` if
+ * no idle holder has a try left.
  */
 export function assignSectors(
 	state: LeasesContext,
-	job: Job,
-	partition: Partition,
-	sources: readonly Source[],
+	{ job, partition, sources, lateness }: Gather,
 	open: Bitfield,
-	late: boolean,
-): { readonly shares: readonly GatherShare[]; readonly later: Bitfield } {
+): { readonly shares: readonly GatherShare[]; readonly unassigned: Bitfield } {
 	const holders = idleHolders(state, job, sources, open);
 	// An earlier job already retried these holders, so one failure is enough this time.
-	const again = claimOf(state, partition).incomplete > 0 && !late;
+	const again = claimOf(state, partition).incomplete > 0 && !lateness.late;
 	const numbers = new SortedMap<NodeId, SectorNumber[]>();
-	const later: number[] = [];
+	const unassigned: number[] = [];
 	for (const sector of open) {
 		let best: IdleHolder | undefined;
 		let bestKey = Number.MAX_SAFE_INTEGER;
@@ -50,7 +67,7 @@ export function assignSectors(
 		for (const holder of holders) {
 			if (!holder.holds.has(sector)) continue;
 			const tries = holder.attempts?.twice.has(sector) ? 2 : holder.attempts?.once.has(sector) ? 1 : 0;
-			if (tries >= (again && holder.attempts?.broken === false ? 1 : limits.gatherTries)) continue;
+			if (tries >= (again && holder.attempts?.inconclusive === false ? 1 : limits.gatherTries)) continue;
 			if (!holder.inTurn || (tries > 0 && !isReached(state, holder.attempts?.retryAt ?? 0))) {
 				isDeferred = true;
 				continue;
@@ -64,12 +81,12 @@ export function assignSectors(
 			}
 		}
 		if (best !== undefined) numbers.obtain(best.id, () => []).push(sector as SectorNumber);
-		else if (isDeferred) later.push(sector);
+		else if (!isDeferred) unassigned.push(sector);
 	}
 	const shares = holders
 		.filter(({ id }) => numbers.has(id))
 		.map(({ id, found }) => ({ peer: id, found, sectors: Bitfield.of(numbers.get(id) ?? []) }));
-	return { shares, later: Bitfield.of(later) };
+	return { shares, unassigned: Bitfield.of(unassigned) };
 }
 
 /** The reachable sources that list any of the sectors and have no pending ones. */
@@ -97,18 +114,6 @@ function idleHolders(
 	return holders.map((holder) => ({ ...holder, inTurn: first.has(holder) }));
 }
 
-function pendingAt(job: Job, peer: NodeId): Bitfield {
-	return job.shares.get(peer)?.pending ?? Bitfield.empty;
-}
-
-/** How much time a job has left for asking around. */
-export interface Lateness {
-	/** Stop waiting for sectors that are not arriving. */
-	readonly late: boolean;
-	/** Also stop waiting for sectors that arrive slowly. */
-	readonly tooLate: boolean;
-}
-
 /**
  * Looks for sectors that no listed holder delivers. The sources are asked at once, because most will answer that they
  * lack the sectors. If there is time, those that only the DHT has found go first. Every storage member is asked before
@@ -116,22 +121,19 @@ export interface Lateness {
  */
 export function searchSectors(
 	state: Uses<'roster' | 'peers'>,
-	job: Job,
-	{ item: { miner } }: Partition,
-	sources: readonly Source[],
+	{ job, partition, sources, lateness }: Gather,
 	sectors: Bitfield,
 	abandoned: ReadonlySet<NodeId>,
-	{ late, tooLate }: Lateness,
 ): { readonly shares: readonly GatherShare[]; readonly isWaiting: boolean } {
 	if (sectors.size === 0) return { shares: [], isWaiting: false };
 	const idle: { readonly source: Source; readonly unasked: Bitfield }[] = [];
 	let queued = Bitfield.empty;
 	let isWaiting = false;
 	for (const source of sources) {
-		if (!canAsk(state, source, miner)) continue;
+		if (!canAsk(state, source, partition.item.miner)) continue;
 		const attempts = job.attempts.get(source.id);
-		// A broken stream says nothing about the sectors, so it is retried once if there is time.
-		const isRetry = attempts?.broken === true && !tooLate;
+		// An inconclusive failure is retried once if there is time.
+		const isRetry = attempts?.inconclusive === true && !lateness.tooLate;
 		const pending = pendingAt(job, source.id);
 		const unasked = sectors.subtract((isRetry ? attempts.twice : attempts?.once) ?? Bitfield.empty).subtract(pending);
 		if (unasked.size === 0 || (pending.size > 0 && abandoned.has(source.id))) continue;
@@ -140,7 +142,9 @@ export function searchSectors(
 		if (pending.size > 0) queued = queued.union(source.listed?.intersect(unasked) ?? Bitfield.empty);
 		else if (!isRetry || isReached(state, attempts.retryAt)) idle.push({ source, unasked });
 	}
-	const first = late ? [] : idle.filter(({ source }) => isFoundOnlyInDht(source) && isReachable(state, source.id));
+	const first = lateness.late
+		? []
+		: idle.filter(({ source }) => isFoundOnlyInDht(source) && isReachable(state, source.id));
 	const shares = (first.length > 0 ? first : idle)
 		.map(({ source: { id, found }, unasked }) => ({ peer: id, found, sectors: unasked.subtract(queued) }))
 		.filter((share) => share.sectors.size > 0);
@@ -148,7 +152,7 @@ export function searchSectors(
 }
 
 /** A member that seems unreachable is still dialed if only the DHT knows of its sectors. */
-function canAsk(state: Uses<'roster' | 'peers'>, source: Source, miner: ActorId): boolean {
+export function canAsk(state: Uses<'roster' | 'peers'>, source: Source, miner: ActorId): boolean {
 	if (source.found === 'local') return selfHasRole(state, 'storage', miner);
 	return isReachable(state, source.id) || isFoundOnlyInDht(source);
 }

@@ -1,10 +1,10 @@
 /** Starts and tracks a job's vanilla proof streams. */
 
 import { Bitfield } from '../../domain/bitfield.ts';
-import { limits } from '../../domain/limits.ts';
+import type { NodeId } from '../../domain/ids.ts';
 import type { EventOf, GatherShare } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
-import { emit, isReached, longEpochMs, type Runtime } from '../runtime/index.ts';
+import { emit, type Runtime } from '../runtime/index.ts';
 import { noteFailedAttempt } from '../sectors/index.ts';
 import { releaseJob } from './jobs.ts';
 import type { Job, Share, Uses } from './state.ts';
@@ -15,7 +15,7 @@ export function startStreams(
 	job: Job,
 	partition: Partition,
 	shares: readonly GatherShare[],
-	broadcast: boolean,
+	kind: Share['kind'],
 ): void {
 	for (const { peer, sectors } of shares) {
 		job.shares.set(peer, {
@@ -24,7 +24,7 @@ export function startStreams(
 			progressAt: state.now,
 			started: false,
 			received: 0,
-			broadcast,
+			kind,
 			openStreams: 1 + (job.shares.get(peer)?.openStreams ?? 0),
 		});
 	}
@@ -46,9 +46,7 @@ export function onGathered(state: Uses<'jobs'>, { work: id, peer, ok, failed }: 
 		share.started ||= ok.size > 0;
 		share.received += ok.size;
 	}
-	// A holder that cannot tell yet is retried like one whose stream broke.
-	const isUnavailable = definite.length === 0;
-	if (bad.size > 0) noteFailedAttempt(state, job.attempts, peer, bad, isUnavailable, isUnavailable);
+	if (bad.size > 0) noteFailedAttempt(state, job.attempts, peer, bad, definite.length === 0);
 	state.dirty = true;
 }
 
@@ -78,18 +76,8 @@ export function onGatherLost(
 	releaseJob(state, id, 'failed', code);
 }
 
-export function allStreamsStalled(state: Runtime, job: Job): boolean {
-	return [...job.shares.values()].every((share) => share.pending.size === 0 || isStalled(state, share));
-}
-
-/**
- * A stream that has delivered nothing yet may be queued at the holder. It gets the reader's timeout, up to half of the
- * safety margin.
- */
-export function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
-	const halfMarginMs = Math.floor((limits.marginEpochs * longEpochMs(state.clock)) / 2);
-	const queuedMs = Math.max(limits.gatherStallMs, Math.min(limits.gatherSilenceMs, halfMarginMs));
-	return isReached(state, progressAt + (started ? limits.gatherStallMs : queuedMs));
+export function pendingAt(job: Job, peer: NodeId): Bitfield {
+	return job.shares.get(peer)?.pending ?? Bitfield.empty;
 }
 
 export function finishGather(state: Runtime, job: Job, skipped: Bitfield): void {

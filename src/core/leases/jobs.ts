@@ -51,6 +51,7 @@ export function createJob(
 		rejected: Bitfield.empty,
 		shares: new SortedMap(),
 		attempts: new SortedMap(),
+		lastCallAt: null,
 		skipped: Bitfield.empty,
 		early: false,
 		streamBroke: false,

@@ -35,7 +35,9 @@ export function releaseUnobtainable(
 ): void {
 	// A node whose mount is empty may list nothing, but it answers that it cannot tell.
 	const unlisted = unlistedSectors(state, partition, missing);
-	const isUnsure = job.attempts.values().some(({ broken, once }) => broken && once.intersect(unlisted).size > 0);
+	const isUnsure = job.attempts
+		.values()
+		.some(({ inconclusive, once }) => inconclusive && once.intersect(unlisted).size > 0);
 	const isAnswered = !isUnsure && missing.isSubsetOf(job.rejected);
 	releaseRequest(state, partition, isAnswered || isWaitOver(state, partition, load) ? missing : null);
 }

@@ -48,7 +48,7 @@ export function gatherSupplied(state: LeasesContext, job: Job, partition: Partit
 	if (invalid.size > 0) releaseRequest(state, partition, invalid);
 	else if (peer === undefined) releaseRequest(state, partition, null);
 	else if (isReached(state, job.attempts.get(peer)?.retryAt ?? state.now))
-		startStreams(state, job, partition, [{ peer, found: 'request', sectors: missing }], false);
+		startStreams(state, job, partition, [{ peer, found: 'request', sectors: missing }], 'listed');
 }
 
 export function releaseRequest(state: LeasesContext, partition: Partition, unreadable: Bitfield | null): void {

@@ -1,8 +1,7 @@
 import type { Partition } from '../deadlines/index.ts';
-import { assignSlots } from './assign-slots.ts';
 import { claimPartitions } from './claim.ts';
 import { yieldLeases } from './conflicts.ts';
-import { planGathers } from './gather.ts';
+import { advanceQueuedJobs } from './gather.ts';
 import { hedgePartitions } from './hedge.ts';
 import { currentLoad } from './load.ts';
 import { noteImprovements } from './missing-sectors.ts';
@@ -21,8 +20,7 @@ export function scheduleJobs(state: LeasesContext, partitions: readonly Partitio
 	const { claimed, hadUnclaimed } = claimPartitions(state, partitions, load);
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	const reserved = scheduleReserves(state, load);
-	planGathers(state, load);
-	assignSlots(state, load);
+	advanceQueuedJobs(state, load);
 	noteImprovements(state, partitions);
 	publishReports(state, load);
 	return claimed || hedged || reserved;

@@ -1,4 +1,7 @@
-/** Decides what to do about sectors that no holder delivers. */
+/**
+ * Decides what a job does about sectors that no holder delivers. It skips them if `whySkip` allows that and the proof
+ * is worth making. Otherwise it releases its lease, so that other partitions can use the prover until the next try.
+ */
 
 import { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
@@ -6,10 +9,11 @@ import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
 import { backedSkips, bestResult, isReopened, objectedSectors, spendObjections } from '../proofs/index.ts';
 import { isReached, logDecision } from '../runtime/index.ts';
 import { ownCapacity } from '../slots/index.ts';
-import { pickSlot } from './assign-slots.ts';
+import { areSlotsReserved, pickSlot } from './assign-slots.ts';
 import { countDueJobs } from './capacity.ts';
-import { reachableHolders } from './gather-sources.ts';
-import { allStreamsStalled, finishGather } from './gather-streams.ts';
+import { makeLastCall } from './gather-again.ts';
+import { type Gather, reachableHolders } from './gather-sources.ts';
+import { finishGather } from './gather-streams.ts';
 import { releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
 import { whySkip, withoutReachableHolder } from './missing-sectors.ts';
@@ -20,78 +24,77 @@ import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 /** How long a gather waits for a holder to connect, for example after a restart or split. */
 export const GATHER_HOLDER_MS = 5_000;
 
-/**
- * `missing` are all sectors not gathered. Of those, `unobtainable` have no holder left to ask and `later` can be
- * requested later.
- */
-interface Shortfall {
-	readonly unobtainable: Bitfield;
-	readonly later: Bitfield;
-	readonly missing: Bitfield;
-}
-
 /** The objected sectors, until any skipped sector has arrived. They come first, or a second proof may be pointless. */
 export function awaitedObjections(state: Uses<'results' | 'objections'>, job: Job, partition: Partition): Bitfield {
 	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
 	return skipped.intersect(job.gathered).size > 0 ? Bitfield.empty : objectedSectors(state, partition);
 }
 
-/** Skips the missing sectors if `whySkip` allows it. Otherwise releases the lease for a later retry. */
+/** Call it when none of the sectors that the job awaits can be obtained. It adds to `held` a slot that the job keeps. */
 export function skipOrRelease(
 	state: LeasesContext,
-	job: Job,
-	partition: Partition,
-	shortfall: Shortfall,
-	late: boolean,
+	gather: Gather,
+	missing: Bitfield,
 	load: Load,
+	held: Set<string>,
 ): void {
-	const { unobtainable, later, missing } = shortfall;
+	const { job, partition, lateness } = gather;
 	const isFresh = !isReached(state, job.startedAt + GATHER_HOLDER_MS);
-	if (isFresh && withoutReachableHolder(state, partition, unobtainable).size > 0) return;
+	if (isFresh && withoutReachableHolder(state, partition, missing).size > 0) return;
 	const best = bestResult(state, partition)?.result.skipped;
-	const objected = awaitedObjections(state, job, partition);
-	if (best !== undefined && objected.size > 0) {
-		if (objected.isSubsetOf(unobtainable)) releaseIncomplete(state, job, partition, best, 'objection-unfounded');
+	if (best !== undefined && awaitedObjections(state, job, partition).size > 0) {
+		releaseIncomplete(state, job, partition, best, 'objection-unfounded');
 		return;
 	}
-	const others = missing.subtract(unobtainable);
-	if (others.size > 0 && !(late && later.size === 0 && allStreamsStalled(state, job))) return;
 	if (partition.item.kind === 'request') {
 		releaseUnobtainable(state, job, partition, missing, load);
 		return;
 	}
+
 	noteMissing(state, job, partition, missing);
-	const reason = whySkip(state, partition, missing, load, late);
+	const reason = whySkip(state, partition, missing, load, lateness.late);
 	const early = reason === 'prover-idle';
-	const hasSlot = pickSlot(state, partition, load) !== undefined;
-	if (reason === null || (early && (!hasSlot || countDueJobs(state) > ownCapacity(state)))) {
+	const slot = areSlotsReserved(state, job, partition, load) ? undefined : pickSlot(state, partition, load, held);
+	const isIdle = slot !== undefined && countDueJobs(state) <= ownCapacity(state);
+	if (reason === null || (early && !isIdle)) {
 		releaseIncomplete(state, job, partition, missing, 'holders-exhausted');
 		return;
 	}
-	if (state.identity.cloned) {
-		releaseIncomplete(state, job, partition, missing, 'key-cloned');
+	const obstacle = whyNotProveRest(state, job, missing, best);
+	if (obstacle !== null) {
+		if (obstacle === 'nothing-left-to-prove') noteNothingGathered(state, partition, missing);
+		releaseIncomplete(state, job, partition, missing, obstacle);
 		return;
 	}
-	if (job.gathered.size === 0) {
-		const facts = { sectors: missing.size, count: missing.size };
-		if (best === undefined && !partition.posted)
-			raisePartitionAlarm(state, 'nothing-left-to-prove', partition.item.id, facts);
-		claimOf(state, partition).nothingGathered = true;
-		releaseIncomplete(state, job, partition, missing, 'nothing-left-to-prove');
-		return;
-	}
-	if (best !== undefined && missing.size >= best.size) {
-		releaseIncomplete(state, job, partition, missing, 'not-better');
-		return;
-	}
-	// Do not skip before a slot is free, because the holders may still come back.
-	if (!hasSlot) {
+
+	if (slot === undefined) {
+		job.lastCallAt = null;
 		preempt(state, partition, load);
-		return;
+	} else if (makeLastCall(state, gather, missing)) {
+		held.add(slot);
+	} else {
+		logDecision(state, 'skip', reason, { work: partition.item.id, facts: { sectors: missing.size } });
+		job.early = early;
+		finishGather(state, job, missing);
 	}
-	logDecision(state, 'skip', reason, { work: partition.item.id, facts: { sectors: missing.size } });
-	job.early = early;
-	finishGather(state, job, missing);
+}
+
+/** `best` holds the sectors that the best known result skips. */
+function whyNotProveRest(
+	state: Uses<'identity'>,
+	job: Job,
+	missing: Bitfield,
+	best: Bitfield | undefined,
+): 'key-cloned' | 'nothing-left-to-prove' | 'not-better' | null {
+	if (state.identity.cloned) return 'key-cloned';
+	if (job.gathered.size === 0) return 'nothing-left-to-prove';
+	return best !== undefined && missing.size >= best.size ? 'not-better' : null;
+}
+
+function noteNothingGathered(state: LeasesContext, partition: Partition, { size }: Bitfield): void {
+	claimOf(state, partition).nothingGathered = true;
+	if (bestResult(state, partition) !== null || partition.posted) return;
+	raisePartitionAlarm(state, 'nothing-left-to-prove', partition.item.id, { sectors: size, count: size });
 }
 
 /** The wait for the missing sectors starts again whenever some of them have arrived. */

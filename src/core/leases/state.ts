@@ -80,6 +80,8 @@ export interface Job {
 	rejected: Bitfield;
 	readonly shares: SortedMap<NodeId, Share>;
 	readonly attempts: SortedMap<NodeId, FailedAttempts>;
+	/** Since when the job has had a free slot for a proof with skips (gather-again.ts). */
+	lastCallAt: number | null;
 	skipped: Bitfield;
 	/** The job skips sectors before it has to, so it gives way to other partitions. */
 	early: boolean;
@@ -109,8 +111,8 @@ export interface Share {
 	started: boolean;
 	/** The number of sectors delivered since `askedAt`. */
 	received: number;
-	/** No holdings list the sectors for this peer, so it may well answer that it lacks them. */
-	readonly broadcast: boolean;
+	/** Why the peer is asked: it lists the sectors, no listed holder delivers them, or it may have recovered. */
+	readonly kind: 'listed' | 'search' | 'repeat';
 	/**
 	 * A peer is asked again as soon as its last sector arrives, which is before that stream ends. The end of the earlier
 	 * stream must not count as a failure of the new one, so the share lasts until both have ended.

@@ -1,7 +1,7 @@
 /** Which member stores which sectors, and which sectors it has failed to read. */
 
 export { arrivingSectors, newSectorsOf, publishArriving, publishNewSectors } from './arrivals.ts';
-export { type FailedAttempts, noteFailedAttempt } from './attempts.ts';
+export { type FailedAttempts, GATHER_RETRY_MS, noteFailedAttempt } from './attempts.ts';
 export { givenUp, giveUpsOf, type MemberGiveUp, mayGiveUp } from './given-up.ts';
 export { holdersOf, holdingsOf, onHoldings, onHoldingsPage, pruneHoldings } from './holdings.ts';
 export { onOwnHoldings, onOwnHoldingsChanged, renewHoldings } from './own-holdings.ts';

@@ -207,7 +207,7 @@ test('an improvement that would be late does not block one that is in time', () 
 	];
 	const world = new ProverWorld({ miners, far: () => 0, refusesUntil: 200, proofMs: 600_000 });
 	assert.deepEqual(world.missed(), []);
-	assert.deepEqual(world.leftOut(), [100, 0, 100]);
+	assert.deepEqual(world.leftOut(), [100, 0, 0]);
 });
 
 test('of two jobs started together, the earlier close is proven first', () => {
