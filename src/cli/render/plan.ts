@@ -152,15 +152,19 @@ function waysOut(problems: MaintenanceReport['problems']): readonly string[] {
 	return [...fixes, 'See docs/guides/operations.md#what-if-there-is-no-safe-interval.'];
 }
 
-/** The mutes last only for the planned minutes, so that an overrun pages while the interval still has time left. */
-function stopSteps({ part, node, minutes, muteCodes = [] }: MaintenanceAnswer): readonly string[] {
+function stopSteps(report: MaintenanceAnswer): readonly string[] {
+	const { part, node, minutes, interval, muteCodes = [], muteMs = minutes * MINUTE_MS } = report;
 	const isMember = part !== 'software' && part !== 'full-node';
 	const targets = [...(isMember ? [`--node ${node}`] : []), ...muteCodes.map((code) => `--code ${code}`)];
 	if (targets.length === 0) return [];
-	const muteMinutes = Math.min(minutes, limits.silenceMaxMs / MINUTE_MS);
+	const muteTime = duration(Math.min(muteMs, limits.silenceMaxMs)).replace(/(?<=[hm])00[ms]$/, '');
+	const coversInterval = muteMs >= (interval?.endWallMs ?? Infinity) - (interval?.startWallMs ?? 0);
 	return [
-		`The downtime can page you. To mute it for ${countOf(muteMinutes, 'minute')}, first run:`,
-		...targets.map((target) => `  poster-node alerts mute ${target} --for ${muteMinutes}m`),
+		`The downtime can page you. To mute it for ${muteTime}, first run:`,
+		...targets.map((target) => `  poster-node alerts mute ${target} --for ${muteTime}`),
+		coversInterval
+			? 'That covers the whole interval, so the page for an overrun leaves little time. To be paged sooner, shorten --for.'
+			: 'You are paged if the work takes longer. To use more of the interval, ask again with more --minutes.',
 		...(isMember
 			? [`To stop it, run \`poster-node stop --drain\` on ${node}. Its wait for running proofs counts as downtime.`]
 			: []),

@@ -11,6 +11,7 @@ import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
+import { softwareAnnouncement } from '../monitoring/notifications/announced-work.ts';
 import { watchLastEpochProofs } from '../monitoring/observations/full-node/last-epoch-proofs.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
@@ -181,8 +182,9 @@ export async function runNode(
 		const sources = { ...node, ...sectors, members, modes, history, chain: chain.client };
 		tasks.optional('standby-facts', () => watchStandbyFacts(sources));
 	}
+	const announcement = () => softwareAnnouncement(node);
 	const explainLate = tasks.optional('callers', () =>
-		watchMinerSoftware(node, { members, history, health, adapters }, chain),
+		watchMinerSoftware(node, { members, history, health, adapters, announcement }, chain),
 	);
 	const hasJustLanded = chain && tasks.optional('last-epoch-proofs', () => watchLastEpochProofs(node, chain));
 	const ownStatus = () => ({

@@ -116,6 +116,7 @@ function startStages(
 			...mesh,
 			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }),
 		};
+		meshAlarms.excuseMuted(alerts.silences.apply(status));
 		deadMan.judged();
 		notify();
 	};

@@ -75,7 +75,7 @@ const dependsOn: Relation = (effect, cause, delays) => {
 	return isSerious || beganTogether(effect, cause, delays);
 };
 
-/** Rule 1, for a path on another machine. */
+/** Rule 1, for a path or a server on another member's machine. */
 const isServedBy: Relation = ({ servedBy }, { code, node }) => code === 'member-down' && node === servedBy;
 
 /** Rule 2. */

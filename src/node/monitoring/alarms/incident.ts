@@ -48,7 +48,7 @@ export const incidentFields = z.object({
 	site: text.optional(),
 	ownSite: text.optional(),
 	path: text.optional(),
-	/** The member whose machine serves that path over the network. The verdict sets it while a member is down. */
+	/** The member whose machine has the failed path or server. The verdict sets it while a member is down. */
 	servedBy: text.optional(),
 	/** The code of the error behind it. */
 	error: text.optional(),

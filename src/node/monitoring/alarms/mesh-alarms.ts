@@ -219,6 +219,11 @@ export class MeshAlarms {
 		};
 	}
 
+	/** Takes the incidents of a finished pass, because only those show the consequences that a mute covers. */
+	excuseMuted(incidents: readonly Incident[]): void {
+		this.#recurrence.excuse(incidents.filter(({ silenced }) => silenced?.kind === 'mute'));
+	}
+
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
 		const incidents = truncateFairly(

@@ -2,7 +2,7 @@
  * Makes one incident of a fault that keeps returning, so that it does not send a page and a resolve each time.
  *
  * Invariant: a report counts as a return only if there was evidence that the fault had ended. An alarm that vanishes
- * while its reporter restarts has not returned.
+ * while its reporter restarts has not returned. Nor does an outage count that the operator has announced with a mute.
  *
  * Example: a mount fails for two minutes in every ten.
  *
@@ -72,6 +72,11 @@ export class Recurrence {
 			else if (isFlapping(incident)) listed.set(id, seen.isOver ? inPause(incident, collectMs) : incident);
 		}
 		return [...listed.values()];
+	}
+
+	/** Forgets the muted incidents. One that was flapping before its mute stays, because the mute is meant for its returns. */
+	excuse(muted: readonly Incident[]): void {
+		for (const { id } of muted.filter((one) => !isFlapping(one))) this.#seen.delete(id);
 	}
 
 	/** True for an incident that has returned, until it has stayed away for `collectMs`. */

@@ -13,6 +13,7 @@ import { canCauseLoss, isFaulty, isLossEvent } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { UNREADABLE_PARTITION } from '../alarms/miss-cost.ts';
 import { type Coverage, type Harms, includesProofs } from './harm.ts';
+import { isCatchingUp } from './incident-kinds.ts';
 
 /**
  * Groups the incidents by the id of their coverage, or else of their cause. Nothing covers the `unannounced` faults.
@@ -72,6 +73,12 @@ export function assign(
 		return slot && coverageById.get(slot.id);
 	};
 
+	/** If the mesh has lost its full node with the miner software, it sees the late proof only after the repair. */
+	const coverageOfOutage = (late: Incident): Coverage | undefined => {
+		const [miner = ''] = late.miners ?? [];
+		return isCatchingUp(late) ? oldestFirst.findLast(({ harm }) => includesProofs(harm, miner)) : undefined;
+	};
+
 	const groupIdOf = (incident: Incident): string => {
 		const { id, causedBy = '' } = incident;
 		const cause = byId.get(causedBy);
@@ -79,7 +86,7 @@ export function assign(
 
 		// The same deadline can be missed again a day later, with the same id. So a message about an event stands only for
 		// what began before it was sent.
-		const named = coverageById.get(id) ?? coverageOfSymptom(incident);
+		const named = coverageById.get(id) ?? coverageOfSymptom(incident) ?? coverageOfOutage(incident);
 		const isNamed = named !== undefined && (!named.isOfEvent || incident.sinceWallMs <= named.wallMs);
 		const ofMiss = incident.code === 'deadline-missed' && !isNamed ? coverageOfMiss(incident, cause) : undefined;
 		if (ofMiss !== undefined) return ofMiss.id;

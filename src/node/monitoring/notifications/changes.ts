@@ -25,7 +25,7 @@ import { assign } from './assign.ts';
 import { type Draft, headingOf, ledBy, mergeDrafts, receiptOf, withNewLosses } from './draft.ts';
 import { causeOfLoss, hasEndedInLoss } from './ended-in-loss.ts';
 import { Harms } from './harm.ts';
-import { hasCritical, isKnownLoss, isLostPower, isThreat } from './incident-kinds.ts';
+import { hasCritical, isCatchingUp, isKnownLoss, isLostPower, isThreat } from './incident-kinds.ts';
 import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
 import type { Notification } from './notification.ts';
 import { coverageOf, type ReceiptBody, wasSent } from './receipts.ts';
@@ -183,7 +183,8 @@ export class Changes {
 
 	#stateOf(old: ReceiptBody, group: readonly Incident[], lead: Incident | undefined, why: Notification['why']): State {
 		if (why !== undefined && lead !== undefined) return 'outdated';
-		const mustStayOpen = this.#mustStayOpen(old, group);
+		// After an overrun the miner software is back, but the danger lasts until its proof has landed.
+		const mustStayOpen = this.#mustStayOpen(old, group) || group.some(isCatchingUp);
 		const hasWorsened = why === 'changed' || why === 'grown';
 		if (!mustStayOpen && !hasWorsened && this.#mesh.hasEnded(old.incident)) return 'ended';
 		if (why !== undefined) return 'lead-gone';

@@ -33,3 +33,8 @@ export function isKnownLoss(incident: Incident): boolean {
 export function hasCritical(incidents: readonly Incident[]): boolean {
 	return incidents.some(({ severity }) => severity === 'critical');
 }
+
+/** True for a proof that is late because the miner software was down. It needs no repair beyond that outage's. */
+export function isCatchingUp({ code, graceEpochs }: Incident): boolean {
+	return code === 'deadline-at-risk' && graceEpochs !== undefined;
+}

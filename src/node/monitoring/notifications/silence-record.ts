@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { shownText as text, wallMs } from '../../base/messaging/bounds.ts';
+import type { ValueType } from '../../base/messaging/shared-values.ts';
 import { incidentFields } from '../alarms/incident.ts';
 import { harmSchema } from './harm.ts';
 
@@ -37,9 +38,16 @@ export const silenceSchema = z.object({
 	/** The version. It rises with each change, and the highest wins. */
 	changedWallMs: wallMs,
 	/**
-	 * The last expiry of any version. An ended silence is kept until then, because a member that was away could otherwise
+	 * No earlier than any version's expiry. An ended silence is kept until then, because a member that was away could otherwise
 	 * bring back an older version that is still in force.
 	 */
 	keptWallMs: wallMs,
 });
 export type Silence = z.infer<typeof silenceSchema>;
+
+export const SILENCES: ValueType<Silence[]> = {
+	name: 'alert-silences',
+	schema: z.array(silenceSchema),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};

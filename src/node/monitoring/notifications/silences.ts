@@ -17,29 +17,21 @@
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import { type Group, sectorsOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { Harms } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
-import { type Silence, silenceSchema } from './silence-record.ts';
+import { SILENCES, type Silence, silenceSchema } from './silence-record.ts';
 import { coveredByAck, isMiss, isNewCause, type Mesh, type Scope, scopesOf, severityToCover } from './silence-scope.ts';
 
 /** Who sets a silence, why, and for how long. */
 export type Terms = Pick<Silence, 'reason' | 'by'> & { readonly forMs: number };
-
-const SILENCES: ValueType<Silence[]> = {
-	name: 'alert-silences',
-	schema: z.array(silenceSchema),
-	epochs: limits.incidentEpochs,
-	renew: true,
-};
 
 export class Silences {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
@@ -185,7 +177,9 @@ export class Silences {
 	#add(target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident' | 'covered'>, terms: Terms): Silence {
 		const others = this.list().filter(({ id }) => id !== target.id);
 		const untilWallMs = this.#clock.wallMs() + terms.forMs;
-		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs: 0 });
+		// A node that starts after the work has overrun must still learn that it was announced (announced-work.ts).
+		const keptWallMs = untilWallMs + (target.kind === 'mute' ? limits.muteMs : 0);
+		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs });
 		const hasRoom = withinLimits([...others, silence]).length > others.length;
 		if (!hasRoom) {
 			throw new PosterError('alerts-too-many', `the mesh already has ${others.length} acks and mutes`, {

@@ -20,9 +20,9 @@ import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, decide, type Stakes, type Standing } from './decide.ts';
 import { withoutJoiningMembers } from './joining-members.ts';
 import type { Situation } from './path/situation.ts';
-import { withPathServers } from './path-servers.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
+import { withSharedMachines } from './shared-machines.ts';
 
 /**
  * A slot's first proof waits for a gap in real work, and can take 80 epochs. So `verdict-unknown` waits this long if
@@ -71,7 +71,10 @@ export class Judge {
 		const last = this.#last;
 		if (epoch !== this.#lastEpoch.epoch) this.#lastEpoch = { epoch, atMs: now };
 		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
-		const reported = [...withPathServers(situation), ...this.#raise('plan-does-not-fit', misfits, situation)];
+		const reported = [
+			...withSharedMachines(situation, delays),
+			...this.#raise('plan-does-not-fit', misfits, situation),
+		];
 		// The verdicts need the incidents linked to their causes. But those links depend on which miners a fault
 		// endangers, which only a verdict can tell. So we link them with the previous ratings first, and again below with
 		// the new ones.

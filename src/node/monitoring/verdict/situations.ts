@@ -93,9 +93,9 @@ export function situations(
 				const counted = filter?.withoutSkips ? all.filter(({ result }) => result.skipped.size === 0) : all;
 				return new Set(counted.map(({ item }) => item.partition)).size;
 			},
-			usualMargin: (miner, deadline) => {
+			usualMargin: (miner, deadline, pace) => {
 				const summary = summaries.find(({ minerId }) => minerId === miner);
-				return summary && usualMargin(history, summary, deadline);
+				return summary && usualMargin(history, summary, deadline, pace);
 			},
 			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};

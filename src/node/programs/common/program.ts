@@ -29,6 +29,8 @@ export interface Program {
 	 * Its first request is overdue this many epochs after the opening. By then it has had 20 or more to read its sectors.
 	 */
 	readonly askEpochs: number;
+	/** After a restart it proves the open deadline again, even if those proofs have landed. */
+	readonly forgetsProofs: boolean;
 	/** The steps that it abandons within seconds if they fail: the call of the adapter, the proof, and the message. */
 	readonly givesUpOn: readonly ('call' | 'proof' | 'send')[];
 

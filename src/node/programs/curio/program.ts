@@ -48,6 +48,8 @@ export const curio: KnownProgram = {
 	// It adds tasks only for the open deadline (compute_task.go:496).
 	startEpochs: 20,
 	askEpochs: 20,
+	// Its database has one task per partition, and a start resumes the unfinished (harmonytask/harmonytask.go:352).
+	forgetsProofs: false,
 	// It tries a proof 5 times and a message 10 times, without a pause (compute_task.go:458, submit_task.go:199).
 	givesUpOn: ['call', 'proof', 'send'],
 	callsOneAddress: true,

@@ -44,6 +44,8 @@ export const damocles: KnownProgram = {
 	servesMany: true,
 	startEpochs: DEFAULT_START_EPOCHS,
 	askEpochs: 10,
+	// It starts a runner for the open deadline without asking what has landed (poster/poster.go:278).
+	forgetsProofs: true,
 	// It tries each once (poster/runner.go:130,198,429). It does not start without a valid sender (poster/poster.go:217).
 	givesUpOn: ['proof', 'send'],
 	callsOneAddress: false,

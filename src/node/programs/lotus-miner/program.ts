@@ -38,6 +38,8 @@ export const lotus: KnownProgram = {
 	// wdpost_changehandler.go:17,238
 	startEpochs: 1,
 	askEpochs: 10,
+	// Its proofs are only in memory, and it proves one deadline at a time (wdpost_changehandler.go:214-235).
+	forgetsProofs: true,
 	// It repeats a failed proof or message at the next head (wdpost_changehandler.go:238,497).
 	givesUpOn: [],
 	secretFiles: (repos) => repos.flatMap((repo) => [join(repo, 'keystore'), join(repo, 'token')]),

@@ -40,6 +40,8 @@ export const HistoryRow = z.object({
 	skipped: count.nullable(),
 	/** The skips of the proof that made the row `posted`. Absent if no chain node saw them, and before release 0.12. */
 	postedSkips: count.exactOptional(),
+	/** Set if an outage of the miner software has delayed the proof that made the row `posted`. */
+	isAfterOutage: z.boolean().exactOptional(),
 	/** Member names. */
 	prover: text.nullable(),
 	signer: text.nullable(),
@@ -99,8 +101,8 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 		([field, value]) => value !== null && winner[field as keyof HistoryRow] === null,
 	);
 	// These describe the proof on chain, so they hold whichever proof the mesh has made.
-	if (winner.postedSkips === undefined && loser.postedSkips !== undefined)
-		added.push(['postedSkips', loser.postedSkips]);
+	for (const field of ['postedSkips', 'isAfterOutage'] as const)
+		if (winner[field] === undefined && loser[field] !== undefined) added.push([field, loser[field]]);
 	const wallMs = Math.min(known.wallMs, other.wallMs);
 	return added.length === 0 && wallMs === winner.wallMs ? winner : { ...winner, ...Object.fromEntries(added), wallMs };
 }

@@ -10,11 +10,13 @@ import type { ChainView, ChallengeView } from '../../../../core/api.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import { standbySendEpoch } from '../../../../domain/standby.ts';
 import type { ProvingSoftware } from './find-software.ts';
+import type { Interruption } from './interruptions.ts';
 import type { RequestLog } from './request-log.ts';
 
 /** A miner's state on chain, and the software that proves it. */
 export interface Watched extends ProvingSoftware {
 	readonly view: ChainView;
+	readonly interruption: Interruption | undefined;
 }
 
 /** The close of the latest deadline in the view that the software has requested or landed, or -Infinity. */

@@ -26,18 +26,22 @@ import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
 import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
 import { findSoftware, type ProvingSoftware, startEpochsOf } from './find-software.ts';
+import { type InterruptionSources, Interruptions } from './interruptions.ts';
+import { LateProofs } from './late-proofs.ts';
 import { unwatchedMachines } from './machine-workers.ts';
 import { probedMachines } from './machines.ts';
 import { diagnose, type Finding, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
 import { SilentSoftware } from './silent-software.ts';
 import { StandbyWatch } from './standby-watch.ts';
-import { lateEpochsLeft, recentLandings } from './usual-time.ts';
 
-export interface SoftwareSources extends Needs<'core' | 'values' | 'alarms' | 'roster'> {
+/** A message that enters the mpool needs this long to show in the chain's state. */
+const SHOWING_EPOCHS = 3;
+
+export interface SoftwareSources extends InterruptionSources, Needs<'alarms' | 'roster'> {
 	readonly chain: Chain;
 	readonly members: Pick<MemberDirectory, 'list'>;
-	readonly history: Pick<History, 'get'>;
+	readonly history: Pick<History, 'get' | 'add'>;
 	readonly health: Pick<Health, 'state' | 'summaries' | 'check'>;
 }
 
@@ -59,8 +63,8 @@ interface OpenDeadline {
 	posted: number;
 	/** The last epoch in which a proof left the mpool or landed. */
 	sentEpoch?: number;
-	/** The result of `lateEpochsLeft`, and the epoch in which it was computed. */
-	late?: { readonly epochsLeft: number; readonly epoch: number };
+	/** The first epoch in which the mpool had all the missing proofs. */
+	allSentEpoch?: number;
 	/** The latest diagnosis. Each update replaces it while a partition lacks its proof. */
 	explanation?: Explanation;
 }
@@ -79,6 +83,8 @@ export class DeadlineWatch {
 	readonly #adapterDownEpochs = new Map<ActorId, number>();
 	/** The first epoch of this run, or -1 until it is known. We have not seen the requests that failed before it. */
 	#firstEpoch = -1;
+	readonly #interruptions: Interruptions;
+	readonly #late: LateProofs;
 	readonly #silent: SilentSoftware;
 	readonly #standby: StandbyWatch;
 	/** The height of the head at the last successful read of the mpool. */
@@ -87,6 +93,8 @@ export class DeadlineWatch {
 	constructor(sources: SoftwareSources) {
 		this.#sources = sources;
 		this.#requests = new RequestLog(sources.core, sources.history);
+		this.#interruptions = new Interruptions(sources);
+		this.#late = new LateProofs(sources);
 		this.#silent = new SilentSoftware(sources, this.#requests);
 		this.#standby = new StandbyWatch(sources);
 	}
@@ -121,9 +129,14 @@ export class DeadlineWatch {
 	update(views: readonly ChainView[], notActive: readonly ActorId[]): void {
 		const { core, members, values } = this.#sources;
 		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
-		const all = views.length > 0 ? members.list() : [];
+		const all = notActive.length > 0 ? members.list() : [];
+		this.#interruptions.update(notActive, all);
+		this.#late.update(core.epoch());
 		const watched = new Map(
-			views.map((view) => [view.miner, { view, ...findSoftware(all, setupsIn(values), view.miner) }]),
+			views.map((view) => {
+				const interruption = this.#interruptions.last(view.miner);
+				return [view.miner, { view, interruption, ...findSoftware(all, setupsIn(values), view.miner) }];
+			}),
 		);
 		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {
 			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
@@ -168,7 +181,9 @@ export class DeadlineWatch {
 		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
 		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
 		const mayBypass = offers.length === 0 || (program.choosesWorker && hadOtherProver);
-		const lateEpochs = this.#lateEpochsLeft(view, open);
+		if (unproven.every(({ pending }) => pending !== undefined)) seen.allSentEpoch ??= epoch;
+		const { lateEpoch, returnEpoch, isCatchingUp } = this.#late.check(watched, open);
+		const lateEpochs = challenge.close - allowForLanding(lateEpoch, seen);
 		const isLate = challenge.close - epoch <= lateEpochs;
 		const busyEpoch = lastBusyEpoch(this.#requests, watched);
 		const unreadable = this.#unreadableSectors(challenge, setup);
@@ -182,6 +197,8 @@ export class DeadlineWatch {
 			unreadable,
 			stepEpoch,
 			busyEpoch,
+			returnEpoch,
+			isCatchingUp,
 			mayBypass,
 			mayHaveLostCall,
 			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
@@ -214,22 +231,6 @@ export class DeadlineWatch {
 	}
 
 	/**
-	 * How many epochs before the close a missing proof counts as late. A standby mesh sends at its own time, so the
-	 * program's usual time does not matter there. The history is read once per epoch.
-	 */
-	#lateEpochsLeft({ miner, epoch, mode }: ChainView, open: ChallengeView): number {
-		const { health, history } = this.#sources;
-		const state = health.state(miner);
-		if (state === undefined || mode?.mode === 'standby') return limits.atRiskEpochs;
-		const seen = this.#deadlineOf(open.challenge);
-		if (seen.late?.epoch !== epoch) {
-			const landings = recentLandings(history, state, open);
-			seen.late = { epochsLeft: lateEpochsLeft(landings, open.challenge.deadline), epoch };
-		}
-		return seen.late.epochsLeft;
-	}
-
-	/**
 	 * The due sectors that lack a usable copy or an entry in the program's index. One sector may lack both, so this takes
 	 * the larger count, and not the sum.
 	 */
@@ -257,6 +258,11 @@ export class DeadlineWatch {
 		this.#deadlines.set(miner, seen);
 		return seen;
 	}
+}
+
+/** Proofs that were sent just in time are not late while they are on their way. */
+function allowForLanding(lateEpoch: number, { allSentEpoch = Infinity }: OpenDeadline): number {
+	return allSentEpoch <= lateEpoch ? Math.max(lateEpoch, allSentEpoch + SHOWING_EPOCHS) : lateEpoch;
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Says which sectors the miner software may skip. Standby sends their proofs first (core/submission/modes.ts), because
+ * Says which sectors the miner software may skip. Standby sends their proofs first (core/submission/schedule/modes.ts), because
  * the chain keeps only the first proof. A needless doubt costs some gas, and a missing one a day of power.
  *
  * Invariant: there are two reasons for doubt, and neither depends on the program or on the cause.

@@ -120,6 +120,7 @@ function unknownProgram(miner: ActorId): Program {
 		servesMany: true,
 		startEpochs: 1,
 		askEpochs: Infinity,
+		forgetsProofs: true,
 		givesUpOn: [],
 		callsOneAddress: false,
 		choosesWorker: true,

@@ -11,6 +11,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
+import { limits } from '../../../../domain/limits.ts';
 import type { Message } from '../../../../domain/message.ts';
 import type { Challenge } from '../../../../domain/work.ts';
 import { coarseDuration } from '../../../../text/format.ts';
@@ -45,6 +46,10 @@ export interface Progress {
 	readonly stepEpoch: number | undefined;
 	/** The last epoch in which the program had an open request for any deadline. */
 	readonly busyEpoch: number;
+	/** When it came back from an outage and had to begin again, or -Infinity. */
+	readonly returnEpoch: number;
+	/** It came back too late to keep the safety margin, but its proofs should still land. */
+	readonly isCatchingUp: boolean | undefined;
 	/** The program may get the proof elsewhere: from its own prover, or from another worker. */
 	readonly mayBypass: boolean;
 	/** A call may have failed unseen, because the adapter's node or this node was down. */
@@ -63,6 +68,8 @@ export interface Finding extends Diagnosis {
 	readonly nonce?: number;
 	/** Set if unreadable sectors are at fault, and not the program. */
 	readonly component?: 'proof';
+	/** Set if the program's restart explains the delay. */
+	readonly graceEpochs?: number;
 	/** False if the program may still be at work. */
 	readonly isStopped: boolean;
 }
@@ -85,7 +92,13 @@ export function diagnose(progress: Progress): Finding {
 		...unproven.flatMap(({ pending }) => (pending ? inMpool(progress, pending) : [])),
 		...[failedRequest, unfinishedProof, missingRequest, unsentProof].flatMap((step) => step(progress) ?? []),
 	];
-	return all.find(({ isStopped }) => isStopped) ?? (all[0] as Finding);
+	return all.find(({ isStopped }) => isStopped) ?? withCatchingUp(progress, all[0] as Finding);
+}
+
+function withCatchingUp({ program, isCatchingUp }: Progress, finding: Finding): Finding {
+	if (!isCatchingUp) return finding;
+	const first = `${program.name} was down for too long, and may only just land the proof. If it runs, do not restart it.`;
+	return { ...finding, advice: `${first} ${finding.advice}`, graceEpochs: limits.restartEpochs };
 }
 
 /** The partitions without a message whose request has this state. Undefined selects those without a request. */
@@ -112,10 +125,10 @@ function withRetry(
  * A healthy program can make a partition wait: Lotus and Damocles request one batch after another, and Curio limits
  * its tasks across all miners. So it has stalled only if it has no other request either, or if time is running out.
  */
-function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch }: Progress): boolean {
+function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch, returnEpoch }: Progress): boolean {
 	const isIdle = epoch - busyEpoch >= STALL_EPOCHS;
 	const isNearClose = challenge.close - epoch <= LATE_EPOCHS;
-	const lacksRecentStep = epoch - Math.max(stepEpoch, challenge.open) >= STALL_EPOCHS;
+	const lacksRecentStep = epoch - Math.max(stepEpoch, challenge.open, returnEpoch) >= STALL_EPOCHS;
 	return (isIdle || isNearClose) && lacksRecentStep;
 }
 
@@ -147,7 +160,7 @@ function failedRequest(progress: Progress): Finding | undefined {
 	// An adapter before release 0.7 can answer a request without telling the mesh, so it only seems to have failed.
 	// The program's message would then follow soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
-		epoch - Math.max(request?.epoch ?? epoch, challenge.open) >= STALL_EPOCHS;
+		epoch - Math.max(request?.epoch ?? epoch, challenge.open, progress.returnEpoch) >= STALL_EPOCHS;
 	return {
 		reason: `${program.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
 		advice: withRetry(

@@ -17,6 +17,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { Challenge } from '../../../../domain/work.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Program } from '../../../programs/common/program.ts';
+import type { Watched } from './activity.ts';
 import { MinerNotes } from './miner-notes.ts';
 import { hasFailedProbe } from './outages.ts';
 import { type RescueSources, RescueWatch } from './rescue-watch.ts';
@@ -37,11 +38,6 @@ const Outage = z.object({
 });
 type Outage = z.infer<typeof Outage>;
 
-interface Watched {
-	readonly view: ChainView;
-	readonly program: Program;
-}
-
 export class StandbyWatch {
 	readonly #node: Needs<'core' | 'values' | 'alarms'>;
 	/** A rescue raises the same alarm. */
@@ -50,8 +46,6 @@ export class StandbyWatch {
 	readonly #outages: MinerNotes<Outage>;
 	/** The opening of each miner's last deadline that its software proved alone. */
 	readonly #provenOpens = new Map<ActorId, number>();
-	/** The epoch in which the probes passed again after each miner's last outage. */
-	readonly #repairEpochs = new Map<ActorId, number>();
 	/** The epoch in which this node first saw each miner in standby mode. Leaving that mode deletes the entry. */
 	readonly #standbyEpochs = new Map<ActorId, number>();
 
@@ -80,7 +74,7 @@ export class StandbyWatch {
 		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
 	}
 
-	#check({ view, program }: Watched, beforeCloseEpochs: number): void {
+	#check({ view, program, interruption }: Watched, beforeCloseEpochs: number): void {
 		this.#followProbes(view);
 		const standbyEpoch = this.#standbyEpochs.get(view.miner) ?? view.epoch;
 		this.#standbyEpochs.set(view.miner, standbyEpoch);
@@ -92,8 +86,9 @@ export class StandbyWatch {
 		const outage = this.#outages.list().get(miner);
 		const isDecided = outage?.close === close || this.#provenOpens.get(miner) === challenge.open;
 		// The outage explains a late proof for the deadline during which it was repaired.
-		const wasRepaired = (this.#repairEpochs.get(miner) ?? -Infinity) >= challenge.open;
-		if (isDecided || wasRepaired) return;
+		const wasRepaired =
+			!hasFailedProbe(this.#node.values, miner) && (interruption?.until ?? -Infinity) >= challenge.challenge;
+		if (isDecided) return;
 		// If the mesh borrows the software's key, an early message can look like ours. Unless the mesh sends first, it is
 		// the software's.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
@@ -104,20 +99,19 @@ export class StandbyWatch {
 		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
 			this.#provenOpens.set(miner, challenge.open);
 			this.#outages.set(miner, null);
-		} else if (hasMissed && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
+		} else if (hasMissed && !wasRepaired && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
 			const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
 			this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
 		}
 	}
 
-	#followProbes({ miner, epoch }: ChainView): void {
+	#followProbes({ miner }: ChainView): void {
 		const outage = this.#outages.list().get(miner);
 		if (outage === undefined) return;
 		if (hasFailedProbe(this.#node.values, miner)) {
 			this.#outages.set(miner, { ...outage, isProbed: true });
 		} else if (outage.isProbed) {
 			this.#outages.set(miner, null);
-			this.#repairEpochs.set(miner, epoch);
 		}
 	}
 
@@ -143,7 +137,6 @@ export class StandbyWatch {
 	#forget(miner: ActorId): void {
 		this.#outages.set(miner, null);
 		this.#provenOpens.delete(miner);
-		this.#repairEpochs.delete(miner);
 		this.#standbyEpochs.delete(miner);
 	}
 }

@@ -20,7 +20,8 @@ import { SoftwareFunds } from './software-funds.ts';
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(
 	node: Needs<'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
-	observers: Pick<SoftwareSources, 'members' | 'history' | 'health'> & Pick<SetupPorts, 'health' | 'adapters'>,
+	observers: Pick<SoftwareSources, 'members' | 'history' | 'health' | 'announcement'> &
+		Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): DeadlineWatch['explain'] {
 	const { core, roster, tasks } = node;

@@ -1,6 +1,6 @@
 /**
- * Decides when a proof of the miner software is late, from the times at which its earlier proofs landed. A fixed time
- * would page too late for a fast miner, and every day for a slow one.
+ * Learns from the history when the proofs of the miner software land on an ordinary day, and when one is late on such a
+ * day. A fixed time would page too late for a fast miner, and every day for a slow one.
  *
  * Invariant: the page comes later than the default of 20 epochs before the close only if most deadlines were slow,
  * and never later than the safety margin.
@@ -25,8 +25,8 @@ const MIN_DEADLINES = 3;
 const OUTLIER_DEADLINES = 10;
 /** A proof is clearly late this long after the usual time. */
 const LATE_EPOCHS = 10;
-/** A miner that always lands near the close gets only this long, because a rescue needs the remaining time. */
-const SLOW_MINER_LATE_EPOCHS = 4;
+/** A proof that is slow anyway, always or after a restart, gets only this long, because a rescue needs the rest. */
+export const BRIEF_LATE_EPOCHS = 4;
 /** A smaller deadline is proven sooner. It is comparable if it had this share of the open deadline's sectors. */
 const SIMILAR_SHARE = 0.9;
 
@@ -36,6 +36,9 @@ export interface Landing {
 	/** The epochs that were left when its last proof landed. */
 	readonly marginEpochs: number;
 }
+
+/** A promise needs the `slow` time, which nearly all deadlines have met. An estimate takes the `median`. */
+export type Pace = 'slow' | 'median';
 
 /** The deadline for which comparable ones are wanted. */
 interface Search {
@@ -70,6 +73,7 @@ export function usualMargin(
 	history: Pick<History, 'get'>,
 	{ miner, deadlines, currentDeadline }: MinerSummary,
 	deadline: DeadlineSummary,
+	pace: Pace = 'slow',
 ): number | undefined {
 	const { index, open, close, duePartitions } = deadline;
 	const current = deadlines[currentDeadline];
@@ -84,7 +88,8 @@ export function usualMargin(
 		windowEpochs: close - open,
 		sizes: deadlines.map(({ partitions }) => partitions),
 	});
-	return landings.length === 0 ? undefined : usualOf(landings, index);
+	if (landings.length === 0) return undefined;
+	return pace === 'slow' ? usualOf(landings, index) : medianOf(landings);
 }
 
 function findLandings(history: Pick<History, 'get'>, search: Search): readonly Landing[] {
@@ -101,7 +106,7 @@ function findLandings(history: Pick<History, 'get'>, search: Search): readonly L
 			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);
 		const isSmaller = rows.length < Math.max(1, partitions) || sectors < SIMILAR_SHARE * search.dueSectors;
-		if (isSmaller) continue;
+		if (isSmaller || rows.some(({ isAfterOutage }) => isAfterOutage)) continue;
 		landings.push({ deadline, marginEpochs: Math.min(...rows.flatMap((row) => row.marginEpochs ?? [])) });
 	}
 	return landings;
@@ -112,17 +117,21 @@ export function lateEpochsLeft(landings: readonly Landing[], deadline: number): 
 	if (landings.length < MIN_DEADLINES) return limits.atRiskEpochs;
 	const usual = usualOf(landings, deadline);
 	// A later page leaves less time for a rescue. So most deadlines must have been slow, and not only a few.
-	const median = slowestFirst(landings)[Math.floor(landings.length / 2)] as number;
-	const isAlwaysSlow = median - SLOW_MINER_LATE_EPOCHS < limits.atRiskEpochs;
-	if (isAlwaysSlow) return Math.max(usual - SLOW_MINER_LATE_EPOCHS, limits.marginEpochs);
+	const isAlwaysSlow = medianOf(landings) - BRIEF_LATE_EPOCHS < limits.atRiskEpochs;
+	if (isAlwaysSlow) return Math.max(usual - BRIEF_LATE_EPOCHS, limits.marginEpochs);
 	return Math.max(usual - LATE_EPOCHS, limits.atRiskEpochs);
 }
 
-function usualOf(landings: readonly Landing[], deadline: number): number {
+/** The `slow` margin. There must be a landing. */
+export function usualOf(landings: readonly Landing[], deadline: number): number {
 	const slowest = slowestFirst(landings)[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
 	// One deadline can be slow every day, for example because its sectors are on a slow disk.
 	const lastTime = landings.find((landing) => landing.deadline === deadline)?.marginEpochs ?? slowest;
 	return Math.min(slowest, lastTime);
+}
+
+function medianOf(landings: readonly Landing[]): number {
+	return slowestFirst(landings)[Math.floor(landings.length / 2)] as number;
 }
 
 function slowestFirst(landings: readonly Landing[]): readonly number[] {

@@ -11,6 +11,7 @@ import type { Member } from '../../observations/members/members.ts';
 import type { RescueMeansOf } from '../../observations/members/rescue-means.ts';
 import type { SoftwareMachine } from '../../observations/miner-software/machines.ts';
 import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
+import type { Pace } from '../../observations/miner-software/usual-time.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 
@@ -46,7 +47,7 @@ export interface Situation {
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
 	/** The epochs that the miner software usually leaves of such a deadline. Undefined until it has proven one. */
-	usualMargin(miner: ActorId, deadline: DeadlineSummary): number | undefined;
+	usualMargin(miner: ActorId, deadline: DeadlineSummary, pace: Pace): number | undefined;
 	/** What the member has rehearsed for the miner. */
 	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
 }

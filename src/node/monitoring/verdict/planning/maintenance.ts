@@ -12,6 +12,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Code } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';
@@ -21,7 +22,7 @@ import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { machinesOf } from '../software-machines.ts';
 import { type Absence, NOTHING } from './absence.ts';
-import { Forecast } from './forecast.ts';
+import { Forecast, RESUME_EPOCHS } from './forecast.ts';
 import { type Gap, gapsBetween } from './gaps.ts';
 import { isCausedByAbsence, type Need, needsOf } from './needs.ts';
 import { attachedProblems, inTurns, type Outlook, outlooksOf } from './outlook.ts';
@@ -64,6 +65,8 @@ export interface MaintenanceReport {
 	readonly notes: readonly string[];
 	/** The alarms that can page during the downtime, although the member itself is muted. */
 	readonly muteCodes: readonly Code[];
+	/** How long the mutes should last. */
+	readonly muteMs: number;
 }
 
 const MINUTE_MS = 60_000;
@@ -112,6 +115,7 @@ export async function maintenance(
 		attached: attached.map(({ path }) => path.address),
 		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
 		muteCodes: muteCodesOf(forecast, miners),
+		muteMs: muteMsOf(first, minutes * MINUTE_MS, epochMs),
 	};
 }
 
@@ -187,6 +191,20 @@ function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]):
 	if (stopped.some((miner) => pathOf(miner).attached().length > 0)) codes.push('adapter-disconnected');
 	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost');
 	return codes;
+}
+
+/**
+ * The mutes last for the whole gap, and until the checks have seen the part again. The page for an overrun then leaves the
+ * safety margin. A step that is tried only once has no margin, so that page must come before the gap ends.
+ *
+ * A machine that fails to boot loses blocks, so a long gap is muted for more than an hour only if that was asked for.
+ */
+function muteMsOf(gap: Gap | undefined, askedMs: number, epochMs: number): number {
+	const resumeMs = RESUME_EPOCHS * epochMs;
+	if (gap?.endedBy === undefined) return askedMs + resumeMs;
+	const hasMargin = gap.endedBy.step !== 'start';
+	const end = hasMargin ? gap.end : gap.end - limits.marginEpochs - RESUME_EPOCHS;
+	return Math.max(askedMs, Math.min((end - gap.start) * epochMs, limits.muteMs)) + resumeMs;
 }
 
 /** True if WinningPoSt needs the absent part, unless `soleSectors` says so already. */

@@ -8,13 +8,13 @@
 import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
 import { standbySendEpoch } from '../../../../domain/standby.ts';
+import { LANDING_EPOCHS } from '../../observations/miner-software/expectation.ts';
 import { isSubmitting } from '../path/situation.ts';
 import type { Absence } from './absence.ts';
 import type { Forecast, Step } from './forecast.ts';
 import { type Outlook, skippedSectors } from './outlook.ts';
 import type { PlannedPath } from './planned-path.ts';
 import { PROBLEMS, type Problem } from './problems.ts';
-import { LANDING_EPOCHS } from './software-time.ts';
 import type { Window } from './windows.ts';
 
 export interface Need {

@@ -38,7 +38,7 @@ type Verdicts = Partial<Pick<Judgment, 'verdicts'>>;
 export type PlanAnswer = Added<PlanReport, 'attached' | 'notes'> & Verdicts;
 export type MaintenanceAnswer = Added<
 	MaintenanceReport,
-	'attached' | 'awaitingRecovery' | 'part' | 'notes' | 'muteCodes'
+	'attached' | 'awaitingRecovery' | 'part' | 'notes' | 'muteCodes' | 'muteMs'
 > &
 	Verdicts;
 

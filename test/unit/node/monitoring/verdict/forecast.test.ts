@@ -41,7 +41,7 @@ function beside(program: string, base, { mode = 'watch', landing, adapters = [] 
 
 test('the miner software must be back in time for its usual work, or by the opening if that is unknown', async () => {
 	const base = situationOf([everyDeadline(1000)], []);
-	assert.deepEqual(await windowOf(beside('lotus', base, { landing: 32 }), { software: 'all' }), [0, 40]);
+	assert.deepEqual(await windowOf(beside('lotus', base, { landing: 32 }), { software: 'all' }), [0, 36]);
 	assert.deepEqual(await windowOf(beside('lotus', base), { software: 'all' }), [0, 18]);
 });
 
@@ -49,7 +49,7 @@ test('a lotus-miner that needs a whole window cannot restart, because it would p
 	const ask = (miner) =>
 		windowOf(beside('lotus', situationOf([miner], [], 5), { landing: 62 }), { software: 'all' }, 3);
 	assert.equal(await ask(everyDeadline(1000)), null);
-	assert.deepEqual(await ask(minerWith(1000, { 1: 1 }, OPEN)), [5, 70]);
+	assert.deepEqual(await ask(minerWith(1000, { 1: 1 }, OPEN)), [5, 66]);
 });
 
 test('standby covers a restart of the miner software only if the mesh can prove', async () => {
@@ -58,14 +58,14 @@ test('standby covers a restart of the miner software only if the mesh can prove'
 		return windowOf(situation, { software: 'all' });
 	};
 	assert.deepEqual(await ask([prover('a', 10)]), [0, Infinity]);
-	assert.deepEqual(await ask([prover('a', 40)]), [0, 40]);
+	assert.deepEqual(await ask([prover('a', 40)]), [0, 36]);
 });
 
 test('the full node of Curio may not stop while Curio works on a deadline', async () => {
 	const at = (epoch: number) =>
 		windowOf(beside('curio', situationOf([everyDeadline(1000)], [], epoch), { landing: 31 }), { fullNode: 'all' });
-	assert.deepEqual(await at(10), [10, 60]);
-	assert.deepEqual(await at(22), [31, 120]);
+	assert.deepEqual(await at(10), [10, 56]);
+	assert.deepEqual(await at(22), [31, 116]);
 });
 
 test('one of two provers must be back for the proofs that the other cannot make', async () => {
@@ -104,7 +104,7 @@ test('a drained storage node gets the time of its machine, if the miner software
 		return { machine: machine[1], node: node[1] };
 	};
 	assert.deepEqual(await ask('127.0.0.1:1789', { mode: 'standby', landing: 32 }), { machine: 50, node: 50 });
-	assert.deepEqual(await ask('127.0.0.1:1789', { landing: 32 }), { machine: 49, node: 49 });
+	assert.deepEqual(await ask('127.0.0.1:1789', { landing: 32 }), { machine: 45, node: 45 });
 	// The program would skip the sectors if it outlasted their disks, or if it read them through the node.
 	assert.deepEqual(await ask('192.0.2.9:1789', { mode: 'standby', landing: 32 }), { machine: 8, node: 8 });
 	const adapters = [{ caller: 'damocles', name: 'manager', miners: null, window: true, lastRequestWallMs: null }];
@@ -120,7 +120,7 @@ test('lost sectors leave more time only if the miner software is sure to stop wi
 		store.profile.machine = { addresses: [], software, proxies: [], resolved: {} };
 		return (await windowOf(situation, { node: 'store' }, 1))[1];
 	};
-	assert.equal(await lastEpoch(['127.0.0.1:1789']), 49);
+	assert.equal(await lastEpoch(['127.0.0.1:1789']), 45);
 	assert.equal(await lastEpoch(['127.0.0.1:1789', '192.0.2.9:1789']), 8);
 });
 

@@ -1,0 +1,78 @@
+/**
+ * Remembers when the software of each miner was last unable to prove, because its next proofs then come later.
+ *
+ * Invariant: an interruption needs evidence. That is a failed probe, or the operator's mute for a time in which no
+ * probe could see the program. A restart of this node alone is none, and so delays no page.
+ *
+ * Example: the operator mutes `miner-software-down`, and reboots the machine of lotus-miner and this node. No probe
+ * fails. The node finds the mute when it starts, and takes lotus-miner to be down until its first probe passes.
+ */
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { Member } from '../members/members.ts';
+import { isDown } from './doubt.ts';
+import { passedProbesIn } from './probe-results.ts';
+
+/** The state of the operator's mute for the miner software. One that has ended is remembered for an hour. */
+export type Announcement = 'in-force' | 'ended' | 'none';
+
+export interface Interruption {
+	/** -Infinity if it began before this node started. */
+	readonly from: number;
+	/** The last epoch in which the program could not work. */
+	readonly until: number;
+	readonly isOver: boolean;
+	readonly isAnnounced: boolean;
+}
+
+export interface InterruptionSources extends Needs<'core' | 'values'> {
+	readonly announcement: () => Announcement;
+}
+
+export class Interruptions {
+	readonly #sources: InterruptionSources;
+	/** Has an entry for each miner that this run has watched. */
+	readonly #last = new Map<ActorId, Interruption | undefined>();
+
+	constructor(sources: InterruptionSources) {
+		this.#sources = sources;
+	}
+
+	last(miner: ActorId): Interruption | undefined {
+		return this.#last.get(miner);
+	}
+
+	/** Call this several times per epoch. */
+	update(miners: readonly ActorId[], members: readonly Member[]): void {
+		const { core, values } = this.#sources;
+		const epoch = core.epoch();
+		if (epoch < 0) return;
+		for (const miner of this.#last.keys()) if (!miners.includes(miner)) this.#last.delete(miner);
+		const announcement = this.#sources.announcement();
+		const isAnnounced = announcement === 'in-force';
+		const hasPassed = passedProbesIn(values);
+		for (const miner of miners) {
+			const isSeen = (): boolean =>
+				members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
+			const last = this.#last.has(miner) ? this.#last.get(miner) : beforeStart(announcement, epoch);
+			const isInterrupted = isDown(values, miner) || (isAnnounced && !isSeen());
+			this.#last.set(miner, isInterrupted ? extended(last, epoch, isAnnounced) : last && ended(last, epoch));
+		}
+	}
+}
+
+function beforeStart(announcement: Announcement, epoch: number): Interruption | undefined {
+	return announcement === 'none' ? undefined : { from: -Infinity, until: epoch, isOver: false, isAnnounced: true };
+}
+
+/** The parts of a machine come up one by one, so failures that follow each other closely are one interruption. */
+function extended(last: Interruption | undefined, epoch: number, isAnnounced: boolean): Interruption {
+	const isSame = last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
+	return { from: epoch, isAnnounced, ...(isSame && last), until: epoch, isOver: false };
+}
+
+/** It ends with the next head, because our own epoch stalls too while a shared full node is down or syncs. */
+function ended(last: Interruption, epoch: number): Interruption {
+	return last.isOver || epoch <= last.until ? last : { ...last, until: epoch - 1, isOver: true };
+}

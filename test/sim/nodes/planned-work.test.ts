@@ -1,0 +1,115 @@
+/** Work inside a window of `maintenance` sends no page. An overrun sends one, and so does a program that returns broken. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LONG, SWEPT, sweep } from '../sweep.ts';
+import { run } from './operator-steps.ts';
+import {
+	announce,
+	assertLanded,
+	MAIN,
+	now,
+	runTo,
+	sent,
+	startProvider,
+	takeDown,
+	WITNESS,
+	windowFor,
+} from './planned-work.ts';
+
+test('a reboot sends no page, although lotus-miner first proves the landed deadline again', async () => {
+	using world = await startProvider([MAIN]);
+	await announce(world, 'main');
+	await takeDown(world, 'main', 2);
+	await run(world.machine('main'), 'alerts unmute --all');
+	await assertLanded(world);
+	assert.ok(now(world) > 40, 'the proof was later than usual');
+	assert.deepEqual(sent(world), []);
+});
+
+const WHOLE_WINDOWS = [
+	['lotus-miner', 'lotus', '--software', [MAIN]],
+	['Curio', 'curio', '--software', [MAIN]],
+	['the machine of Damocles', 'damocles', 'main', [MAIN]],
+	['the full node', 'lotus', '--full-node', [MAIN]],
+	['a machine that another member probes', 'lotus', 'main', [MAIN, WITNESS]],
+	['the only machine that probes', 'lotus', 'main', [MAIN, { ...WITNESS, hasRecord: false, fullNodes: [0] }]],
+	['a program that nobody probes', 'lotus', '--software', [{ ...MAIN, hasRecord: false }]],
+] as const;
+
+for (const [name, caller, part, machines] of sweep(1, WHOLE_WINDOWS)) {
+	test(`work on ${name} can use its whole window, and does not shorten the next`, SWEPT, async () => {
+		// The forecast ignores one late landing, but it would not ignore a second.
+		using world = await startProvider(machines, { caller, delays: [20] });
+		const until = await announce(world, part);
+		await takeDown(world, part, until);
+		await assertLanded(world);
+		await world.epochs(12);
+		assert.deepEqual(sent(world), []);
+		const next = await windowFor(world, part, 1);
+		assert.ok(next.until >= until + 59, `the next window ends at ${next.until}`);
+	});
+}
+
+test('a program that returns broken pages in time for a rescue', LONG, async () => {
+	using world = await startProvider([MAIN, { name: 'gpu', roles: ['prover'] }]);
+	await announce(world, 'main');
+	world.callers[0].isIdle = true;
+	await takeDown(world, 'main', 2);
+	const page = await world.until('the page', () => sent(world)[0]);
+	await world.epochs(2);
+	const [, rescue] = /poster-node (mode [^`]+)/.exec(page) ?? assert.fail(page);
+	await run(world.machine('main'), rescue);
+	await assertLanded(world);
+});
+
+test('a restart does not resolve the page for a proof that was late before it', LONG, async () => {
+	using world = await startProvider([MAIN]);
+	world.callers[0].isIdle = true;
+	await world.until('the page', () => sent(world)[0]);
+	await takeDown(world, '--software', now(world) + 2);
+	await world.epochs(15);
+	assert.equal(world.notifications.findLast(({ code }) => code === 'deadline-at-risk').status, 'firing');
+});
+
+test('an overrun of one machine sends one page', async () => {
+	using world = await startProvider([MAIN, WITNESS], { moment: 12 });
+	const until = await announce(world, 'main');
+	await takeDown(world, 'main', until + 6);
+	const pages = sent(world);
+	assert.equal(pages.length, 1, pages.join('\n'));
+	assert.match(pages[0], /^.*down: main/);
+	await assertLanded(world);
+	assert.deepEqual(sent(world), pages);
+});
+
+test('an overrun of a storage server pages before the miner software skips its sectors', LONG, async () => {
+	const store = { name: 'store', roles: ['storage'], disks: MAIN.disks } as const;
+	using world = await startProvider([WITNESS, store], { moment: -32 });
+	await announce(world, 'store');
+	world.machine('store').switchOff();
+	await world.until('the page', () => sent(world)[0]);
+	await world.epochs(4);
+	await world.machine('store').switchOn();
+	await assertLanded(world);
+	assert.equal(sent(world).length, 1);
+});
+
+test('after two late landings, the next window begins when `maintenance` said', async () => {
+	using world = await startProvider([MAIN], { delays: [28, 28], moment: 10 });
+	const { from } = await windowFor(world, 'main', 30);
+	await assertLanded(world);
+	assert.equal((await windowFor(world, 'main', 30)).from, now(world));
+	assert.ok(from <= now(world), `it named ${from}`);
+});
+
+test('planned restarts are not a recurring fault', async () => {
+	using world = await startProvider([MAIN], { moment: -32 });
+	for (const until of [-24, -8, 8]) {
+		await announce(world, '--full-node');
+		await takeDown(world, '--full-node', until);
+		await runTo(world, until + 8);
+	}
+	await run(world.machine('main'), 'alerts unmute --all');
+	await world.epochs(8);
+	assert.deepEqual([...sent(world), ...sent(world, 'warning')], []);
+});
