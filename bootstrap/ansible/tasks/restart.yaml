@@ -19,10 +19,10 @@
   failed_when: fleet_remote_vanilla.rc > 1
   changed_when: false
 
-# `maintenance` plans for a machine that is switched off, and so keeps its disks up for the miner software. A restart stops
-# only our process. No proof needs that process if the mesh sends nothing and the miner software does not call it.
+# The forecast assumes that the disks of a stopped storage node may go next, and keeps them up for the miner software.
+# A restart leaves them alone. No proof needs our process if the mesh sends nothing and the miner software does not call it.
 # The playbook decides this itself, because the node that it asks still runs the old release.
-- name: Ask maintenance, unless the node only watches
+- name: Wait for a safe interval, unless the node only watches
   vars:
     # The miners for which the mesh sends, by number as in the roster.
     fleet_sending: >-
@@ -34,24 +34,7 @@
       and (fleet_status.stdout | from_json).adapters | default(none) == []
       and fleet_remote_vanilla.rc == 1 }}
   when: not (poster_force | default(false) | bool or fleet_only_watches | bool)
-  block:
-    - name: Wait until no deadline needs the node
-      ansible.builtin.command: >-
-        {{ fleet_first_cli | format('maintenance') }} {{ fleet_name | quote }} --minutes {{ poster_down_minutes | default(5) }}
-      delegate_to: "{{ poster_first }}"
-      register: fleet_gap
-      failed_when: fleet_gap.rc != 0 or (fleet_gap.stdout | from_json).interval.startInMs | default(1) != 0
-      # Waiting does not help if a request can need the node at any time.
-      until: fleet_gap is success or (fleet_gap.rc == 0 and (fleet_gap.stdout | from_json).attached != [])
-      retries: "{{ poster_wait_minutes | default(60) | int * 6 + 1 }}"
-      delay: 10
-      changed_when: false
-  rescue:
-    - name: Stop without a safe interval
-      ansible.builtin.fail:
-        msg: >-
-          {{ fleet_name }} was not restarted. `poster-node maintenance {{ fleet_name }} --minutes {{ poster_down_minutes | default(5) }}`
-          shows why. Lower poster_down_minutes, or accept the risk with `poster_force: true`, for this host or its inventory group.
+  ansible.builtin.import_tasks: wait.yaml
 
 # An alarm can appear minutes after the restart that caused it, when that node has already passed its check.
 - name: Look for alarms that began during this run
