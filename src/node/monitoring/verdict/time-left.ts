@@ -1,6 +1,6 @@
 /**
  * Computes how long the operator has for a repair. It finds the deadlines that a fault affects and the step that it
- * holds up, and asks the forecast for their last epoch.
+ * holds up (held-up-step.ts), and asks the forecast for their last epoch.
  *
  * Invariant: the time holds for each action that the page advises, which is the repair and perhaps a rescue.
  *
@@ -8,28 +8,24 @@
  * reads them once, so the step is `start`. Its last epoch is 979, and 79 epochs are left.
  */
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
-import { brokenBy, hostsOf, membersAtFault, minersOf, outlastsCause } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import type { Member } from '../observations/members/members.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
-import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
-import { makesSoftwareSkip } from './miner-software.ts';
+import { provingStep, readingStep } from './held-up-step.ts';
 import type { MinerPath } from './path/miner-path.ts';
-import { isSubmitting, type Situation } from './path/situation.ts';
-import { type Absence, NOTHING } from './planning/absence.ts';
+import type { Situation } from './path/situation.ts';
+import { NOTHING } from './planning/absence.ts';
 import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
 import { memoize } from './planning/memoize.ts';
-import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
 import { shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
 type Components = readonly (Component | null)[];
 const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
-const PROVING: Components = ['params', 'slot', 'spool', 'capacity', 'plan'];
-const SENDING: Components = ['submitter', 'signers', 'sender', 'message'];
+/** A fault of these hides all sectors of a storage node. */
+const OF_HOLDER: Components = ['member', 'reader', 'read', 'link', 'connection'];
 const WITHOUT_DEADLINE: Components = [null, 'block', 'debt'];
 /** The second deadline may be so large that its proofs must start first. A third has a whole window more for them. */
 const DEADLINES_COMPARED = 2;
@@ -41,6 +37,7 @@ interface Trouble {
 	readonly causes: readonly Incident[];
 	/** They stop all the miner's proofs, and do not only hide sectors. */
 	readonly stopsAll: boolean;
+	/** The page also advises a rescue by the mesh. */
 	readonly hasRescue: boolean;
 }
 
@@ -51,11 +48,12 @@ interface Trouble {
 export function epochsLeftFor(path: MinerPath, epoch: number, trouble: Trouble): number | null {
 	const timed = trouble.causes.filter(({ component }) => !WITHOUT_DEADLINE.includes(component));
 	const causes = timed.filter((cause) => !outlastsCause(cause));
-	const last =
-		causes.length === 0 ? Infinity : lastEpochOf(forecastAt(path, epoch), path.miner, { ...trouble, causes });
-	const end =
-		last === Infinity && timed.some(outlastsCause) ? recoveryCutoff(path.summary as MinerSummary, epoch) : last;
-	return end === Infinity ? null : Math.max(0, end - epoch);
+	if (causes.length > 0) {
+		const last = lastEpochOf(forecastAt(path, epoch), path.miner, { ...trouble, causes });
+		if (last < Infinity) return Math.max(0, last - epoch);
+	}
+	const cutoff = timed.some(outlastsCause) ? recoveryCutoff(path.summary as MinerSummary, epoch) : Infinity;
+	return cutoff === Infinity ? null : Math.max(0, cutoff - epoch);
 }
 
 /** True if the mesh can no longer make all proofs of the miner's next deadline before its close. */
@@ -84,26 +82,28 @@ function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 /** The last epoch by which the broken parts must work again. Infinity if no coming deadline needs them. */
 function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, hasRescue }: Trouble): number {
 	const path = forecast.pathOf(miner);
-	const due = forecast.windowsOf(miner);
 	const lacksSectors = sectorTest(path, causes);
-	// Only in watch mode do the proofs wait for the rescue.
-	const rescueStep = path.situation.modeOf(miner) === 'watch' ? 'proving' : 'sending';
-	const lastEpochs = causes.map((cause) => {
-		// A broken part affects every deadline. Any other incident of this one miner affects the deadline that it names.
-		const named = minersOf(cause)?.length === 1 && brokenBy(cause) === null ? cause.deadline : undefined;
-		const stopped = due.filter(({ summary: { index } }) => index === (named ?? index));
-		const toProve = (): number =>
-			Math.min(
-				lastToProve(forecast, path, cause, stopped),
-				hasRescue ? soonest(forecast, stopped, () => rescueStep) : Infinity,
-			);
-		if (!hidesSectors(path, cause)) return toProve();
-		const hit = due.filter((window) => window.summary.index === named || lacksSectors(window));
-		const step = stepWithoutSectors(path, knownAbsences(forecast, miner, cause));
-		const toRead = soonest(forecast, hit, (window) => (step === 'reading' ? readingStep(path, cause, window) : step));
-		return stopsAll && brokenBy(cause) !== null ? Math.min(toRead, toProve()) : toRead;
-	});
-	return Math.min(...lastEpochs);
+	// A cause can be in both lists, such as a dead member that stores sectors and has the only slot.
+	const hiding = causes.filter((cause) => hidesSectors(path, cause));
+	const stopping = causes.filter((cause) => !hiding.includes(cause) || (stopsAll && brokenBy(cause) !== null));
+	return Math.min(
+		...hiding.map((cause) => lastToRead(forecast, path, cause, lacksSectors)),
+		...stopping.map((cause) => lastToProve(forecast, path, cause)),
+		...(hasRescue ? stopping.map((cause) => lastToRescue(forecast, path, cause)) : []),
+	);
+}
+
+function lastToRead(
+	forecast: Forecast,
+	path: PlannedPath,
+	cause: Incident,
+	lacksSectors: (window: Window) => boolean,
+): number {
+	const named = namedDeadline(cause);
+	const windows = forecast
+		.windowsOf(path.miner)
+		.filter((window) => window.summary.index === named || lacksSectors(window));
+	return soonest(forecast, windows, readingStep(forecast, path, cause));
 }
 
 /** Returns a test of whether the causes hide sectors of a window. */
@@ -118,7 +118,8 @@ function sectorTest(path: MinerPath, causes: readonly Incident[]): (window: Wind
 	return ({ summary, close }) => (summary.atRisk > 0 && close >= from) || sectorsLostWith(summary, holders) > 0;
 }
 
-function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident, windows: readonly Window[]): number {
+function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident): number {
+	const windows = stoppedWindows(forecast, path, cause);
 	// Storage that is too slow needs the whole window.
 	if (cause.component === 'plan' && cause.path !== undefined)
 		return (windows[0]?.challenge ?? Infinity) - RESUME_EPOCHS;
@@ -128,57 +129,28 @@ function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident, win
 	return last === Infinity && step === 'slots' ? soonest(forecast, windows, () => 'proving') : last;
 }
 
+/** Only in watch mode do the proofs wait for the rescue. In the other modes, the mesh makes them anyway. */
+function lastToRescue(forecast: Forecast, path: PlannedPath, cause: Incident): number {
+	const step = path.situation.modeOf(path.miner) === 'watch' ? 'proving' : 'sending';
+	return soonest(forecast, stoppedWindows(forecast, path, cause), () => step);
+}
+
+function stoppedWindows(forecast: Forecast, { miner }: PlannedPath, cause: Incident): readonly Window[] {
+	const named = namedDeadline(cause);
+	return forecast.windowsOf(miner).filter(({ summary }) => named === undefined || summary.index === named);
+}
+
+/** A broken part affects every deadline. Any other incident of a single miner affects the deadline that it names. */
+function namedDeadline(cause: Incident): number | undefined {
+	return minersOf(cause)?.length === 1 && brokenBy(cause) === null ? cause.deadline : undefined;
+}
+
 function soonest(forecast: Forecast, windows: readonly Window[], stepOf: (window: Window) => Step): number {
 	const lastEpochs = windows
 		.values()
 		.map((window) => forecast.lastEpochInQueue(window, stepOf(window)))
 		.filter((epoch) => epoch < Infinity);
 	return Math.min(...lastEpochs.take(DEADLINES_COMPARED));
-}
-
-/**
- * What is known to be off, for each member at fault. A silent member may only be cut off from the network. So its
- * machine counts only if the others probe the miner software, and get no answer either.
- */
-function knownAbsences({ situation, machineOf }: Forecast, miner: ActorId, cause: Incident): readonly Absence[] {
-	const probed = situation.probedMachines(miner);
-	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return [];
-	const names = membersAtFault(cause);
-	const members = situation.members.filter(({ name }) => names.includes(name));
-	return members.map((one) => (one.state === 'up' ? NOTHING : machineOf(one)));
-}
-
-/** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */
-function readingStep(path: PlannedPath, { component, error, node }: Incident, { summary }: Window): Step {
-	if (component !== 'sectors') return 'reading';
-	const few = Math.min(
-		limits.manySkips * summary.duePartitions,
-		(dueSectors(summary) * limits.manySkipsPermille) / 1000,
-	);
-	const isOffline = error === 'stream-not-connected' || path.faults('path').some((one) => one.node === node);
-	return isOffline || summary.atRisk > few ? 'reading' : 'early-reading';
-}
-
-function provingStep(path: PlannedPath, cause: Incident): Step {
-	const { component } = cause;
-	const { givesUpOn } = path.software().program;
-	const isHost = ({ name }: Member): boolean => hostsOf(cause).includes(name);
-	if (SENDING.includes(component)) return 'sending';
-	if (component === 'caller-sender') return givesUpOn.includes('send') ? 'start' : 'software';
-	if (makesSoftwareSkip(cause)) return 'start';
-	if (!path.needsMeshProofs()) return 'software';
-
-	const requesters = path.requesters();
-	const failsRequests = requesters.some(({ verifierFaults }) => verifierFaults.includes(cause));
-	if (failsRequests && givesUpOn.includes('proof')) return 'start';
-	const isOnAdapter = requesters.some(({ adapters }) => adapters.some(({ member }) => isHost(member)));
-	if (isOnAdapter && (component === 'member' || component === 'adapter')) return stepWithoutAdapter(path);
-
-	const senders = isSubmitting(path.situation, path.miner)
-		? [...path.members('chain'), ...path.members('submitter')]
-		: [];
-	const stopsOnlySlots = component === 'member' ? !senders.some(isHost) : PROVING.includes(component);
-	return stopsOnlySlots ? stepWithoutSlots(path) : 'proving';
 }
 
 /** The next fault cutoff of a deadline with faulty sectors that are not yet declared recovered. */
@@ -195,6 +167,6 @@ export function hidesSectors(path: MinerPath, cause: Incident): boolean {
 /** The storage nodes whose sectors the fault hides, although the summary may not count them as at risk. */
 export function holdersHitBy(path: MinerPath, cause: Incident): readonly string[] {
 	const isUncounted = cause.component === 'path' && path.summary?.atRisk === 0;
-	if (!isUncounted && !['member', 'reader', 'read', 'link', 'connection'].includes(cause.component ?? '')) return [];
+	if (!isUncounted && !OF_HOLDER.includes(cause.component)) return [];
 	return hostsOf(cause).filter((host) => path.members('storage').some(({ name }) => name === host));
 }

@@ -1,0 +1,91 @@
+/**
+ * Finds the step of a deadline that a fault holds up. The forecast knows the last epoch of each step.
+ *
+ * Invariant: a step that the miner software tries only once counts as `start`, because a later repair saves nothing.
+ *
+ * Example: a disk is gone. In active mode the mesh waits for it, so the step is `reading`. A watched lotus-miner skips
+ * its sectors at the challenge, so the step is `start`.
+ */
+import { limits } from '../../../domain/limits.ts';
+import type { Component } from '../../../domain/path.ts';
+import { hostsOf, membersAtFault } from '../alarms/faults.ts';
+import type { Incident } from '../alarms/incident.ts';
+import type { Member } from '../observations/members/members.ts';
+import { dueSectors } from '../observations/sectors/due-sectors.ts';
+import { makesSoftwareSkip } from './miner-software.ts';
+import { isSubmitting } from './path/situation.ts';
+import { type Absence, NOTHING } from './planning/absence.ts';
+import type { Forecast, Step } from './planning/forecast.ts';
+import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
+import type { PlannedPath } from './planning/planned-path.ts';
+import type { Window } from './planning/windows.ts';
+
+const PROVING: readonly (Component | null)[] = ['params', 'slot', 'spool', 'capacity', 'plan'];
+const SENDING: readonly (Component | null)[] = ['submitter', 'signers', 'sender', 'message'];
+
+/** For a fault that hides sectors. The step depends on how many of them a window has. */
+export function readingStep(forecast: Forecast, path: PlannedPath, cause: Incident): (window: Window) => Step {
+	const step = stepWithoutSectors(path, knownAbsences(forecast, path, cause));
+	return (window) => (step === 'reading' && isSentWithoutHold(path, cause, window) ? 'early-reading' : step);
+}
+
+/**
+ * What is known to be off, for each member at fault. A silent member may only be cut off from the network. So its
+ * machine counts only if the others probe the miner software, and get no answer either.
+ */
+function knownAbsences(
+	{ situation, machineOf }: Forecast,
+	{ miner }: PlannedPath,
+	cause: Incident,
+): readonly Absence[] {
+	const probed = situation.probedMachines(miner);
+	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return [];
+	const names = membersAtFault(cause);
+	const members = situation.members.filter(({ name }) => names.includes(name));
+	return members.map((one) => (one.state === 'up' ? NOTHING : machineOf(one)));
+}
+
+/** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */
+function isSentWithoutHold(path: PlannedPath, { component, error, node }: Incident, { summary }: Window): boolean {
+	if (component !== 'sectors') return false;
+	const isOffline = error === 'stream-not-connected' || path.faults('path').some((one) => one.node === node);
+	const few = Math.min(
+		limits.manySkips * summary.duePartitions,
+		(dueSectors(summary) * limits.manySkipsPermille) / 1000,
+	);
+	return !isOffline && summary.atRisk <= few;
+}
+
+/** For a fault that stops whole proofs or their messages. */
+export function provingStep(path: PlannedPath, cause: Incident): Step {
+	if (SENDING.includes(cause.component)) return 'sending';
+	if (makesSoftwareGiveUp(path, cause)) return 'start';
+	if (cause.component === 'caller-sender' || !path.needsMeshProofs()) return 'software';
+	if (stopsAdapter(path, cause)) return stepWithoutAdapter(path);
+	return stopsOnlySlots(path, cause) ? stepWithoutSlots(path) : 'proving';
+}
+
+/** True if the miner software does not try again after this fault. */
+function makesSoftwareGiveUp(path: PlannedPath, cause: Incident): boolean {
+	const { givesUpOn } = path.software().program;
+	if (cause.component === 'caller-sender') return givesUpOn.includes('send');
+	if (makesSoftwareSkip(cause)) return true;
+	return givesUpOn.includes('proof') && path.requesters().some(({ verifierFaults }) => verifierFaults.includes(cause));
+}
+
+function stopsAdapter(path: PlannedPath, cause: Incident): boolean {
+	if (cause.component !== 'member' && cause.component !== 'adapter') return false;
+	const hosts = path.requesters().flatMap(({ adapters }) => adapters.map(({ member }) => member));
+	return happensOnAny(cause, hosts);
+}
+
+/** A member that is down stops more than its slots if the mesh also needs it to send the proofs. */
+function stopsOnlySlots(path: PlannedPath, cause: Incident): boolean {
+	if (cause.component !== 'member') return PROVING.includes(cause.component);
+	if (!isSubmitting(path.situation, path.miner)) return true;
+	return !happensOnAny(cause, [...path.members('chain'), ...path.members('submitter')]);
+}
+
+function happensOnAny(cause: Incident, members: readonly Member[]): boolean {
+	return members.some(({ name }) => hostsOf(cause).includes(name));
+}
