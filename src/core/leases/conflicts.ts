@@ -1,6 +1,11 @@
 /**
  * Resolves competing leases. The winner depends only on the latest records, so nodes that received the same records
  * agree on it.
+ *
+ * Invariant: a job yields only to a lease that is not slow, and only while there is time to begin again.
+ *
+ * Example: a split heals, and two provers hold the same partition. One is 60% done and the other 20%, so the second
+ * yields. Had both just started, the higher term would win, and then the better rank.
  */
 
 import type { Lease } from '../../codec/mesh/lease.ts';
@@ -9,13 +14,14 @@ import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadline
 import { ranking } from '../membership/index.ts';
 import { logDecision, setTimer } from '../runtime/index.ts';
 import { pastNoReturn } from '../slots/index.ts';
-import { isReserveOnTime, isSlow, liveLeases } from './expiry.ts';
+import { isReserveOnTime, isSlow, type LiveLease, liveLeases } from './expiry.ts';
 import { isQueued, noteUnfinishedProof, releaseJob } from './jobs.ts';
 import { yieldsToRequests } from './requests.ts';
-import { historyOf, type LeasesContext, type Uses } from './state.ts';
+import { historyOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /** A lease with less proving time than this counts as just started. */
 const FRESH_SECONDS = 5;
+/** Progress is compared in steps of this many permille, so that slightly outdated records give the same winner. */
 const EIGHTH = 125;
 /** A term more than this above the lowest live term is bogus and gives no advantage. */
 export const MAX_TERM_JUMP = 4;
@@ -90,42 +96,41 @@ export function yieldLeases(state: LeasesContext): void {
 		if (partition === undefined || job === undefined) continue;
 		if (partition.item.kind !== 'post' && isRejected(state, partition)) {
 			releaseJob(state, id, 'lost', 'caller-left');
-			continue;
-		}
-		if (isClosed(state, partition)) {
+		} else if (isClosed(state, partition)) {
 			noteUnfinishedProof(state, partition, job);
 			releaseJob(state, id, 'lost', 'past-close');
-			continue;
-		}
-		if (isOnlyWatched(state, partition) || (isQueued(job) && isRejected(state, partition))) {
+		} else if (isOnlyWatched(state, partition) || (isQueued(job) && isRejected(state, partition))) {
 			releaseJob(state, id, 'withdrawn', 'not-due');
-			continue;
-		}
-		if (isQueued(job) && yieldsToRequests(state, partition)) {
+		} else if (isQueued(job) && yieldsToRequests(state, partition)) {
 			releaseJob(state, id, 'withdrawn', 'requests-first');
-			continue;
+		} else {
+			yieldToWinner(state, job, partition);
 		}
-		// Past the point of no return, every copy keeps running.
-		if (job.phase === 'verify' || pastNoReturn(state, partition, 0)) continue;
-		// Never yield to a slow lease, whatever progress it reports. A reserve slot yields only to another one.
-		const rivals = liveLeases(state, partition)
-			.filter((held) =>
-				job.reserve === null
-					? held.lease.backup === job.backup && !isSlow(state, partition, held)
-					: isReserveOnTime(state, partition, held),
-			)
-			.filter((held) => (state.provers.get(held.node)?.yields ?? 0) < MAX_YIELDS)
-			.map(({ node }) => node);
-		const { self } = state.config;
-		const winner = contenders(state, partition).find(({ node }) => node === self || rivals.includes(node));
-		if (winner === undefined || winner.node === self) continue;
-		const isFresh = progressBucket(ownLease(state, id)) === 0;
-		historyOf(state, winner.node).yields += isFresh ? 1 : MAX_YIELDS;
-		logDecision(state, 'yield', 'other-lease-wins', {
-			work: id,
-			peer: winner.node,
-			facts: { term: winner.lease.term },
-		});
-		releaseJob(state, id, 'lost', 'other-lease-wins');
 	}
+}
+
+function yieldToWinner(state: LeasesContext, job: Job, partition: Partition): void {
+	// Past the point of no return, every copy keeps running.
+	if (job.phase === 'verify' || pastNoReturn(state, partition, 0)) return;
+	const { self } = state.config;
+	const { work } = job;
+	const rivals = liveLeases(state, partition)
+		.filter((held) => mayYieldTo(state, job, partition, held))
+		.map(({ node }) => node);
+	const winner = contenders(state, partition).find(({ node }) => node === self || rivals.includes(node));
+	if (winner === undefined || winner.node === self) return;
+	const isFresh = progressBucket(ownLease(state, work)) === 0;
+	historyOf(state, winner.node).yields += isFresh ? 1 : MAX_YIELDS;
+	logDecision(state, 'yield', 'other-lease-wins', { work, peer: winner.node, facts: { term: winner.lease.term } });
+	releaseJob(state, work, 'lost', 'other-lease-wins');
+}
+
+/**
+ * A job competes only with its own kind: a primary, a backup or a reserve slot. It never yields to a slow lease, whatever
+ * progress that reports.
+ */
+function mayYieldTo(state: LeasesContext, job: Job, partition: Partition, held: LiveLease): boolean {
+	if ((state.provers.get(held.node)?.yields ?? 0) >= MAX_YIELDS) return false;
+	if (job.reserve !== null) return isReserveOnTime(state, partition, held);
+	return held.lease.backup === job.backup && !isSlow(state, partition, held);
 }

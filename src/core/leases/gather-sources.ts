@@ -1,4 +1,11 @@
-/** Chooses which of a partition's sources to ask for each sector. `sourcesOf` says who the sources are. */
+/**
+ * Chooses which of a partition's sources to ask for each sector. `sourcesOf` says who the sources are.
+ *
+ * Invariant: every reachable storage member is asked before a sector is skipped, because holdings can be outdated.
+ *
+ * Example: a disk has just moved from a to b, and only a lists its sectors. The job asks a twice, an epoch apart. It
+ * then searches all other members at once, and b delivers.
+ */
 
 import type { Objection } from '../../codec/mesh/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -7,7 +14,7 @@ import { limits } from '../../domain/limits.ts';
 import type { GatherShare } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isReachable, selfHasRole } from '../membership/index.ts';
-import { isReached, SortedMap } from '../runtime/index.ts';
+import { isReached, type Runtime, SortedMap } from '../runtime/index.ts';
 import {
 	type FailedAttempts,
 	holdingsOf,
@@ -56,37 +63,40 @@ export function assignSectors(
 	open: Bitfield,
 ): { readonly shares: readonly GatherShare[]; readonly unassigned: Bitfield } {
 	const holders = idleHolders(state, job, sources, open);
-	// An earlier job already retried these holders, so one failure is enough this time.
-	const again = claimOf(state, partition).incomplete > 0 && !lateness.late;
+	// An earlier job already retried these holders, so one definite failure is enough this time.
+	const isRetried = claimOf(state, partition).incomplete > 0 && !lateness.late;
+	const triesOf = ({ attempts }: IdleHolder): number => (isRetried && !attempts?.inconclusive ? 1 : limits.gatherTries);
 	const numbers = new SortedMap<NodeId, SectorNumber[]>();
+	const loadOf = ({ id, found }: IdleHolder): number => (found === 'local' ? -1 : (numbers.get(id)?.length ?? 0));
 	const unassigned: number[] = [];
 	for (const sector of open) {
-		let best: IdleHolder | undefined;
-		let bestKey = Number.MAX_SAFE_INTEGER;
-		let isDeferred = false;
-		for (const holder of holders) {
-			if (!holder.holds.has(sector)) continue;
-			const tries = holder.attempts?.twice.has(sector) ? 2 : holder.attempts?.once.has(sector) ? 1 : 0;
-			if (tries >= (again && holder.attempts?.inconclusive === false ? 1 : limits.gatherTries)) continue;
-			if (!holder.inTurn || (tries > 0 && !isReached(state, holder.attempts?.retryAt ?? 0))) {
-				isDeferred = true;
-				continue;
-			}
-			const tier = 2 * tries + Number(holder.found === 'gossip');
-			const load = holder.found === 'local' ? 0 : (numbers.get(holder.id)?.length ?? 0) + 1;
-			const key = tier * limits.manifestSectors * 2 + load;
-			if (key < bestKey) {
-				best = holder;
-				bestKey = key;
-			}
-		}
+		const candidates = holders.filter(
+			(holder) => holder.holds.has(sector) && failuresOf(holder, sector) < triesOf(holder),
+		);
+		if (candidates.length === 0) unassigned.push(sector);
+		const [best] = candidates
+			.filter((holder) => mayAskNow(state, holder, sector))
+			.sort(
+				(a, b) =>
+					failuresOf(a, sector) - failuresOf(b, sector) ||
+					Number(a.found === 'gossip') - Number(b.found === 'gossip') ||
+					loadOf(a) - loadOf(b),
+			);
 		if (best !== undefined) numbers.obtain(best.id, () => []).push(sector as SectorNumber);
-		else if (!isDeferred) unassigned.push(sector);
 	}
 	const shares = holders
 		.filter(({ id }) => numbers.has(id))
 		.map(({ id, found }) => ({ peer: id, found, sectors: Bitfield.of(numbers.get(id) ?? []) }));
 	return { shares, unassigned: Bitfield.of(unassigned) };
+}
+
+function failuresOf({ attempts }: IdleHolder, sector: number): number {
+	if (attempts === undefined || !attempts.once.has(sector)) return 0;
+	return attempts.twice.has(sector) ? 2 : 1;
+}
+
+function mayAskNow(state: Runtime, { inTurn, attempts }: IdleHolder, sector: number): boolean {
+	return inTurn && (attempts === undefined || !attempts.once.has(sector) || isReached(state, attempts.retryAt));
 }
 
 /** The reachable sources that list any of the sectors and have no pending ones. */
@@ -105,9 +115,8 @@ function idleHolders(
 		.filter(({ id, holds }) => holds.size > 0 && pendingAt(job, id).size === 0 && isReachable(state, id));
 	// A holder with nothing to offer right now must not use up a stream.
 	const ready = holders.filter(({ holds, attempts }) => {
-		const untried = holds.subtract(attempts?.once ?? Bitfield.empty);
-		if (untried.size > 0 || attempts === undefined) return untried.size > 0;
-		return isReached(state, attempts.retryAt) && holds.subtract(attempts.twice).size > 0;
+		if (attempts === undefined || !holds.isSubsetOf(attempts.once)) return true;
+		return isReached(state, attempts.retryAt) && !holds.isSubsetOf(attempts.twice);
 	});
 	const streams = job.shares.values().filter(({ pending }) => pending.size > 0).length;
 	const first = new Set(ready.slice(0, Math.max(0, limits.gatherPeers - streams)));
@@ -116,8 +125,8 @@ function idleHolders(
 
 /**
  * Looks for sectors that no listed holder delivers. The sources are asked at once, because most will answer that they
- * lack the sectors. If there is time, those that only the DHT has found go first. Every storage member is asked before
- * a sector is skipped, so `isWaiting` is true while a member has yet to be asked.
+ * lack the sectors. If there is time, those that only the DHT has found go first. `isWaiting` is true
+ * while a member has yet to be asked.
  */
 export function searchSectors(
 	state: Uses<'roster' | 'peers'>,

@@ -1,6 +1,13 @@
 /**
  * A partition whose sectors cannot all be gathered. One prover keeps asking for them. If they stay missing, an idle
  * prover proves the rest early, and the submitters hold that proof (docs/development/adr/0021).
+ *
+ * Invariant: an early proof costs the missing sectors no time, because it ends by the latest start of the full proof.
+ *
+ * Example: a proof takes 20 epochs, and the deadline closes at 80. The latest start is therefore at 52.
+ *
+ *     a disk is missing from 0    an early proof runs from 6 to 26, and a full one follows if the disk returns
+ *     the first try fails at 40   an early proof would end after 52, so the prover keeps asking until then
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';

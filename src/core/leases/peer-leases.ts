@@ -1,4 +1,9 @@
-/** Indexes the leases in the peers' records, and infers what each peer is able and willing to take. */
+/**
+ * Indexes the leases in the peers' records, and infers what each peer is able and willing to take.
+ *
+ * Invariant: the time for which a peer has held a partition only grows. A peer that releases it after 5 minutes and
+ * claims it again starts at 5 minutes, so its lease still becomes slow (expiry.ts).
+ */
 
 import { isReserveLease, LEASE_PHASES, type Lease } from '../../codec/mesh/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
@@ -70,10 +75,9 @@ function withinQuota(state: Uses<'roster'>, id: NodeId, leases: readonly Lease[]
 	if (leases.length <= most) return leases;
 	const rank = (lease: Lease): number => LEASE_PHASES.indexOf(lease.phase);
 	const furthest = [...leases].sort((a, b) => rank(b) - rank(a) || (a.work < b.work ? -1 : 1));
-	const [waiting, others] = [true, false].map((waits) =>
-		furthest.filter(({ phase }) => (phase === 'gather') === waits),
-	);
-	return [...(others ?? []).slice(0, most), ...(waiting ?? []).slice(0, most)];
+	const gathered = furthest.filter(({ phase }) => phase !== 'gather');
+	const gathering = furthest.filter(({ phase }) => phase === 'gather');
+	return [...gathered.slice(0, most), ...gathering.slice(0, most)];
 }
 
 /** After a roster change, discards the leases and history of removed members. */

@@ -1,4 +1,11 @@
-/** Handles partitions that crash provers. */
+/**
+ * Keeps a partition that crashes provers from taking the time of the healthy ones.
+ *
+ * Invariant: a quarantine only postpones the partition. From its point of no return, it is tried like any other.
+ *
+ * Example: a partition crashes both slots of this node. The node proves its other partitions, and leaves this one to a
+ * peer. If that peer releases it too, this node tries again as soon as a slot is idle.
+ */
 
 import { cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import type { NodeId } from '../../domain/ids.ts';
