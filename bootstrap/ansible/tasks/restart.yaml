@@ -19,8 +19,7 @@
   failed_when: fleet_remote_vanilla.rc > 1
   changed_when: false
 
-# The forecast assumes that the disks of a stopped storage node may go next, and keeps them up for the miner software.
-# A restart leaves them alone. No proof needs our process if the mesh sends nothing and the miner software does not call it.
+# No proof needs our process if the mesh sends nothing and the miner software does not call it.
 # The playbook decides this itself, because the node that it asks still runs the old release.
 - name: Wait for a safe interval, unless the node only watches
   vars:
@@ -28,11 +27,11 @@
     fleet_sending: >-
       {{ (fleet_status.stdout | from_json).modes | rejectattr('mode', 'in', ['watch', 'shadow']) |
       map(attribute='miner') | map('regex_replace', '^[ft]0', '') | map('int') | list }}
+    fleet_is_not_called: "{{ (fleet_status.stdout | from_json).adapters | default(none) == [] and fleet_remote_vanilla.rc == 1 }}"
     # A member without a list of miners serves them all.
     fleet_only_watches: >-
       {{ fleet_member.miners | default(fleet_sending, true) | intersect(fleet_sending) | length == 0
-      and (fleet_status.stdout | from_json).adapters | default(none) == []
-      and fleet_remote_vanilla.rc == 1 }}
+      and fleet_is_not_called | bool }}
   when: not (poster_force | default(false) | bool or fleet_only_watches | bool)
   ansible.builtin.import_tasks: wait.yaml
 

@@ -16,20 +16,24 @@
       changed_when: false
       no_log: true
 
-    # A release before 0.11 refuses the parameter, but never counts the programs on the machine.
-    - name: Find out whether the first node knows onlyNode
+    # `restart` (since 0.12) says that the miner software keeps reading the node's disks. `onlyNode` (since 0.11) leaves that
+    # open. Earlier releases refuse both, but never count the programs on the machine.
+    - name: Find the most exact question that the first node understands
       ansible.builtin.uri:
-        url: "{{ fleet_question }}&onlyNode=1"
+        url: "{{ fleet_question }}{{ item }}"
         headers:
           Authorization: Bearer {{ fleet_api.token }}
         use_proxy: false
-      register: fleet_probe
+      loop: "{{ (['&restart=1'] if fleet_is_not_called | bool else []) + ['&onlyNode=1'] }}"
+      register: fleet_probes
       failed_when: false
       no_log: true
 
     - name: Wait until no deadline needs the node
+      vars:
+        fleet_understood: "{{ fleet_probes.results | rejectattr('status', 'in', [400, -1]) | list }}"
       ansible.builtin.uri:
-        url: "{{ fleet_question }}{{ '' if fleet_probe.json.error.code | default('') == 'control-request' else '&onlyNode=1' }}"
+        url: "{{ fleet_question }}{{ fleet_understood | map(attribute='item') | first | default('') }}"
         headers:
           Authorization: Bearer {{ fleet_api.token }}
         use_proxy: false

@@ -17,6 +17,8 @@ export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'un
 	readonly member: Member | undefined;
 	/** Its disks stop too, and with them the other members' views of those. */
 	readonly hasDisks: boolean;
+	/** It is certain that the miner software can still read those disks. */
+	readonly isRestart?: boolean;
 	software(miner: ActorId): SoftwareLoss;
 }
 

@@ -32,6 +32,7 @@ export interface Need {
 export function needsOf(forecast: Forecast, without: Outlook, usual: Outlook): readonly Need[] {
 	const { window } = without;
 	const path = forecast.pathOf(window.miner);
+	if (path.absence.isRestart && !path.needsMeshProofs()) return [];
 	const isCaused = (problem: Problem): boolean =>
 		problem === 'sectors-lost' ? without.absentSectors > 0 : isCausedByAbsence(path, problem);
 	// In standby mode, it is enough if the mesh is whole again in time.
@@ -80,7 +81,7 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 			return 'software';
 		case 'slow-storage':
 		case 'sectors-lost':
-			return stepWithoutSectors(path, [path.absence]);
+			return path.absence.isRestart ? 'reading' : stepWithoutSectors(path, [path.absence]);
 	}
 }
 

@@ -23,6 +23,7 @@ const MaintenanceQuery = z
 	.strictObject({
 		node: z.string().optional(),
 		onlyNode: queryFlag.optional(),
+		restart: queryFlag.optional(),
 		software: z.string().optional(),
 		fullNode: z.string().optional(),
 		miner: queryMiner.optional(),

@@ -30,6 +30,8 @@ export interface SubjectRequest {
 	readonly node?: string | undefined;
 	/** The member's node stops, and its machine may keep running. */
 	readonly onlyNode?: boolean | undefined;
+	/** The member's node stops, and the caller knows that the miner software goes on reading its disks without it. */
+	readonly restart?: boolean | undefined;
 	readonly software?: string | undefined;
 	readonly fullNode?: string | undefined;
 	/** Limits `software: all` to the program of this miner. A full node often serves other miners too. */
@@ -48,11 +50,12 @@ export interface Subject {
 /** Throws `member-unknown` or `miner-unknown`. */
 export function subjectOf(
 	situation: Situation,
-	{ node, onlyNode, software, fullNode, miner }: SubjectRequest,
+	{ node, onlyNode, restart, software, fullNode, miner }: SubjectRequest,
 ): Subject {
 	const { miners } = situation;
 	if (node !== undefined) {
 		const member = findMember(situation, node);
+		if (restart) return { part: 'node', name: member.name, absence: { ...NOTHING, member, isRestart: true }, miners };
 		const machine = machineOf(situation, member);
 		if (onlyNode && !softwareStopsWithDisks(situation, member, machine))
 			return { part: 'node', name: member.name, absence: { ...NOTHING, member }, miners };
