@@ -14,17 +14,19 @@ import {
 export const EPOCH_MS = 30_000;
 export const DEADLINE_EPOCHS = 60;
 /** The challenge of the first miner's first deadline. */
-const FIRST_CHALLENGE = 5_800;
+export const FIRST_CHALLENGE = 5_800;
 /** The nodes start in deadline 47 or 0, too late to prove it. All others can have sectors. */
-const DEADLINES = range(46, 1);
+export const DEADLINES = range(46, 1);
 /** A rescue repeats some requests, which must not use up its time left. */
 const POLL_MS = 1_000;
 const PARTITION_SECTORS = 2;
 /** The epochs from a challenge until each program starts to prove, and until all of them may send. */
-const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
-const SEND_EPOCHS = 24;
+export const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
+export const SEND_EPOCHS = 24;
 /** A proof has landed and is confirmed this long after it was sent. */
 const CONFIRM_EPOCHS = 8;
+/** The nodes have found each other and checked their sectors after this time. */
+export const WARM_UP_EPOCHS = 10;
 
 /** `attached` is watch mode, with miner software that has the mesh make its proofs. */
 const SETUPS = ['active', 'watch', 'standby', 'attached', 'shadow'] as const;
@@ -50,6 +52,8 @@ export interface Case {
 	readonly layout: Layout;
 	/** The epoch in which the task begins. */
 	readonly begin: number;
+	/** The nodes remember a day of the miner software's own proofs. */
+	readonly hasLandings: boolean;
 	/** By then, the mesh has seen how long the proofs take on which the power depends. */
 	readonly areTimesKnown: boolean;
 	/** How long the miner software's proofs are ready before it may send them. The mesh sees only when they land. */
@@ -72,18 +76,23 @@ export function drawCase(seed: number): Case {
 	// Attached software has given its card to the mesh, so its own prover is too slow.
 	const ownEpochs = setup === 'attached' ? 90 : random.between(10, 30);
 	const provesAlone = setup !== 'active' && setup !== 'attached';
-	const hasHistory = provesAlone && task !== 'edit' && task !== 'guides' && random.chance(750);
+	const startsEarly = task === 'edit' || task === 'guides';
+	// A quarter of the other meshes are new to their miner software.
+	const hasLandings = provesAlone && (startsEarly || random.chance(750));
 	const landing = Math.max(SEND_EPOCHS, START_EPOCHS[caller] + ownEpochs) + CONFIRM_EPOCHS;
-	const pastEpochs = hasHistory ? landing + miners.at(-1).periodOffset : 0;
-	// A prover first times a sample proof.
-	const startEpoch = FIRST_CHALLENGE - proofEpochs - 10;
+	const pastEpochs = hasLandings && !startsEarly ? landing + miners.at(-1).periodOffset : 0;
+	// The mesh reads the sectors at the challenge, so some of its faults must come before that.
+	const offset = task === 'plan' || task === 'guides' ? -2 : random.between(provesAlone ? 0 : -15, 30);
+	const begin = FIRST_CHALLENGE + pastEpochs + offset;
+	const startEpoch = Math.min(begin, FIRST_CHALLENGE) - WARM_UP_EPOCHS;
 	return {
 		seed,
 		task,
 		setup,
 		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, pollMs: POLL_MS, proveMs: ownEpochs * EPOCH_MS },
-		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(0, 30)),
-		areTimesKnown: hasHistory || !provesAlone,
+		begin,
+		hasLandings,
+		areTimesKnown: hasLandings || !provesAlone,
 		hiddenEpochs: provesAlone ? Math.max(0, SEND_EPOCHS - START_EPOCHS[caller] - ownEpochs) : 0,
 		part: random.pick(partsFor(task, setup, machines)),
 		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
@@ -205,6 +214,6 @@ export function describeProvider({ layout: { machines, miners, proveMs } }: Case
 		machines.map(describeMachine).join(', '),
 		`full nodes: ${machines[0].fullNodes.length}`,
 		`partitions: ${miners.map((miner) => `${partitionsOf(miner)} at +${miner.periodOffset}`).join(', ')}`,
-		`epochs per proof: ${machines[0].proveMs / EPOCH_MS} in the mesh, ${proveMs / EPOCH_MS} in the miner software`,
+		`most epochs per ordinary proof: ${machines[0].proveMs / EPOCH_MS} in the mesh, ${proveMs / EPOCH_MS} in the miner software`,
 	].join('; ');
 }

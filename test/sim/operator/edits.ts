@@ -1,5 +1,6 @@
 /** The operator keeps each edit that raises no warning, and trusts a plan that fits. */
 import { DEADLINE_EPOCHS } from './draw.ts';
+import { Outage } from './outage.ts';
 import type { Result, Trial } from './trial.ts';
 
 /** The mesh has noticed a dead program by then. */
@@ -8,17 +9,21 @@ const NOTICE_EPOCHS = 20;
 /** An edit that warns is left out, and the others are made again in a fresh world. */
 export async function keepSilentEdits(trial: Trial, edits = trial.case.edits): Promise<Result> {
 	if (edits.length === 0) return { outcome: 'untested', detail: 'every edit warns' };
-	const { part } = trial.case;
+	const { part, begin } = trial.case;
 	const { warned, isLost } = await trial.run(edits.join('; '), async (provider) => {
 		if (part !== undefined) {
-			provider.switchOff(part);
+			Outage.begin(provider, part);
 			await provider.runTo(provider.epoch + NOTICE_EPOCHS);
 		}
 		for (const line of edits) {
 			if (/^Warning/m.test(await provider.type(line))) return { warned: line };
+			// The guide leaves it to the operator to stop a removed node.
+			const removed = /^roster remove (\S+)/.exec(line)?.[1];
+			if (removed !== undefined) provider.world.machine(removed).kill();
 			await provider.runTo(provider.epoch + 1);
 		}
 		await provider.settle(DEADLINE_EPOCHS);
+		trial.judgePages(provider, part === undefined ? undefined : { from: begin, until: Infinity });
 		return { isLost: provider.faultySectors > 0 };
 	});
 	if (warned !== undefined) return keepSilentEdits(trial, edits.toSpliced(edits.indexOf(warned), 1));
@@ -33,6 +38,7 @@ export function trustPlan(trial: Trial): Promise<Result> {
 		if (fits === false) return { outcome: 'untested', detail: 'the plan does not fit' };
 		// Too little capacity may only cost the second deadline of a miner.
 		await provider.settle(2 * DEADLINE_EPOCHS);
+		trial.judgePages(provider);
 		return { outcome: provider.faultySectors > 0 ? 'lost' : 'held', detail: 'the plan fits' };
 	});
 }

@@ -1,14 +1,12 @@
 /** The operator of a healthy provider follows docs/guides, from watching to a take-over and back. Nothing may page. */
-import assert from 'node:assert/strict';
 import { DEADLINE_EPOCHS } from './draw.ts';
-import { awaitWindow, takeDown } from './maintenance.ts';
+import { doPlannedWork } from './maintenance.ts';
 import { type Provider, setWindowPost } from './provider.ts';
 import type { Result, Trial } from './trial.ts';
 
 /** A new prover is in the roster for this long before it runs, because it downloads its parameters. */
 const DOWNLOAD_EPOCHS = 30;
-/** A restart takes four of the five minutes that the operator has asked for. */
-const WORK_EPOCHS = 8;
+const WORK_MINUTES = 5;
 
 const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 	'add a prover': async (provider) => {
@@ -22,8 +20,7 @@ const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 		await restartSoftware(provider, false);
 	},
 	'reboot a server': async (provider) => {
-		assert.ok(await awaitWindow(provider, 'main'), 'the server gets no window');
-		await takeDown(provider, 'main', provider.epoch + WORK_EPOCHS);
+		await doPlannedWork(provider, 'main', WORK_MINUTES);
 		await untilSafe(provider);
 	},
 	'go back': async (provider) => {
@@ -40,10 +37,9 @@ export function followGuides(trial: Trial): Promise<Result> {
 		for (const [name, step] of Object.entries(STEPS)) {
 			await step(provider);
 			if (provider.faultySectors > 0) return { outcome: 'lost', detail: `in the step "${name}"` };
-			const page = provider.world.notifications.find(({ severity }) => severity === 'critical');
-			if (page !== undefined) return { outcome: 'paged', detail: `${page.code} in the step "${name}"` };
 		}
-		return { outcome: 'held', detail: 'no critical page' };
+		trial.judgePages(provider);
+		return { outcome: 'held', detail: 'no step lost a sector' };
 	});
 }
 
@@ -53,8 +49,7 @@ async function setMode(provider: Provider, mode: string): Promise<void> {
 }
 
 async function restartSoftware(provider: Provider, provesAfterwards: boolean): Promise<void> {
-	assert.ok(await awaitWindow(provider, 'software'), 'the miner software gets no window');
-	await takeDown(provider, 'software', provider.epoch + WORK_EPOCHS, () => {
+	await doPlannedWork(provider, 'software', WORK_MINUTES, () => {
 		for (const program of provider.world.callers) setWindowPost(program, provesAfterwards);
 	});
 	await untilSafe(provider);

@@ -1,4 +1,4 @@
-/** `npm run gate -- operator`: an operator acts on the mesh's advice. Nothing may be lost, and no advice may be timid. */
+/** `npm run gate -- operator`: an operator acts on the mesh's advice. A loss, a needless page or timid advice fails. */
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';

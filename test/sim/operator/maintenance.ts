@@ -1,31 +1,34 @@
 /** The operator takes a machine, the miner software or its full node down for as long as `maintenance` allows. */
+import assert from 'node:assert/strict';
 import { json } from '../nodes/operator-steps.ts';
 import { DEADLINE_EPOCHS, EPOCH_MS } from './draw.ts';
+import { isProgram, Outage } from './outage.ts';
 import type { Provider } from './provider.ts';
 import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
 
-/** The operator asks for five minutes. */
-const WANTED_EPOCHS = 10;
+const MINUTE_EPOCHS = 60_000 / EPOCH_MS;
+/** The operator waits for a window of this length. */
+const WANTED_MINUTES = 5;
+/** If a window has no end, the operator asks for more time than the run takes. */
+const ENDLESS_MINUTES = 180;
+/** Planned work takes this share of the time that the operator has asked for. */
+const WORK_SHARE = 0.8;
 /** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
 const PATIENCE_EPOCHS = 90;
 
-const isProgram = (part: string): boolean => part === 'software' || part === 'full-node';
+const question = (part: string, minutes: number): string =>
+	`maintenance ${isProgram(part) ? `--${part}` : part} --minutes ${minutes}`;
 
-/**
- * Asks again at the start that each answer names, and types the printed mutes once the window has begun. Returns its last
- * epoch, or undefined if there is no window.
- */
-export async function awaitWindow(provider: Provider, part: string): Promise<number | undefined> {
-	const line = `maintenance ${isProgram(part) ? `--${part}` : part} --minutes ${(WANTED_EPOCHS * EPOCH_MS) / 60_000}`;
+/** Asks again at the start that each answer names. Returns the window's last epoch, or undefined if there is none. */
+async function awaitWindow(provider: Provider, part: string, minutes: number): Promise<number | undefined> {
+	const line = question(part, minutes);
 	const last = provider.epoch + PATIENCE_EPOCHS;
 	while (provider.faultySectors === 0) {
-		const answer = await provider.type(line);
 		const { interval } = await json(provider.world.machine('main'), line);
+		if (interval?.startInMs === 0) return provider.epochAt(interval.endWallMs ?? Infinity);
+		// This puts the answer into the story.
+		await provider.type(line);
 		if (interval === null) break;
-		if (interval.startInMs === 0) {
-			for (const [, mute] of answer.matchAll(/^ +poster-node (alerts mute .+)$/gm)) await provider.type(mute);
-			return provider.epochAt(interval.endWallMs ?? Infinity);
-		}
 		const start = provider.epoch + Math.ceil(interval.startInMs / EPOCH_MS);
 		if (start > last) break;
 		await provider.runTo(start);
@@ -33,39 +36,64 @@ export async function awaitWindow(provider: Provider, part: string): Promise<num
 	return undefined;
 }
 
-/** A member's node is drained first, as the answer says. The returned function starts the part again. */
-async function stop(provider: Provider, part: string, until: number): Promise<() => Promise<void>> {
+/** Asks for these minutes of a window that has begun, and types the printed mutes. */
+async function announce(provider: Provider, part: string, minutes: number): Promise<void> {
+	const answer = await provider.type(question(part, minutes));
+	for (const [, mute] of answer.matchAll(/^ +poster-node (alerts mute .+)$/gm)) await provider.type(mute);
+}
+
+/** A member's node is drained first, as the answer says. */
+async function stop(provider: Provider, part: string, until: number): Promise<Outage> {
 	if (!isProgram(part)) {
 		const machine = provider.world.machine(part);
 		await provider.type('stop --drain', part);
 		await provider.world.time.run((until - provider.epoch) * EPOCH_MS, () => !machine.isRunning);
 	}
-	return provider.switchOff(part);
+	return Outage.begin(provider, part);
 }
 
-/** `whileOff` is the work for which the part was stopped. */
-export async function takeDown(
+/** Follows "Take a machine down" in docs/guides/operations.md. `whileOff` is the work for which the part is stopped. */
+export async function doPlannedWork(
 	provider: Provider,
 	part: string,
-	until: number,
-	whileOff?: () => unknown,
+	minutes: number,
+	whileOff?: () => void,
 ): Promise<void> {
-	const switchOn = await stop(provider, part, until);
-	await whileOff?.();
-	await provider.runTo(until);
-	await switchOn();
+	assert.ok(await awaitWindow(provider, part, minutes), `${part} gets no window of ${minutes} minutes`);
+	await announce(provider, part, minutes);
+	const until = provider.epoch + Math.floor(WORK_SHARE * minutes * MINUTE_EPOCHS);
+	const outage = await stop(provider, part, until);
+	whileOff?.();
+	await outage.endAt(until);
+	await provider.runTo(provider.epoch + MINUTE_EPOCHS);
+	if (!isProgram(part)) await provider.type(`alerts unmute ${part}`);
+}
+
+/** Asks for all the whole minutes of a window that has begun, and uses them. */
+async function useUp(provider: Provider, part: string, until: number): Promise<void> {
+	const from = provider.epoch;
+	if (until === Infinity) {
+		await announce(provider, part, ENDLESS_MINUTES);
+		await stop(provider, part, from + PATIENCE_EPOCHS);
+		return provider.settle(DEADLINE_EPOCHS);
+	}
+	const minutes = Math.floor((until - from) / MINUTE_EPOCHS);
+	const end = from + minutes * MINUTE_EPOCHS;
+	await announce(provider, part, minutes);
+	const outage = await stop(provider, part, end);
+	await outage.endAt(end);
+	await provider.settle();
 }
 
 export async function useWindow(trial: Trial, begin = trial.case.begin): Promise<Result> {
 	const { part, areTimesKnown } = trial.case;
 	const used = await trial.run('as advised', async (provider) => {
 		await provider.runTo(begin);
-		const until = await awaitWindow(provider, part);
-		if (until === undefined) return undefined;
+		const until = await awaitWindow(provider, part, WANTED_MINUTES);
 		const { epoch: from, lastLanding, unlanded } = provider;
-		if (until === Infinity) await stop(provider, part, from + PATIENCE_EPOCHS);
-		else await takeDown(provider, part, until);
-		await provider.settle(until === Infinity ? DEADLINE_EPOCHS : undefined);
+		if (until !== undefined) await useUp(provider, part, until);
+		trial.judgePages(provider);
+		if (until === undefined) return undefined;
 		const landedWhileOff = unlanded.map((name) => provider.landings.get(name)).findLast((epoch) => epoch < until);
 		return { from, until, lastLanding, landedWhileOff, isLost: provider.faultySectors > 0 };
 	});
@@ -95,14 +123,13 @@ async function checkRefusal(trial: Trial): Promise<Result> {
 	const { part, layout, areTimesKnown } = trial.case;
 	if (!areTimesKnown) return { outcome: 'untested', detail: 'it names no window' };
 	for (let landings = 1; landings <= layout.miners.length; landings++) {
-		const isLost = await trial.loses(`after landing ${landings}`, async (provider) => {
+		const isLost = await trial.loses(`after landing ${landings}`, layout.startEpoch, async (provider) => {
 			for (let seen = 0; seen < landings; seen++) {
 				const { epoch } = provider;
 				await provider.runTo(epoch + PATIENCE_EPOCHS, () => provider.lastLanding > epoch);
 			}
-			const switchOn = await stop(provider, part, provider.epoch + PATIENCE_EPOCHS);
-			await provider.runTo(provider.epoch + WANTED_EPOCHS + SLACK_EPOCHS + 1);
-			await switchOn();
+			const outage = await stop(provider, part, provider.epoch + PATIENCE_EPOCHS);
+			await outage.endAllAt(provider.epoch + WANTED_MINUTES * MINUTE_EPOCHS + SLACK_EPOCHS + 1);
 		});
 		if (!isLost) return { outcome: 'timid', detail: 'it names no window, but one exists' };
 	}
@@ -112,7 +139,9 @@ async function checkRefusal(trial: Trial): Promise<Result> {
 function loses(trial: Trial, from: number, until: number, proofsFail = false): Promise<boolean> {
 	const steps = async (provider: Provider): Promise<void> => {
 		await provider.runTo(from);
-		await takeDown(provider, trial.case.part, until, proofsFail ? () => provider.failRunningProofs() : undefined);
+		const outage = await stop(provider, trial.case.part, until);
+		if (proofsFail) await provider.failRunningProofs();
+		await outage.endAllAt(until);
 	};
-	return trial.loses(`down from ${from} to ${until}`, steps);
+	return trial.loses(`down from ${from} to ${until}`, from, steps);
 }

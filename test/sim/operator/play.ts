@@ -4,7 +4,7 @@ import { keepSilentEdits, trustPlan } from './edits.ts';
 import { followGuides } from './guides.ts';
 import { useWindow } from './maintenance.ts';
 import { useTimeLeft } from './time-left.ts';
-import { type Options, type Result, Trial } from './trial.ts';
+import { FAILURES, type Options, type Result, Trial } from './trial.ts';
 
 const PLAYERS: Readonly<Record<Task, (trial: Trial) => Promise<Result>>> = {
 	reboot: useWindow,
@@ -23,7 +23,11 @@ export interface Played extends Result {
 export async function play(seed: number, options: Options = {}): Promise<Played> {
 	const trial = new Trial(drawCase(seed), options);
 	const failed = (error: Error): Result => ({ outcome: 'error', detail: error.message.trim() });
-	return { ...(await PLAYERS[trial.case.task](trial).catch(failed)), story: trial.story };
+	const result = await PLAYERS[trial.case.task](trial).catch(failed);
+	const { needless, story } = trial;
+	if (needless.length === 0) return { ...result, story };
+	const outcome = FAILURES.includes(result.outcome) ? result.outcome : 'paged';
+	return { ...result, outcome, detail: `${result.detail}; needless pages: ${needless.join(', ')}`, story };
 }
 
 if (import.meta.main)

@@ -3,16 +3,18 @@ import { inspect } from 'node:util';
 import { sendsNothing } from '../../../src/domain/mode.ts';
 import { run } from '../nodes/operator-steps.ts';
 import { START_WALL_MS } from '../whole/fakes/time.ts';
-import { allOf, set } from '../whole/faults/fault.ts';
 import { Curio } from '../whole/programs/curio.ts';
 import { Damocles } from '../whole/programs/damocles.ts';
 import { LotusMiner } from '../whole/programs/lotus.ts';
 import type { Caller } from '../whole/programs/program.ts';
 import { World } from '../whole/world.ts';
 import { type Case, EPOCH_MS } from './draw.ts';
+import { irregularTimes, rememberLandings, rememberProofs } from './proof-times.ts';
 
 /** Work that an outage has delayed can still crowd out a deadline that is challenged this much later. */
 const BACKLOG_EPOCHS = 20;
+
+type Start = Pick<Case, 'seed' | 'layout' | 'setup' | 'begin' | 'hasLandings'> & Partial<Pick<Case, 'task'>>;
 
 export class Provider implements Disposable {
 	readonly world: World;
@@ -24,16 +26,24 @@ export class Provider implements Disposable {
 		this.world = world;
 	}
 
-	/** Resolves when the case's task begins. */
-	static async start({ seed, layout, task, setup, begin }: Case): Promise<Provider> {
+	/** Resolves when the case's task begins. From the epoch `slowFrom` on, proofs take their slowest ordinary time. */
+	static async start({ seed, layout, task, setup, begin, hasLandings }: Start, slowFrom = Infinity): Promise<Provider> {
 		const provider = new Provider(await World.create(layout, seed));
 		const { world } = provider;
 		if (setup === 'active') for (const program of world.callers) setWindowPost(program, false);
+		for (const { name, hardware } of world.machines)
+			hardware.drawProofMs = irregularTimes(world, name, hardware.proveMs, slowFrom);
+		if (hasLandings) {
+			await rememberLandings(world);
+			for (const program of world.callers)
+				program.drawProofMs = irregularTimes(world, `f0${program.miners[0].id}`, layout.proveMs, slowFrom);
+		}
 		// The guides add the prover later.
 		const machines = world.machines.filter(({ name }) => task !== 'guides' || name !== 'gpu');
 		for (const machine of machines) {
 			// The command line cannot reach a simulated full node, so it could not get this token for a rescue.
 			if (sendsNothing(layout.miners[0].mode)) await machine.installToken('sign');
+			if (machine.layout.roles.includes('prover')) await rememberProofs(world, machine);
 			await machine.start();
 		}
 		if (task === 'guides') await provider.type('mode all shadow');
@@ -73,16 +83,6 @@ export class Provider implements Disposable {
 		const output = await run(this.world.machine(machine), line);
 		this.note(`${machine}$ poster-node ${line}\n${output.trim()}`);
 		return output;
-	}
-
-	/** Stops a part without notice. The returned function starts it again. */
-	switchOff(part: string): () => Promise<void> {
-		this.note(`${part} is off`);
-		const start = this.#stop(part);
-		return async () => {
-			await start();
-			this.note(`${part} is on`);
-		};
 	}
 
 	/**
@@ -144,18 +144,6 @@ export class Provider implements Disposable {
 				.map((index) => ({ ...chain.deadline(id, Number(index)), miner: id, name: `deadline ${index} of f0${id}` }))
 				.filter(({ challenge }) => challenge <= epoch),
 		);
-	}
-
-	#stop(part: string): () => unknown {
-		const { world } = this;
-		if (part === 'disk') return set(world.machine('store').disks[0], 'outage', 'unmounted');
-		if (part === 'software' || part === 'full-node') {
-			const programs = part === 'software' ? world.callers : [world.chain.fullNodes.at(-1)];
-			for (const program of programs) program.kill();
-			return allOf(programs.map((program) => () => program.start()));
-		}
-		world.machine(part).switchOff();
-		return () => world.machine(part).switchOn();
 	}
 }
 

@@ -1,5 +1,7 @@
 /** A part fails. The operator reads only the pages, and repairs or rescues one epoch before their time left ends. */
 import type { Notification } from '../whole/receivers.ts';
+import { Outage } from './outage.ts';
+import { endOf } from './pages.ts';
 import type { Provider } from './provider.ts';
 import type { Result, Trial } from './trial.ts';
 
@@ -14,9 +16,6 @@ function timedPages({ world }: Provider): Notification[] {
 	return [...latest.values()].filter(({ status, epochsLeft }) => status === 'firing' && Number.isFinite(epochsLeft));
 }
 
-const endOf = (pages: readonly Notification[]): number =>
-	Math.min(...pages.map(({ epoch, epochsLeft }) => epoch + epochsLeft));
-
 function rescuesIn(pages: readonly Notification[]): string[] {
 	return pages.flatMap(({ text }) => /`poster-node (mode \S+ active[^`]*)`/.exec(text)?.[1] ?? []);
 }
@@ -24,17 +23,21 @@ function rescuesIn(pages: readonly Notification[]): string[] {
 export async function useTimeLeft(trial: Trial): Promise<Result> {
 	const { task, setup, part, begin, areTimesKnown } = trial.case;
 	const { pages, actedAt, isProving, used, isLost } = await trial.run('as advised', async (provider) => {
-		const repair = provider.switchOff(part);
-		await provider.runTo(begin + UNPAGED_EPOCHS, () => provider.epoch >= endOf(timedPages(provider)) - 1);
+		const outage = Outage.begin(provider, part);
+		const lastEpoch = (): number => Math.min(begin + UNPAGED_EPOCHS, endOf(timedPages(provider)) - 1);
+		await provider.runTo(Infinity, () => provider.epoch >= lastEpoch() - outage.bootEpochs);
 		const pages = timedPages(provider);
-		const actedAt = provider.epoch;
 		const isProving = provider.unlanded.length > 0;
 		const rescues = rescuesIn(pages);
 		// If the pages leave a miner out, the operator must repair the software anyway.
 		const coversAll = trial.case.layout.miners.every(({ id }) => rescues.join().includes(`f0${id}`));
 		const used = task === 'rescue' && coversAll ? rescues : [];
-		await act(provider, used, repair);
+		await act(provider, used, () => outage.endAt(lastEpoch()));
+		const actedAt = provider.epoch;
 		await provider.settle();
+		// A loss may page again, and is judged below. After a rescue, the miner software is still broken.
+		if (provider.faultySectors === 0)
+			trial.judgePages(provider, { from: begin, until: used.length > 0 ? Infinity : actedAt });
 		return { pages, actedAt, isProving, used, isLost: provider.faultySectors > 0 };
 	});
 	if (pages.length === 0) {
@@ -75,13 +78,13 @@ async function act(provider: Provider, rescues: readonly string[], repair: () =>
 /** The proofs that are running in `failureEpoch` fail. */
 function loses(trial: Trial, epoch: number, rescues: readonly string[], failureEpoch?: number): Promise<boolean> {
 	const steps = async (provider: Provider): Promise<void> => {
-		const repair = provider.switchOff(trial.case.part);
+		const outage = Outage.begin(provider, trial.case.part);
 		if (failureEpoch !== undefined) {
 			await provider.runTo(failureEpoch);
 			await provider.failRunningProofs();
 		}
 		await provider.runTo(epoch);
-		await act(provider, rescues, repair);
+		await act(provider, rescues, () => outage.endAllAt(epoch));
 	};
-	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, steps);
+	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, trial.case.begin, steps);
 }

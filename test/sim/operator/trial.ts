@@ -1,6 +1,7 @@
 /** What the tasks share: runs of one case, and the search for the limit that the advice should have named. */
 import assert from 'node:assert/strict';
 import type { Case } from './draw.ts';
+import { type Fault, needlessPages } from './pages.ts';
 import { Provider } from './provider.ts';
 
 /** Advice may give away five minutes. */
@@ -28,15 +29,17 @@ export class Trial {
 	readonly case: Case;
 	readonly options: Options;
 	readonly story: string[] = [];
+	/** The needless pages of the runs in which the operator kept to the advice. */
+	readonly needless: string[] = [];
 
 	constructor(one: Case, options: Options) {
 		this.case = one;
 		this.options = options;
 	}
 
-	/** Lets the operator act in a fresh world. All runs of a case are the same until its task begins. */
-	async run<T>(title: string, act: (provider: Provider) => Promise<T>): Promise<T> {
-		using provider = await Provider.start(this.case);
+	/** Lets the operator act in a fresh world. All runs of a case are the same until its task begins, or until `slowFrom`. */
+	async run<T>(title: string, act: (provider: Provider) => Promise<T>, slowFrom?: number): Promise<T> {
+		using provider = await Provider.start(this.case, slowFrom);
 		try {
 			assert.equal(provider.faultySectors, 0, 'sectors were lost before the task began');
 			return await act(provider);
@@ -45,18 +48,28 @@ export class Trial {
 		}
 	}
 
+	/** Call this at the end of a run in which the operator kept to the advice. */
+	judgePages({ world }: Provider, fault?: Fault): void {
+		for (const { code, epoch } of needlessPages(world.notifications, fault)) this.needless.push(`${code} at ${epoch}`);
+	}
+
 	/**
-	 * Whether sectors are lost after these steps. In standby mode the advice also keeps the mesh ready to cover for the
+	 * Whether sectors are lost after these steps. Advice cannot count on luck, so proofs take their slowest ordinary time
+	 * from the epoch `slowFrom` on.
+	 *
+	 * In standby mode the advice also keeps the mesh ready to cover for the
 	 * miner software. So the steps count as harmless only if they also are with software that has stopped sending.
 	 */
-	async loses(title: string, act: (provider: Provider) => Promise<void>): Promise<boolean> {
-		const losesWith = (isMute: boolean) =>
-			this.run(isMute ? `${title}, with software that sends nothing` : title, async (provider) => {
+	async loses(title: string, slowFrom: number, act: (provider: Provider) => Promise<void>): Promise<boolean> {
+		const losesWith = (isMute: boolean): Promise<boolean> => {
+			const steps = async (provider: Provider): Promise<boolean> => {
 				for (const program of provider.world.callers) program.isMute = isMute;
 				await act(provider);
 				await provider.settle();
 				return provider.faultySectors > 0;
-			});
+			};
+			return this.run(isMute ? `${title}, with software that sends nothing` : title, steps, slowFrom);
+		};
 		return (await losesWith(false)) || (this.case.setup === 'standby' && (await losesWith(true)));
 	}
 

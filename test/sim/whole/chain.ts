@@ -197,10 +197,10 @@ export class FullNodeHost {
 		this.clock.kill();
 	}
 
-	/** The returned function lets it sync again. */
-	async stall(): Promise<() => void> {
+	/** It stays at `head`, by default the current one. The returned function lets it sync again. */
+	async stall(head?: object): Promise<() => void> {
 		const { chain } = this.#parts;
-		const result = await chain.call('Filecoin.ChainHead');
+		const result = head ?? (await chain.call('Filecoin.ChainHead'));
 		this.#stalledHead = { status: 200, body: JSON.stringify({ jsonrpc: '2.0', id: 1, result }) };
 		chain.parts.node.setRelaying(this.index, false);
 		return () => {

@@ -26,6 +26,9 @@ import { commROf, Disk, DiskSource, type SectorIndex, WINDOW_TYPE, WINNING_TYPE 
 
 export type WorkerMode = 'vanilla' | 'check' | 'prove' | 'verify';
 
+/** Gives the time of the next WindowPoSt of the process with this clock. */
+export type DrawProofMs = (process: Clock) => number;
+
 const GB = 1e9;
 const STEPS = 10;
 const WINNING_MS = 2_000;
@@ -50,6 +53,8 @@ export class Hardware {
 	/** Each increase kills the running proofs. The worker is back at once. */
 	crashes = 0;
 	proveMs: number;
+	/** If set, it replaces `proveMs`. */
+	drawProofMs: DrawProofMs | undefined;
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
 	isSpoolFull = false;
@@ -266,10 +271,11 @@ export class TimedSlot implements ProverSlot {
 				throw refusal('bad-vanilla', `the spool lacks sector ${sector.number}`);
 		}
 		const { crashes } = hardware;
+		const drawnMs = kind === 'window' ? hardware.drawProofMs?.(this.#clock) : undefined;
 		const startMs = this.#clock.now();
 		onPhase({ phase: 'prove', state: 'start' });
 		for (let step = 0; step < STEPS; ) {
-			await this.#clock.sleep((kind === 'window' ? hardware.proveMs : hardware.winningMs) / STEPS, signal);
+			await this.#clock.sleep((kind === 'window' ? (drawnMs ?? hardware.proveMs) : hardware.winningMs) / STEPS, signal);
 			const cause = hardware.failureOf('prove');
 			if (cause || hardware.crashes > crashes)
 				throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });

@@ -238,7 +238,7 @@ export class LotusMiner extends Caller {
 			this.provedAlone.add(wanted.miner);
 			// It looks for the files before it proves (storage/sealer/ffiwrapper/verifier_cgo.go:49).
 			if (skipped.length > 0) return { proof: null, skipped };
-			await this.clock.sleep(kind === 'window' ? this.world.layout.proveMs : OWN_BLOCK_MS);
+			await this.clock.sleep(kind === 'window' ? this.drawProofMs(this.clock) : OWN_BLOCK_MS);
 			return { proof: tagProof(wanted), skipped };
 		}
 		const own = this.workers.find(({ url }) => worker.url === `${url}/rpc/v0`);

@@ -16,6 +16,7 @@ import { chunksOf } from '../chain.ts';
 import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
+import type { DrawProofMs } from '../fakes/worker.ts';
 import type { MinerLayout } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
@@ -76,6 +77,8 @@ export abstract class Caller implements Process {
 	skipped: readonly number[] = [];
 	/** `MaxPartitionsPerPoStMessage` of lotus-miner and Damocles. The default is the miner actor's limit. */
 	batchSize = 3;
+	/** The time of a WindowPoSt in its own prover. */
+	drawProofMs: DrawProofMs = () => this.world.layout.proveMs;
 	/** Its limit for the fee of a message, in attoFIL. */
 	abstract maxFee: bigint;
 	/** The storage paths that it does not know. */
@@ -128,7 +131,7 @@ export abstract class Caller implements Process {
 
 	/** The prover that Curio and Damocles use if they have no adapter. */
 	protected async proveAlone(wanted: PostStatement): Promise<Answer> {
-		await this.clock.sleep(wanted.proofType === WINDOW_TYPE ? this.world.layout.proveMs : OWN_BLOCK_MS);
+		await this.clock.sleep(wanted.proofType === WINDOW_TYPE ? this.drawProofMs(this.clock) : OWN_BLOCK_MS);
 		return { proof: tagProof(wanted), skipped: [] };
 	}
 
