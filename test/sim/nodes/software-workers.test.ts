@@ -1,6 +1,6 @@
 /** The workers of a lotus-miner are watched like the machines of Curio, by nodes that hold no admin token. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LONG } from '../sweep.ts';
@@ -149,4 +149,14 @@ test('standby loses no sector to a storage worker that dies just before the chal
 	await world.runTo(open - 21);
 	lotusOf(world).part('store').kill();
 	assert.deepEqual(await faultsAfterDeadline(world), []);
+});
+
+test('a lotus-miner with DisableWinningPoSt needs no WinningPoSt worker', LONG, async () => {
+	using world = await start();
+	appendFileSync(join(lotusOf(world).repo, 'config.toml'), '[Subsystems]\n  DisableWinningPoSt = true\n');
+	await world.epochs(5);
+	lotusOf(world).part('miner').kill();
+	await world.epochs(20);
+	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+	assert.deepEqual(pages, []);
 });

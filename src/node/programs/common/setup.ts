@@ -50,6 +50,8 @@ const SharedSetup = z.object({
 	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
+	/** Its WinningPoSt is switched off, so another program mines the blocks. */
+	isMiningOff: z.boolean().exactOptional(),
 	/** The session id of a process that started with WindowPoSt off. It stays off until it restarts, despite any edit. */
 	offSession: z.string().exactOptional(),
 	/** Replaces `Program.startEpochs`. */

@@ -68,7 +68,9 @@ const AddressConfig = z.object({
 	DisableOwnerFallback: z.boolean().default(false),
 });
 const ConfigFile = z.object({
-	subsystems: z.object({ disablewindowpost: z.boolean().default(false) }).prefault({}),
+	subsystems: z
+		.object({ disablewindowpost: z.boolean().default(false), disablewinningpost: z.boolean().default(false) })
+		.prefault({}),
 	proving: z
 		.object({ disablebuiltinwindowpost: z.boolean(), disablebuiltinwinningpost: z.boolean() })
 		.partial()
@@ -249,6 +251,7 @@ class SetupReader {
 			...(this.#configError !== undefined && { configError: this.#configError }),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),
+			...(config?.subsystems.disablewinningpost && { isMiningOff: true }),
 			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
 			maximizesCap: config?.fees.maximizewindowpostfeecap ?? null,
 			...this.#addresses,

@@ -46,9 +46,14 @@ export async function readWorkers(rpc: RpcClient, before: Workers, signal: Abort
 	return { window: workersFor('window'), winning: workersFor('winning') };
 }
 
+/** With DisableWinningPoSt it starts no block producer (node/builder_miner.go:91). */
+function needsWorker(setup: ProgramSetup, kind: Kind): boolean {
+	return setup[kind].hasBuiltin === false && !(kind === 'winning' && setup.isMiningOff);
+}
+
 export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefined {
-	const { hasBuiltin, otherWorkers, workerHosts = [] } = setup[kind];
-	if (hasBuiltin !== false || otherWorkers !== 0) return undefined;
+	const { otherWorkers, workerHosts = [] } = setup[kind];
+	if (!needsWorker(setup, kind) || otherWorkers !== 0) return undefined;
 	const proof = PROOF_NAMES[kind];
 	const need = setup.hasRemoteSectors
 		? 'its own prover cannot read the sectors on its storage workers'
@@ -67,7 +72,7 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 export function unwatchedWorkers(setup: ProgramSetup, hasSectorsElsewhere: boolean): string[] {
 	const { workers, hasRemoteSectors, window } = setup;
 	const unwatched = (['window', 'winning'] as const).filter(
-		(kind) => setup[kind].hasBuiltin === false && setup[kind].otherWorkers < 0,
+		(kind) => needsWorker(setup, kind) && setup[kind].otherWorkers < 0,
 	);
 	if (workers !== undefined) return unwatched.flatMap((kind) => whyUnwatched(workers, kind));
 	const sentences = unwatched.length > 0 ? ['The PoSt workers of lotus-miner are not watched.'] : [];
