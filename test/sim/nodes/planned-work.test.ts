@@ -26,6 +26,13 @@ test('a reboot sends no page, although lotus-miner first proves the landed deadl
 	assert.deepEqual(sent(world), []);
 });
 
+test('a restart of lotus-miner between two probes sends no page', LONG, async () => {
+	using world = await startProvider([MAIN], { moment: 2 });
+	await world.callers[0].restart();
+	await assertLanded(world);
+	assert.deepEqual(sent(world), []);
+});
+
 const WHOLE_WINDOWS = [
 	['lotus-miner', 'lotus', '--software', [MAIN]],
 	['Curio', 'curio', '--software', [MAIN]],

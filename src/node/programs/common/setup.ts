@@ -52,6 +52,8 @@ const SharedSetup = z.object({
 	isOff: z.boolean().exactOptional(),
 	/** Its WinningPoSt is switched off, so another program mines the blocks. */
 	isMiningOff: z.boolean().exactOptional(),
+	/** Changes with each start of its process. */
+	session: z.string().exactOptional(),
 	/** The session id of a process that started with WindowPoSt off. It stays off until it restarts, despite any edit. */
 	offSession: z.string().exactOptional(),
 	/** Replaces `Program.startEpochs`. */

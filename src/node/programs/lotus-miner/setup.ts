@@ -250,6 +250,7 @@ class SetupReader {
 			...(hasRemoteSectors && this.#workers?.window.otherWorkers === 0 && { remoteSectors: this.#index.remoteSectors }),
 			...(this.#configError !== undefined && { configError: this.#configError }),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
+			...(this.#process && { session: this.#process.session }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),
 			...(config?.subsystems.disablewinningpost && { isMiningOff: true }),
 			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,

@@ -134,8 +134,10 @@ export class DeadlineWatch {
 		this.#late.update(core.epoch());
 		const watched = new Map(
 			views.map((view) => {
+				const software = findSoftware(all, setupsIn(values), view.miner);
+				this.#interruptions.noteSession(view.miner, software.setup.session);
 				const interruption = this.#interruptions.last(view.miner);
-				return [view.miner, { view, interruption, ...findSoftware(all, setupsIn(values), view.miner) }];
+				return [view.miner, { view, interruption, ...software }];
 			}),
 		);
 		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {

@@ -1,8 +1,8 @@
 /**
  * Remembers when the software of each miner was last unable to prove, because its next proofs then come later.
  *
- * Invariant: an interruption needs evidence. That is a failed probe, or the operator's mute for a time in which no
- * probe could see the program. A restart of this node alone is none, and so delays no page.
+ * Invariant: an interruption needs evidence. That is a failed probe, a new process, or the operator's mute for a time in
+ * which no probe could see the program. A restart of this node alone is none, and so delays no page.
  *
  * Example: the operator mutes `miner-software-down`, and reboots the machine of lotus-miner and this node. No probe
  * fails. The node finds the mute when it starts, and takes lotus-miner to be down until its first probe passes.
@@ -34,6 +34,7 @@ export class Interruptions {
 	readonly #sources: InterruptionSources;
 	/** Has an entry for each miner that this run has watched. */
 	readonly #last = new Map<ActorId, Interruption | undefined>();
+	readonly #sessions = new Map<ActorId, string>();
 
 	constructor(sources: InterruptionSources) {
 		this.#sources = sources;
@@ -43,12 +44,26 @@ export class Interruptions {
 		return this.#last.get(miner);
 	}
 
+	/** A quick restart can fall between two probes. The program's session id still shows it. */
+	noteSession(miner: ActorId, session: string | undefined): void {
+		if (session === undefined) return;
+		const before = this.#sessions.get(miner) ?? session;
+		this.#sessions.set(miner, session);
+		const { core, announcement } = this.#sources;
+		const last = this.#last.get(miner);
+		const wasProbed = last !== undefined && core.epoch() - last.until <= limits.restartEpochs;
+		if (session !== before && !wasProbed)
+			this.#last.set(miner, extended(last, core.epoch(), announcement() === 'in-force'));
+	}
+
 	/** Call this several times per epoch. */
 	update(miners: readonly ActorId[], members: readonly Member[]): void {
 		const { core, values } = this.#sources;
 		const epoch = core.epoch();
 		if (epoch < 0) return;
-		for (const miner of this.#last.keys()) if (!miners.includes(miner)) this.#last.delete(miner);
+		for (const known of [this.#last, this.#sessions]) {
+			for (const miner of known.keys()) if (!miners.includes(miner)) known.delete(miner);
+		}
 		const announcement = this.#sources.announcement();
 		const isAnnounced = announcement === 'in-force';
 		const hasPassed = passedProbesIn(values);
