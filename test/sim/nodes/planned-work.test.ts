@@ -16,6 +16,8 @@ import {
 	windowFor,
 } from './planned-work.ts';
 
+const GPU = { name: 'gpu', roles: ['prover'] } as const;
+
 test('a reboot sends no page, although lotus-miner first proves the landed deadline again', async () => {
 	using world = await startProvider([MAIN]);
 	await announce(world, 'main');
@@ -57,8 +59,22 @@ for (const [name, caller, part, machines] of sweep(1, WHOLE_WINDOWS)) {
 	});
 }
 
+const PROVER_USERS = [
+	['an active miner', 'active', { ...MAIN, roles: ['chain', 'submitter', 'storage'] }],
+	['an attached Curio', 'watch', { ...MAIN, hasAdapter: true }],
+] as const;
+
+for (const [name, mode, main] of PROVER_USERS) {
+	test(`work on the only prover of ${name} can use its whole window`, LONG, async () => {
+		using world = await startProvider([main, GPU], { mode, caller: 'curio', proofEpochs: 6 });
+		await takeDown(world, 'gpu', await announce(world, 'gpu'));
+		await assertLanded(world);
+		assert.deepEqual(sent(world), []);
+	});
+}
+
 test('a program that returns broken pages in time for a rescue', LONG, async () => {
-	using world = await startProvider([MAIN, { name: 'gpu', roles: ['prover'] }]);
+	using world = await startProvider([MAIN, GPU]);
 	await announce(world, 'main');
 	world.callers[0].isIdle = true;
 	await takeDown(world, 'main', 2);

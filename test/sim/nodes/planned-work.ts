@@ -13,8 +13,6 @@ const EPOCH_MS = 4_000;
 const DAY_EPOCHS = 2880;
 const CHALLENGE = epochsOf(2).challenge + DAY_EPOCHS;
 const DEADLINES = range(14, 1);
-/** The time of one proof, in the miner software and in the mesh. */
-const PROOF_EPOCHS = 23;
 const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
 
 export const MAIN: MachineLayout = {
@@ -42,18 +40,20 @@ interface Options {
 	/** The epochs by which the last deadlines of the previous day were late. */
 	readonly delays?: readonly number[];
 	readonly moment?: number;
+	/** The time of one proof, in the miner software and in the mesh. */
+	readonly proofEpochs?: number;
 }
 
 export const now = (world: World): number => world.chain.height - CHALLENGE;
 export const runTo = (world: World, moment: number): Promise<void> => world.runTo(CHALLENGE + moment);
 
 export async function startProvider(machines: readonly MachineLayout[], options: Options = {}): Promise<World> {
-	const { caller = 'lotus', mode = 'watch', delays = [], moment = -12 } = options;
+	const { caller = 'lotus', mode = 'watch', delays = [], moment = -12, proofEpochs = 23 } = options;
 	const miners = [{ id: 1000, mode, deadlines: Object.fromEntries(DEADLINES.map((index) => [index, [index]])) }];
-	const times = { epochMs: EPOCH_MS, proveMs: (PROOF_EPOCHS + 0.5) * EPOCH_MS, startEpoch: CHALLENGE - 61 };
+	const times = { epochMs: EPOCH_MS, proveMs: (proofEpochs + 0.5) * EPOCH_MS, startEpoch: CHALLENGE - 61 };
 	using stack = new DisposableStack();
 	const world = stack.use(await World.create({ machines, miners, caller, pollMs: 1_000, ...times }));
-	const usual = START_EPOCHS[caller] + PROOF_EPOCHS + 1;
+	const usual = START_EPOCHS[caller] + proofEpochs + 1;
 	const history = DEADLINES.toReversed().map((deadline, i) => pastLanding(deadline, usual + (delays[i] ?? 0)));
 	// A node needs a proof of its own before it counts on its slots.
 	if (machines.every(({ roles }) => !roles.includes('prover'))) await runTo(world, moment - 12);

@@ -46,7 +46,8 @@ export class SendTimes {
 		if (result === null) {
 			// One epoch allows for the pause between two proofs, and for verifying the last one.
 			const isExpected = now <= expectedEpoch + 1;
-			if (!isExpected) setBounded(this.#expected, work, null, limits.works);
+			// A proof that has had no prover so far has not fallen behind. If one returns in time, that is a repair.
+			if (!isExpected && this.#expected.has(work)) setBounded(this.#expected, work, null, limits.works);
 			return isExpected;
 		}
 		const standbyEpoch = this.#core.standbyEpoch(work);

@@ -20,7 +20,7 @@ import { type Coverage, Harms, includesProofs } from './harm.ts';
 import { hasCritical } from './incident-kinds.ts';
 import type { Silence } from './silence-record.ts';
 
-export type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
+export type Mesh = Pick<MeshStatus, 'incidents' | 'delays' | 'isSettling'>;
 type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
 
 /** A silence with the open incidents that it concerns. */
@@ -44,9 +44,7 @@ export function scopesOf(silences: readonly Silence[], mesh: Mesh, clock: Clock)
 	const assigned = assign(incidents, acks, harms);
 	return all.map(({ silence, coverage }) => {
 		const group =
-			silence.kind === 'ack'
-				? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents)
-				: mutedBy(silence, incidents);
+			silence.kind === 'ack' ? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents) : mutedBy(silence, mesh);
 		const isExceeded = !harms.covers(coverage, group);
 		const scope = { silence, coverage, group, isExceeded };
 		if (silence.kind === 'ack') return scope;
@@ -128,7 +126,7 @@ function ackedBy(ack: Coverage, assigned: readonly Incident[], incidents: readon
 }
 
 /** The incidents that match a mute, and their consequences. */
-function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incident[] {
+function mutedBy({ node, code, covered }: Silence, { incidents, isSettling }: Mesh): Incident[] {
 	const matches = (incident: Incident): boolean => {
 		if (code !== undefined && code !== incident.code) return false;
 		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
@@ -141,5 +139,8 @@ function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incid
 		const codeOfCause = codeById.get(one.causedBy ?? '');
 		return codeOfCause !== undefined && codeOfCause !== one.code;
 	};
-	return incidents.filter((one) => codeById.has(one.id) || hasMutedCause(one));
+	// A member that has just returned is no longer a cause, but needs a moment to take up the proofs that it had stopped.
+	const awaitsMember = ({ code: own, miners = [] }: Incident): boolean =>
+		isSettling && own === 'deadline-at-risk' && miners.some((miner) => includesProofs(covered?.harm, miner));
+	return incidents.filter((one) => codeById.has(one.id) || hasMutedCause(one) || awaitsMember(one));
 }

@@ -130,7 +130,8 @@ export class DeadlineWatch {
 		const { core, members, values } = this.#sources;
 		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
 		const all = notActive.length > 0 ? members.list() : [];
-		this.#interruptions.update(notActive, all);
+		const waiting = this.#requests.list().flatMap(({ item, state }) => (state === 'open' ? item.miner : []));
+		this.#interruptions.update(notActive, all, new Set(waiting));
 		this.#late.update(core.epoch());
 		const watched = new Map(
 			views.map((view) => {

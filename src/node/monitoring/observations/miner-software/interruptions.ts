@@ -1,14 +1,15 @@
 /**
  * Remembers when the software of each miner was last unable to prove, because its next proofs then come later.
  *
- * Invariant: an interruption needs evidence. That is a failed probe, a new process, or the operator's mute for a time in
- * which no probe could see the program. A restart of this node alone is none, and so delays no page.
+ * Invariant: an interruption needs evidence. That is a failed probe, a new process, a request without a prover, or the
+ * operator's mute for a time in which no probe could see the program. A restart of this node alone delays no page.
  *
  * Example: the operator mutes `miner-software-down`, and reboots the machine of lotus-miner and this node. No probe
  * fails. The node finds the mute when it starts, and takes lotus-miner to be down until its first probe passes.
  */
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { isGranted } from '../../../../domain/roster.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Member } from '../members/members.ts';
 import { isDown } from './doubt.ts';
@@ -56,8 +57,8 @@ export class Interruptions {
 			this.#last.set(miner, extended(last, core.epoch(), announcement() === 'in-force'));
 	}
 
-	/** Call this several times per epoch. */
-	update(miners: readonly ActorId[], members: readonly Member[]): void {
+	/** Call this several times per epoch. The programs of the `waiting` miners have an open request to the mesh. */
+	update(miners: readonly ActorId[], members: readonly Member[], waiting: ReadonlySet<ActorId>): void {
 		const { core, values } = this.#sources;
 		const epoch = core.epoch();
 		if (epoch < 0) return;
@@ -71,7 +72,9 @@ export class Interruptions {
 			const isSeen = (): boolean =>
 				members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
 			const last = this.#last.has(miner) ? this.#last.get(miner) : beforeStart(announcement, epoch);
-			const isInterrupted = isDown(values, miner) || (isAnnounced && !isSeen());
+			const lacksProver =
+				waiting.has(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
+			const isInterrupted = isDown(values, miner) || lacksProver || (isAnnounced && !isSeen());
 			this.#last.set(miner, isInterrupted ? extended(last, epoch, isAnnounced) : last && ended(last, epoch));
 		}
 	}

@@ -59,13 +59,13 @@ export class LateProofs {
 		const { from, until } = interruption;
 		if (!expectation.isDelayedBy(until)) return ordinary;
 		this.#noteDelay(open);
-		if (from >= usuallyLate || mayHaveGivenUp(watched, open, interruption)) return ordinary;
-		// Waiting after an overrun would use up the time for a rescue. An attached program shows each of its steps, so its
-		// failure is found sooner anyway.
-		const showsProgress = watched.offers.length > 0;
-		if (expectation.hasOverrun(until) && !showsProgress)
-			return { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) };
-		return { lateEpoch: Math.max(usuallyLate, expectation.lateAfter(until)), returnEpoch: until };
+		if (from >= usuallyLate) return ordinary;
+		const excused = { lateEpoch: Math.max(usuallyLate, expectation.lateAfter(until)), returnEpoch: until };
+		// An attached program shows each of its steps, so progress.ts finds it stopped without waiting for this time.
+		if (watched.offers.length > 0) return excused;
+		if (mayHaveGivenUp(watched, open, interruption)) return ordinary;
+		// Waiting after an overrun would use up the time for a rescue.
+		return expectation.hasOverrun(until) ? { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) } : excused;
 	}
 
 	/** Marks the delayed proofs once the history has their rows, so that they do not become the usual time. */
