@@ -46,12 +46,15 @@ export function situations(
 ): Situations {
 	// The median time to fetch a partition's vanilla proofs. It is computed again after `untilMs`.
 	let gather = { ms: 0, untilMs: -Infinity };
+	// Each takes a search of the history, and every verdict asks for them. So they are kept until the epoch ends.
+	let margins = { epoch: -1, known: new Map<string, number | undefined>() };
 	const isMeshSlower = meshIsSlower({ core }, history);
 	return (incidents) => {
 		if (clock.now() >= gather.untilMs) {
 			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
 			gather = { ms: percentile(times, 50), untilMs: clock.now() + PLAN_GATHER_MS };
 		}
+		if (margins.epoch !== core.epoch()) margins = { epoch: core.epoch(), known: new Map() };
 		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry)]));
 		// By kind, miner and close. It is filled on first use, because many snapshots never need it.
 		let storedProofs: Map<string, StoredResult[]> | undefined;
@@ -95,7 +98,9 @@ export function situations(
 			},
 			usualMargin: (miner, deadline, pace) => {
 				const summary = summaries.find(({ minerId }) => minerId === miner);
-				return summary && usualMargin(history, summary, deadline, pace);
+				const key = `${miner}/${deadline.index}/${pace}`;
+				if (summary && !margins.known.has(key)) margins.known.set(key, usualMargin(history, summary, deadline, pace));
+				return margins.known.get(key);
 			},
 			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};
