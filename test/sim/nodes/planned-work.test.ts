@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LONG, SWEPT, sweep } from '../sweep.ts';
+import { wasRaised } from './deadline-steps.ts';
 import { run } from './operator-steps.ts';
 import {
 	announce,
@@ -72,6 +73,17 @@ for (const [name, mode, main] of PROVER_USERS) {
 		assert.deepEqual(sent(world), []);
 	});
 }
+
+test('a server that returns while a proof without its sectors is held sends no page', LONG, async () => {
+	const { '/a': own, '/b': other } = MAIN.disks;
+	const main = { ...MAIN, roles: ['chain', 'submitter', 'storage', 'prover'], disks: { '/a': own } } as const;
+	const store = { name: 'store', roles: ['storage'], disks: { '/b': other } } as const;
+	using world = await startProvider([main, store], { mode: 'active', proofEpochs: 12 });
+	await takeDown(world, 'store', await announce(world, 'store'));
+	await assertLanded(world);
+	assert.ok(wasRaised(world, 'proof-held'));
+	assert.deepEqual(sent(world), []);
+});
 
 test('a program that returns broken pages in time for a rescue', LONG, async () => {
 	using world = await startProvider([MAIN, GPU]);

@@ -18,7 +18,7 @@ const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
 export const MAIN: MachineLayout = {
 	name: 'main',
 	roles: ['chain', 'storage'],
-	disks: { '/a': { 1000: DEADLINES } },
+	disks: { '/a': { 1000: DEADLINES }, '/b': { 1000: DEADLINES.map((index) => index + 100) } },
 	runs: ['miner-software', 'full-node'],
 	fullNodes: [-1],
 	hasRecord: true,
@@ -49,7 +49,9 @@ export const runTo = (world: World, moment: number): Promise<void> => world.runT
 
 export async function startProvider(machines: readonly MachineLayout[], options: Options = {}): Promise<World> {
 	const { caller = 'lotus', mode = 'watch', delays = [], moment = -12, proofEpochs = 23 } = options;
-	const miners = [{ id: 1000, mode, deadlines: Object.fromEntries(DEADLINES.map((index) => [index, [index]])) }];
+	const miners = [
+		{ id: 1000, mode, deadlines: Object.fromEntries(DEADLINES.map((index) => [index, [index, index + 100]])) },
+	];
 	const times = { epochMs: EPOCH_MS, proveMs: (proofEpochs + 0.5) * EPOCH_MS, startEpoch: CHALLENGE - 61 };
 	using stack = new DisposableStack();
 	const world = stack.use(await World.create({ machines, miners, caller, pollMs: 1_000, ...times }));
@@ -79,7 +81,7 @@ function pastLanding(deadline: number, landing: number) {
 		partition: 0,
 		close,
 		outcome: 'posted',
-		sectors: 1,
+		sectors: 2,
 		marginEpochs: close - challenge - landing,
 		wallMs: START_WALL_MS + (close - CHALLENGE) * EPOCH_MS,
 	};

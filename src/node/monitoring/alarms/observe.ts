@@ -22,6 +22,7 @@ import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { MissCost } from './miss-cost.ts';
 import { PastAlarms } from './past.ts';
+import { lowerRepairedSkips } from './repaired-skips.ts';
 import { SendTimes } from './send-times.ts';
 
 export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate' | 'hasJustLanded'> & {
@@ -66,7 +67,7 @@ export function observations(
 		});
 		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(dated(alarm)));
 		return {
-			alarms: [...current, ...members.list().flatMap(crashLoop)],
+			alarms: [...lowerRepairedSkips(current, core, health), ...members.list().flatMap(crashLoop)],
 			peers: core.members(),
 			roster: roster(),
 			synced: view.synced,

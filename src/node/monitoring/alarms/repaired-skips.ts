@@ -1,0 +1,33 @@
+/**
+ * Lowers the alarms about a held proof to warnings once its sectors are back, because the operator has nothing left to do.
+ *
+ * Invariant: they stay critical while any sector of the deadline lacks a usable copy. If the better proof comes too late,
+ * the lost power pages.
+ *
+ * Example: a server returns while the proof that skips its sectors is held. `proof-held` lasts for the 10 minutes that
+ * the better proof takes, and sends no page.
+ */
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { CoreReader } from '../../../core/reader.ts';
+import { type Alarm, alarmOf, type Code } from '../../../domain/alarms.ts';
+import type { Health } from '../observations/sectors/api.ts';
+
+const SKIP_CODES: readonly Code[] = ['proof-held', 'unbacked-skip', 'many-skips'];
+
+export function lowerRepairedSkips(
+	alarms: readonly Alarm[],
+	core: Pick<CoreReader, 'heldProofs'>,
+	health: Pick<Health, 'summaries'>,
+): readonly Alarm[] {
+	if (!alarms.some(({ code }) => SKIP_CODES.includes(code))) return alarms;
+	const held = Map.groupBy(core.heldProofs(), ({ item }) => `${minerAddress(item.miner)}/${item.deadline}`);
+	const isRepaired = ({ miner, deadline = -1 }: Alarm['facts']): boolean => {
+		const areReopened = held.get(`${miner}/${deadline}`)?.every(({ isReopened }) => isReopened) ?? false;
+		return areReopened && health.summaries().find((one) => one.miner === miner)?.deadlines[deadline]?.atRisk === 0;
+	};
+	return alarms.map((alarm) => {
+		const { code, subject, facts } = alarm;
+		if (!SKIP_CODES.includes(code) || !isRepaired(facts)) return alarm;
+		return alarmOf(code, subject, { ...facts, severity: 'warning' });
+	});
+}
