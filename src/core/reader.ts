@@ -37,11 +37,11 @@ import {
 	mayGiveUp,
 	sourcesOf,
 } from './sectors/index.ts';
-import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
+import { filterOf, measuredMs, ownEstimates } from './slots/index.ts';
 import { isDead, pendingMessages, sendsFirst, standbyEpoch } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
-export { type Demand, type Fit, fitProofs, type Slot } from './slots/index.ts';
+export { type Demand, estimateOf, type Fit, fitProofs, planningMs, publishedTimes, type Slot } from './slots/index.ts';
 export type { MemberGiveUp, Outcome, RequestOutcome };
 
 interface ExtensionStatement {
@@ -329,8 +329,11 @@ export class CoreReader {
 	reserveSlots(): readonly ReserveSlotView[] {
 		return this.#state.slots.reserves.map((name) => {
 			const slot = this.#slotView(name);
-			const timed = slot.proofTypes.flatMap((proofType) => measuredIn(this.#state, proofType, name) ?? []);
-			return { ...slot, times: timed.map(({ proofType, p95Ms }) => ({ proofType, p95Ms })) };
+			const times = slot.proofTypes.flatMap((proofType) => {
+				const p95Ms = measuredMs(this.#state, proofType, name);
+				return p95Ms === undefined ? [] : { proofType, p95Ms };
+			});
+			return { ...slot, times };
 		});
 	}
 

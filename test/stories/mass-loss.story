@@ -1,5 +1,5 @@
 # Half the provers go silent at once. This counts as a split, so their proofs are not restarted.
-mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover p4=prover p5=prover p6=prover p7=prover p8=prover
+mesh alpha=chain+submitter p6=prover p1=prover p2=prover p3=prover p4=prover p5=prover store=storage/all p7=prover p8=prover
 due 8
 proof 30
 await prove

@@ -1,5 +1,5 @@
 # Leases across a long split do not count as slow. Their results arrive when it heals.
-mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover p4=prover p5=prover p6=prover p7=prover p8=prover
+mesh alpha=chain+submitter p6=prover p1=prover p2=prover p3=prover p4=prover p5=prover store=storage/all p7=prover p8=prover
 due 7
 proof 22
 await prove

@@ -9,6 +9,7 @@
  *     apart EPOCHS                           offset between miners' deadlines (default 2)
  *     lies NAME KIND                         NAME is Byzantine; faults.ts lists the kinds
  *     proof SECONDS                          proof duration (default 4)
+ *     speed NAME SECONDS                     each proof in NAME's one slot takes exactly this long
  *     reserve NAME SECONDS [untimed]         NAME also has a reserve slot, with this proof duration
  *     delay MILLISECONDS                     network delay (default 20)
  *
@@ -145,6 +146,11 @@ export class Story {
 			case 'mesh':
 				this.#machines = words.map(machineOf);
 				return;
+			case 'speed': {
+				const kinds = [{ proveMs: Number(words[1]) * 1_000, isMeasured: true, miners: null }];
+				this.#machines = this.#machines.map((machine) => (machine.name === first ? { ...machine, kinds } : machine));
+				return;
+			}
 			case 'due':
 				this.#due = first.split(',').map(Number);
 				this.#deadlines = Number(words[1] ?? 1);

@@ -3,7 +3,7 @@ import { limits } from '../../domain/limits.ts';
 import { LEASE, RELEASE_REASONS } from './lease.ts';
 import * as wire from './wire.ts';
 
-/** Nearest-rank percentiles of the proof time on one device model of a node. */
+/** The proof time on one device model of a node. `p95Ms` is its planning time (core/slots/planning-time.ts). */
 export type ProofEstimate = wire.Value<typeof ESTIMATE>;
 const ESTIMATE = wire.tuple({
 	proofType: wire.u32,

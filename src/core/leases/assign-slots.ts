@@ -7,15 +7,14 @@ import { emit, logDecision, shortEpochMs } from '../runtime/index.ts';
 import {
 	eligibleSlots,
 	generality,
-	halfProofMs,
 	isFailing,
+	measuredMs,
+	nodeProofMs,
 	occupySlot,
-	proofEstimate,
-	slotEstimate,
+	slotProofMs,
 	spareMs,
-	speedRank,
 	timelySlots,
-	watchdogEstimate,
+	watchdogMs,
 } from '../slots/index.ts';
 import { hasPriority, jobsByUrgency } from './capacity.ts';
 import { isLatestStart, type Load, neededMs, needsEverySlot, ownRounds } from './load.ts';
@@ -47,14 +46,10 @@ export function assignSlot(
 		slot,
 		skipped: job.skipped,
 		attempts: attemptsBefore(state, partition),
-		spareMs: spareMs(
-			state,
-			partition,
-			job.reserve === null ? undefined : slotEstimate(state, partition.item.proofType, slot),
-		),
+		spareMs: spareMs(state, partition, job.reserve === null ? undefined : slotProofMs(state, partition, slot)),
 		leftMs: allowedMs(state, partition, load),
 		fitMs: fitMs(state, partition, load),
-		usualMs: watchdogEstimate(state, partition, slot)?.p95Ms ?? null,
+		usualMs: watchdogMs(state, partition, slot) ?? null,
 	});
 	logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
 }
@@ -65,7 +60,7 @@ export function assignSlot(
  */
 function allowedMs(state: LeasesContext, partition: Partition, load: Load): number {
 	const leftMs = untilLastChanceMs(state, partition);
-	const othersMs = neededMs(state, partition, load) - proofEstimate(state, partition.item.proofType).p99Ms;
+	const othersMs = neededMs(state, partition, load) - nodeProofMs(state, partition);
 	return keepsCrashing(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
 }
 
@@ -89,7 +84,7 @@ export function areSlotsReserved(state: LeasesContext, { reserve }: Job, partiti
 	const free = timelySlots(state, partition).filter((name) => !state.slots.busy.has(name));
 	const [slot] = free;
 	if (slot === undefined || reserve !== null) return false;
-	const proofMs = 2 * halfProofMs(state, partition, slot);
+	const proofMs = slotProofMs(state, partition, slot);
 	const waiting = jobsByUrgency(state).filter(
 		({ job, partition: other }) =>
 			job.phase === 'gather' &&
@@ -116,12 +111,14 @@ export function pickSlot(
 	if (reserve !== null) return state.slots.busy.has(reserve) ? undefined : reserve;
 	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
 	const failures = (name: string): number => failed.filter((slot) => slot === name).length;
+	const proofMs = (name: string): number =>
+		measuredMs(state, partition.item.proofType, name) ?? Number.MAX_SAFE_INTEGER;
 	const eligible = [...timelySlots(state, partition)].sort(
 		(a, b) =>
 			failures(a) - failures(b) ||
 			Number(isFailing(state, a)) - Number(isFailing(state, b)) ||
 			generality(state, a) - generality(state, b) ||
-			speedRank(state, partition, a) - speedRank(state, partition, b),
+			proofMs(a) - proofMs(b),
 	);
 	const best = eligible.find((name) => !state.slots.busy.has(name) && !held?.has(name));
 	const hasUntriedSlot = eligible.some((name) => failures(name) === 0);

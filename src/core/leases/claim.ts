@@ -17,16 +17,17 @@ import { isPresent, ranking, scaleByHealth, selfHasRole } from '../membership/in
 import { isReopened, resultsOf } from '../proofs/index.ts';
 import { isReached, jitter, keys, logDecision, markRecordChanged, put, writeNumbers } from '../runtime/index.ts';
 import { ownCapacity, pastNoReturn } from '../slots/index.ts';
+import { releaseImprovements } from './better-proofs.ts';
 import { canProve, hasIdleSlot, roomFor } from './capacity.ts';
 import { MAX_TERM_JUMP } from './conflicts.ts';
 import { allLeasesStalled } from './copies.ts';
 import { whyNotClaim } from './eligibility.ts';
-import { type LiveLease, liveLeases } from './expiry.ts';
+import { hasProofOnPace, type LiveLease, liveLeases } from './expiry.ts';
 import { createJob, releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
 import { isEarlyClaim, observeShortfall, waitForRetryMs } from './missing-sectors.ts';
 import { freeSlots, hasReleased } from './peer-leases.ts';
-import { jobToDisplace, releaseExpendable, releaseImprovements } from './preemption.ts';
+import { jobToDisplace, releaseExpendable } from './preemption.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** Lease terms are u32 on the wire. */
@@ -85,8 +86,8 @@ export function isAwaitingTurn(state: Uses<'claims'>, { item }: Partition): bool
 }
 
 /**
- * Sorts real partitions before dry runs and confirmed before unconfirmed, then by close, by miners that nobody serves
- * yet, and by this node's rank.
+ * Sorts real partitions before dry runs and confirmed before unconfirmed, then by close. Ties go to a partition without
+ * a proof on pace, then to a miner that nobody serves yet, and then by this node's rank.
  */
 function inClaimOrder(
 	state: LeasesContext,
@@ -101,6 +102,7 @@ function inClaimOrder(
 		partition.item.kind === 'dry' ? 1 : 0,
 		isConfirmed(state, partition) ? 0 : 1 + (unconfirmed?.get(soleAnnouncer(partition)) ?? 0),
 		orderingClose(partition),
+		hasProofOnPace(state, partition) ? 1 : 0,
 		served.has(partition.item.miner) ? 1 : 0,
 		order(partition),
 	];
@@ -150,7 +152,7 @@ export function claimDelayMs(state: LeasesContext, partition: Partition): number
 	const competitors = countCompetitors(state, partition, displaces);
 	const room = roomFor(state, partition) + (displaces ? 1 : 0);
 	// Other busy provers may also have a backup to drop, and only one of them needs to.
-	const displacers = other?.why === 'due-work-first' ? competitors.asBusy : 0;
+	const displacers = other?.why === 'due-work-first' ? competitors.withBackup : 0;
 	if (room > 0) return stepsMs(state, partition, competitors.ahead + displacers);
 	// Queue one extra partition if no free prover wants it. If no prover is free, queue abandoned partitions up to the
 	// roster's lease quota.
@@ -161,30 +163,36 @@ export function claimDelayMs(state: LeasesContext, partition: Partition): number
 	return stepsMs(state, partition, competitors.free + competitors.asBusy + 1);
 }
 
-/**
- * Counts the peers that could claim the partition. `free` have a free slot, and `ahead` are those of them that rank
- * before this node. `asBusy` rank before it and could queue the partition, by displacing a job if this node would.
- */
-function countCompetitors(
-	state: LeasesContext,
-	partition: Partition,
-	displaces: boolean,
-): { readonly ahead: number; readonly free: number; readonly asBusy: number } {
-	const { self } = state.config;
-	let ahead = 0;
-	let free = 0;
-	let asBusy = 0;
+/** The numbers of peers that could claim a partition. */
+interface Competitors {
+	/** They have a free slot. */
+	free: number;
+	/** They have a free slot, and rank before this node. */
+	ahead: number;
+	/** They rank before this node and could queue the partition, by displacing a job if this node would. */
+	asBusy: number;
+	/** They rank before this node, and could free a slot by dropping a backup. */
+	withBackup: number;
+}
+
+function countCompetitors(state: LeasesContext, partition: Partition, displaces: boolean): Competitors {
+	const counts = { free: 0, ahead: 0, asBusy: 0, withBackup: 0 };
 	let isBeforeSelf = true;
 	for (const id of ranking(state, partition.item.id, 'prover', partition.item.miner)) {
-		if (id === self) isBeforeSelf = false;
-		else if (isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition)) {
-			const slots = freeSlots(state, id);
-			if (slots > 0) free++;
-			if (slots > 0 && isBeforeSelf) ahead++;
-			if ((slots === 0 || (displaces && slots < 0)) && isBeforeSelf) asBusy++;
+		if (id === state.config.self) {
+			isBeforeSelf = false;
+			continue;
 		}
+		if (!isPresent(state, id) || !canProve(state, id, partition) || hasReleased(state, id, partition)) continue;
+		const slots = freeSlots(state, id);
+		if (slots > 0) counts.free++;
+		if (!isBeforeSelf) continue;
+		if (slots > 0) counts.ahead++;
+		if (slots === 0 || (displaces && slots < 0)) counts.asBusy++;
+		if (slots <= 0 && state.peers.get(id)?.record?.envelope.body.leases.some(({ backup }) => backup))
+			counts.withBackup++;
 	}
-	return { ahead, free, asBusy };
+	return counts;
 }
 
 function stepsMs(state: Uses<'liveness' | 'claims'>, partition: Partition, rank: number): number {

@@ -2,7 +2,7 @@
  * Resolves competing leases. The winner depends only on the latest records, so nodes that received the same records
  * agree on it.
  *
- * Invariant: a job yields only to a lease that is not slow, and only while there is time to begin again.
+ * Invariant: a job yields only to a lease that is not slow, and only if it is new or has time to begin again.
  *
  * Example: a split heals, and two provers hold the same partition. One is 60% done and the other 20%, so the second
  * yields. Had both just started, the higher term would win, and then the better rank.
@@ -12,7 +12,7 @@ import type { Lease } from '../../codec/mesh/lease.ts';
 import { type NodeId, nodeId, type WorkId } from '../../domain/ids.ts';
 import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import { ranking } from '../membership/index.ts';
-import { logDecision, setTimer } from '../runtime/index.ts';
+import { isReached, logDecision, setTimer } from '../runtime/index.ts';
 import { pastNoReturn } from '../slots/index.ts';
 import { isReserveOnTime, isSlow, type LiveLease, liveLeases } from './expiry.ts';
 import { isQueued, noteUnfinishedProof, releaseJob } from './jobs.ts';
@@ -110,8 +110,9 @@ export function yieldLeases(state: LeasesContext): void {
 }
 
 function yieldToWinner(state: LeasesContext, job: Job, partition: Partition): void {
-	// Past the point of no return, every copy keeps running.
-	if (job.phase === 'verify' || pastNoReturn(state, partition, 0)) return;
+	// Past the point of no return every copy keeps running, except after a collision: another partition may need the slot.
+	const isJustClaimed = !job.backup && !isReached(state, job.startedAt + FRESH_SECONDS * 1_000);
+	if (job.phase === 'verify' || (pastNoReturn(state, partition, 0) && !isJustClaimed)) return;
 	const { self } = state.config;
 	const { work } = job;
 	const rivals = liveLeases(state, partition)

@@ -6,11 +6,12 @@ import { isClosed, manifestOf, type Partition, whyNotDue } from '../deadlines/in
 import { hasRole, isPresent, isSynced, type Peer, selfHasRole } from '../membership/index.ts';
 import { bestResult, isReopened, isResultExpected, isVerifying } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
-import { eligibleSlots, endsInTime, isInTime, isTooLate, pastNoReturn } from '../slots/index.ts';
+import { eligibleSlots, isTooLate, measuredMs, pastNoReturn, publishedTimes } from '../slots/index.ts';
 import { liveMessageOf } from '../submission/index.ts';
+import { isTight, wouldBeSent } from './better-proofs.ts';
 import { canProve, hasIdleSlot, whyNoSlot } from './capacity.ts';
 import { hasNothingToProve, isOffered } from './gather-sources.ts';
-import { isTight, type Load } from './load.ts';
+import type { Load } from './load.ts';
 import { whySkip } from './missing-sectors.ts';
 import { hasReleased, servesMiner } from './peer-leases.ts';
 import { isQuarantined } from './quarantine.ts';
@@ -67,15 +68,12 @@ function whyNodeNotReady(state: Uses<'identity' | 'roster' | 'catchUp'>): WaitRe
  * better than none.
  */
 function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean {
-	if (
-		state.slots.times.size === 0 ||
-		eligibleSlots(state, partition).some((name) => endsInTime(state, partition, name))
-	)
-		return false;
-	const isFaster = (peer: Peer): boolean =>
-		peer.record?.envelope.body.estimates.some(
-			({ proofType, p95Ms }) => proofType === partition.item.proofType && isInTime(state, partition, p95Ms),
-		) === true;
+	const { proofType } = partition.item;
+	const isFastEnough = (ms: number): boolean => wouldBeSent(state, partition, ms);
+	const ownTimes = eligibleSlots(state, partition).map((name) => measuredMs(state, proofType, name) ?? 0);
+	if (state.slots.times.size === 0 || ownTimes.some(isFastEnough)) return false;
+	const isFaster = ({ record }: Peer): boolean =>
+		publishedTimes(record?.envelope.body.estimates ?? [], proofType).some(isFastEnough);
 	const willTake = (id: NodeId, peer: Peer): boolean =>
 		isPresent(state, id) &&
 		canProve(state, id, partition) &&

@@ -16,12 +16,12 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type Partition, tierOf } from '../deadlines/index.ts';
-import { isReached, isWithin, longEpochMs, type Runtime } from '../runtime/index.ts';
-import { eligibleSlots, proofEstimate } from '../slots/index.ts';
+import { isReached, longEpochMs, type Runtime } from '../runtime/index.ts';
+import { eligibleSlots, nodeProofMs } from '../slots/index.ts';
 import { jobsByUrgency } from './capacity.ts';
 import type { Lateness, QueuedJob } from './gather-sources.ts';
 import { isQueued } from './jobs.ts';
-import { isLatestStart, type Load, neededMs } from './load.ts';
+import { isLatestStart, type Load, mustStart, neededMs } from './load.ts';
 import type { Job, LeasesContext, Share } from './state.ts';
 
 /** The time that a storage member gets to answer the last request before a skip, even if the job is too late. */
@@ -48,8 +48,7 @@ export function queuedJobs(state: LeasesContext, load: Load): readonly QueuedJob
 		const affected = queue.slice(i).filter((other) => other.job === job || delays(state, partition, other.partition));
 		const late = affected.some((other) => other.late);
 		const tooLate = affected.some((other) => other.tooLate);
-		const lastChance =
-			tooLate && isOverdue(state, partition, proofEstimate(state, partition.item.proofType).p99Ms, limits.lastEpochs);
+		const lastChance = tooLate && mustStart(state, partition, nodeProofMs(state, partition), limits.lastEpochs);
 		return { job, partition, lateness: { late, tooLate, lastChance } };
 	});
 }
@@ -64,19 +63,12 @@ function delays(state: LeasesContext, partition: Partition, other: Partition): b
 function ownLateness(state: LeasesContext, job: Job, partition: Partition, load: Load): Omit<Lateness, 'lastChance'> {
 	const late = isLatestStart(state, partition, load);
 	// Once this gather has had its normal time, also count the other partitions that need the slots.
-	const provingMs = isOvertime(state, job)
-		? neededMs(state, partition, load)
-		: proofEstimate(state, partition.item.proofType).p99Ms;
-	return { late, tooLate: late && isOverdue(state, partition, provingMs, limits.marginEpochs / 2) };
+	const provingMs = isOvertime(state, job) ? neededMs(state, partition, load) : nodeProofMs(state, partition);
+	return { late, tooLate: late && mustStart(state, partition, provingMs, limits.marginEpochs / 2) };
 }
 
 function isOvertime(state: Runtime, job: Job): boolean {
 	return isReached(state, job.startedAt + limits.gatherShareMs);
-}
-
-/** True if work that takes `ms` would end at most `epochs` before the close. */
-function isOverdue(state: Runtime, { item }: Partition, ms: number, epochs: number): boolean {
-	return isWithin(state, item.close - epochs, ms, longEpochMs(state.clock)) ?? false;
 }
 
 export function assessStreams(state: LeasesContext, queued: QueuedJob): Streams {
@@ -125,7 +117,7 @@ function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
  * sectors.
  */
 function isNearlyDone(state: LeasesContext, partition: Partition, { pending, askedAt, received }: Share): boolean {
-	const mostMs = Math.floor(proofEstimate(state, partition.item.proofType).p99Ms / 2);
+	const mostMs = Math.floor(nodeProofMs(state, partition) / 2);
 	const paceMs = Math.floor((received * mostMs) / Math.max(1, pending.size));
 	return !isReached(state, askedAt + Math.min(mostMs, paceMs) + 1);
 }

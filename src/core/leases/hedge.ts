@@ -10,20 +10,20 @@ import { limits } from '../../domain/limits.ts';
 import { type Partition, whyNotDue } from '../deadlines/index.ts';
 import { isPresent, ranking, scaleByHealth } from '../membership/index.ts';
 import { isReached } from '../runtime/index.ts';
-import { eligibleSlots, ownCapacity, pastNoReturn, slotEstimate } from '../slots/index.ts';
+import { eligibleSlots, ownCapacity, pastNoReturn, slotProofMs } from '../slots/index.ts';
 import { pickSlot } from './assign-slots.ts';
 import { canProve, competingJobs, countDueJobs } from './capacity.ts';
 import { acquireLease } from './claim.ts';
 import { countCopies } from './copies.ts';
 import { whyNotClaim } from './eligibility.ts';
-import { liveLeases } from './expiry.ts';
+import { hasProofOnPace, liveLeases } from './expiry.ts';
 import type { Load } from './load.ts';
 import { freeSlots } from './peer-leases.ts';
 import { releaseExpendable } from './preemption.ts';
 import { queuedAt } from './queued.ts';
 import { claimOf, type LeasesContext } from './state.ts';
 
-/** The third copy starts this many tenths of T95 after the point of no return. */
+/** The third copy starts this many tenths of T after the point of no return. */
 const THIRD_COPY_TENTHS = 4;
 
 /** Returns true if this node took a lease. */
@@ -38,7 +38,9 @@ export function hedgePartitions(state: LeasesContext, partitions: readonly Parti
 	});
 	candidates.sort(
 		(a, b) =>
-			Number(a.busyPeer === null) - Number(b.busyPeer === null) || a.partition.item.close - b.partition.item.close,
+			Number(a.busyPeer === null) - Number(b.busyPeer === null) ||
+			a.partition.item.close - b.partition.item.close ||
+			Number(hasProofOnPace(state, a.partition)) - Number(hasProofOnPace(state, b.partition)),
 	);
 	for (const { partition, leases, busyPeer } of candidates) {
 		const copies = busyPeer === null ? countCopies(state, partition, load, leases) : 0;
@@ -88,7 +90,7 @@ function isFull(state: LeasesContext, partition: Partition): boolean {
  */
 function copiesWanted(state: LeasesContext, partition: Partition, load: Load): number {
 	const slot = pickSlot(state, partition, load);
-	const reported = slot === undefined ? undefined : slotEstimate(state, partition.item.proofType, slot);
-	if (pastNoReturn(state, partition, THIRD_COPY_TENTHS, reported)) return 3;
-	return pastNoReturn(state, partition, 0, reported) ? 2 : 1;
+	const proofMs = slot === undefined ? undefined : slotProofMs(state, partition, slot);
+	if (pastNoReturn(state, partition, THIRD_COPY_TENTHS, proofMs)) return 3;
+	return pastNoReturn(state, partition, 0, proofMs) ? 2 : 1;
 }

@@ -18,11 +18,12 @@ import { isPresent, isReachable, scaleByHealth } from '../membership/index.ts';
 import { awaitsOnlyArrivals, backedSkips, bestResult, isReopened, noteImproving } from '../proofs/index.ts';
 import { isReached, longEpochMs } from '../runtime/index.ts';
 import { givenUp, holdersOf, holdingsOf } from '../sectors/index.ts';
-import { pastNoReturn, proofEstimate } from '../slots/index.ts';
+import { nodeProofMs, pastNoReturn } from '../slots/index.ts';
 import { hasIdleSlot } from './capacity.ts';
 import { isOffered } from './gather-sources.ts';
-import { isBeingProven, isLatestStart, type Load } from './load.ts';
+import { isLatestStart, type Load } from './load.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
+import { isBeingProven } from './unproven.ts';
 
 /**
  * Sectors must be missing for the longer of these two before an idle prover proves the rest. A storage node restarts
@@ -53,7 +54,7 @@ export function whySkip(
 	// The submitters wait only briefly for arriving sectors, so this proof cannot wait for an idle slot.
 	if (awaitsOnlyArrivals(state, partition, missing) && isPatienceOver(state, partition)) return 'still-arriving';
 	// An early proof must end by the latest start of the full one. A better proof must arrive before the held one is sent.
-	if (isLatestStart(state, partition, load, undefined, proofEstimate(state, partition.item.proofType).p99Ms))
+	if (isLatestStart(state, partition, load, undefined, nodeProofMs(state, partition)))
 		return bestResult(state, partition) === null ? null : 'latest-start-time';
 	return isPatienceOver(state, partition) ? 'prover-idle' : null;
 }

@@ -5,14 +5,14 @@
 
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { PoStProofType } from '../../domain/proof.ts';
-import { compareCloses, type Partition, postpone, recentPartitions } from '../deadlines/index.ts';
+import { compareCloses, type Partition, postpone, recentPartitions, tierOf } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, isWithin, msUntil, raiseAlarm, shortEpochMs } from '../runtime/index.ts';
-import type { Slot } from '../slots/index.ts';
-import { countSlots, currentLoad, dueBy, estimateOf, idleSlots, provingMs, type SlotPool, slotPools } from './load.ts';
-import { isBeingVerified } from './running-proofs.ts';
+import { provingMs } from './late-partitions.ts';
+import type { MeshSlot } from './mesh-slots.ts';
+import { allPools, closingBy, poolMs, type SlotPool } from './pools.ts';
 import type { LeasesContext } from './state.ts';
+import { incompleteWorks, isBeingProven } from './unproven.ts';
 
 /** A close that the pool cannot meet, with the number of proofs that it needs until then. */
 interface Overrun {
@@ -34,67 +34,56 @@ export function checkOverload(state: LeasesContext): boolean {
 	const partitions = recentPartitions(state);
 	const before = partitions.map(({ postponed }) => postponed);
 	for (const partition of partitions) postpone(partition, null);
-	const pools = slotPools(state, currentLoad(state));
+	const pools = allPools(state, partitions);
 	if (pools.filter((pool) => reportOverruns(state, pool)).length === 0) clearAlarm(state, 'infeasible', 'capacity');
 	let backlog = findBacklog(state, pools);
 	// Each round takes one miner out of the lowest tier.
 	while (backlog !== undefined) {
 		for (const partition of partitions) if (partition.item.miner === backlog.miner) postpone(partition, backlog.epochs);
-		backlog = findBacklog(state, slotPools(state, currentLoad(state)));
+		backlog = findBacklog(state, allPools(state, partitions));
 	}
 	return partitions.some(({ postponed }, i) => postponed !== before[i]);
 }
 
 /** Returns true if the pool has an overrun. */
 function reportOverruns(state: LeasesContext, pool: SlotPool): boolean {
-	// Running proofs need less than a full proof time, so leave them out.
-	const overruns = overrunsOf(state, pool, false);
+	// Running proofs need less than a full proof time, and more slots would not help a partition that lacks sectors.
+	const incomplete = incompleteWorks(state);
+	const waiting = pool.partitions.filter((other) => !isBeingProven(state, other) && !incomplete.has(other.item.id));
+	const overruns = overrunsOf(state, pool, waiting, (like, due) => poolMs(state, pool, like, due.length));
 	for (const { close, items, neededMs } of overruns) {
 		const leftMs = msUntil(state.clock, close - limits.marginEpochs, state.now, shortEpochMs(state.clock)) ?? 0;
-		raiseAlarm(state, 'infeasible', 'capacity', { close, items, slots: countSlots(pool.suppliers), neededMs, leftMs });
+		raiseAlarm(state, 'infeasible', 'capacity', { close, items, slots: pool.slots.length, neededMs, leftMs });
 	}
 	return overruns.length > 0;
 }
 
-function overrunsOf(state: LeasesContext, pool: SlotPool, countsStarted: boolean): readonly Overrun[] {
-	const { suppliers, demands } = pool;
-	const closes = [...new Set(demands.flatMap(({ byClose }) => byClose.keys()))].sort((a, b) => a - b);
-	let items = 0;
-	return closes.flatMap((close) => {
-		const due = demands.flatMap(({ byClose }) => byClose.get(close) ?? []);
-		for (const { partitions, started } of due) items += partitions.length - (countsStarted ? 0 : started);
-		if (items === 0) return [];
-		const types = new Set(due.flatMap(({ partitions }) => partitions.map(({ item }) => item.proofType)));
-		const timeFor = (type: PoStProofType): number =>
-			countsStarted
-				? remainingMs(state, pool, type, close)
-				: provingMs(idleSlots(state, type, suppliers, 'p95Ms'), items);
-		const neededMs = Math.max(...[...types].map(timeFor));
+/** `timeFor` gives the time for the partitions that are due by a close, if all were of the same type as `like`. */
+function overrunsOf(
+	state: LeasesContext,
+	pool: SlotPool,
+	waiting: readonly Partition[],
+	timeFor: (like: Partition, due: readonly Partition[]) => number,
+): readonly Overrun[] {
+	return [...Map.groupBy(pool.partitions, ({ item }) => item.close)].flatMap(([close, closing]) => {
+		const due = waiting.filter(({ item }) => item.close <= close);
+		if (due.length === 0) return [];
+		const byType = new Map(closing.map((partition) => [partition.item.proofType, partition]));
+		const neededMs = Math.max(...byType.values().map((like) => timeFor(like, due)));
 		const isLate = isWithin(state, close - limits.marginEpochs, neededMs - 1, shortEpochMs(state.clock));
-		return isLate === true ? { close, items, neededMs } : [];
+		return isLate === true ? { close, items: due.length, neededMs } : [];
 	});
 }
 
 /**
- * The time that the pool still needs for the partitions that are due by `close`. A running proof counts only with its
+ * The time that the pool still needs for the partitions that are due. A running proof counts only with its
  * remaining time. Counted whole, it would make a load that just fits look like a backlog, and the postponed miner would miss.
  */
-function remainingMs(state: LeasesContext, pool: SlotPool, proofType: PoStProofType, close: number): number {
-	const waiting = new Set(dueBy(pool.demands, close).filter((partition) => !isBeingVerified(state, partition)));
-	const busy: Slot[] = [];
-	const idle = pool.suppliers.map((supplier) => {
-		const { p95Ms } = estimateOf(state, proofType, supplier.own);
-		const running = supplier
-			.running()
-			.filter(({ partition }) => waiting.has(partition))
-			.slice(0, supplier.slots);
-		for (const { partition, elapsedMs } of running) {
-			waiting.delete(partition);
-			busy.push({ busyMs: Math.max(0, p95Ms - elapsedMs), proofMs: () => p95Ms });
-		}
-		return { ...supplier, slots: supplier.slots - running.length };
-	});
-	return provingMs([...busy, ...idleSlots(state, proofType, idle, 'p95Ms')], waiting.size);
+function remainingMs(state: LeasesContext, { slots }: SlotPool, like: Partition, due: readonly Partition[]): number {
+	const waiting = new Set(due);
+	const busy: MeshSlot[] = [];
+	for (const slot of slots) if (slot.running !== undefined && waiting.delete(slot.running.partition)) busy.push(slot);
+	return provingMs(state, slots, like, waiting.size, busy);
 }
 
 /**
@@ -102,14 +91,15 @@ function remainingMs(state: LeasesContext, pool: SlotPool, proofType: PoStProofT
  * overrun at another miner's close.
  */
 function findBacklog(state: LeasesContext, pools: readonly SlotPool[]): Backlog | undefined {
-	for (const pool of pools.filter(({ demands }) => demands.every(({ tier }) => tier === 0))) {
-		const waiting = pool.demands.flatMap(({ byClose }) => byClose.values().flatMap(({ partitions }) => partitions));
+	for (const pool of pools) {
+		const waiting = pool.partitions;
+		if (waiting.some((partition) => tierOf(state, partition) > 0)) continue;
 		// A miner whose proofs can all run at once delays the others by one proof at most.
-		const isLarge = ({ length }: readonly Partition[]): boolean => length > Math.max(1, countSlots(pool.suppliers));
+		const isLarge = ({ length }: readonly Partition[]): boolean => length > Math.max(1, pool.slots.length);
 		if (!isLarge(largestMiner(waiting))) continue;
-		const overruns = overrunsOf(state, pool, true);
+		const overruns = overrunsOf(state, pool, waiting, (like, due) => remainingMs(state, pool, like, due));
 		for (const overrun of overruns) {
-			const excess = largestMiner(waiting.filter(({ item }) => item.close <= overrun.close));
+			const excess = largestMiner(closingBy(pool, overrun.close));
 			const [first] = excess;
 			if (first === undefined || !isLarge(excess) || hadEnoughTime(state, pool, overrun, first)) continue;
 			const { miner, close } = first.item;
@@ -138,6 +128,5 @@ function hadEnoughTime(state: LeasesContext, pool: SlotPool, { close, items }: O
 	const proven = recentPartitions(state).filter(
 		(other) => (bestResult(state, other)?.storedEpoch ?? -Infinity) >= since,
 	);
-	const neededMs = provingMs(idleSlots(state, first.item.proofType, pool.suppliers, 'p95Ms'), items + proven.length);
-	return neededMs <= windowMs;
+	return poolMs(state, pool, first, items + proven.length) <= windowMs;
 }

@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { type Peer, selfHasRole } from '../membership/index.ts';
 import { hasExpiredTimer, isReached, SortedMap, type StatementOf } from '../runtime/index.ts';
-import { proofEstimate } from '../slots/index.ts';
+import { nodeProofMs } from '../slots/index.ts';
 import { claimOf, historyOf, type LeasesContext, type PeerLease, type Uses } from './state.ts';
 
 /** An idle peer that claims none of a miner's partitions for this long is assumed not to serve it. */
@@ -46,7 +46,7 @@ export function indexLeases(state: LeasesContext, id: NodeId, statement: Stateme
 }
 
 function notePeerRelease(
-	state: Uses<'peers' | 'partitions' | 'durations' | 'claims' | 'provers'>,
+	state: Uses<'peers' | 'partitions' | 'slots' | 'durations' | 'claims' | 'provers'>,
 	id: NodeId,
 	{ lease, heldAt, phaseAt }: PeerLease,
 ): void {
@@ -56,7 +56,7 @@ function notePeerRelease(
 	const claim = claimOf(state, partition);
 	claim.heldMs.set(id, state.now - heldAt);
 	historyOf(state, id).miners.set(item.miner, true);
-	const isLong = lease.phase === 'prove' && isReached(state, phaseAt + proofEstimate(state, item.proofType).p95Ms);
+	const isLong = lease.phase === 'prove' && isReached(state, phaseAt + nodeProofMs(state, partition));
 	if (isLong && !claim.slowProvers.includes(id)) claim.slowProvers = [...claim.slowProvers, id];
 }
 

@@ -4,24 +4,16 @@ import type { WorkId } from '../../domain/ids.ts';
 import { isRejected, type Partition, tierOf } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
-import {
-	halfProofMs,
-	isInTime,
-	isTooLate,
-	ownCapacity,
-	pastNoReturn,
-	proofEstimate,
-	slotEstimate,
-	timelySlots,
-} from '../slots/index.ts';
+import { isInTime, ownCapacity, pastNoReturn, slotProofMs, timelySlots } from '../slots/index.ts';
+import { fitsAfterBetterProofs, wouldBeSent } from './better-proofs.ts';
 import { activeJobs, competingJobs, hasPriority, roomFor } from './capacity.ts';
 import { allLeasesStalled } from './copies.ts';
 import { isSlow, liveLeases } from './expiry.ts';
 import { isQueued, ordinaryJobs, releaseJob } from './jobs.ts';
-import { isLatestStart, isTight, type Load } from './load.ts';
+import { isLatestStart, type Load } from './load.ts';
 import type { Job, LeasesContext, Uses } from './state.ts';
 
-/** One T95, in the unit of `pastNoReturn`. */
+/** One T, in the unit of `pastNoReturn`. */
 const ONE_PROOF_TENTHS = 10;
 
 interface Displacement {
@@ -74,16 +66,6 @@ export function releaseExpendable(state: LeasesContext, partition: Partition): v
 	if (expendable !== undefined) releaseJob(state, expendable.work, 'withdrawn', 'due-work-first');
 }
 
-/** Releases queued jobs that would only improve a result, if they are too late or unproven partitions need the time. */
-export function releaseImprovements(state: LeasesContext, load: Load): void {
-	for (const job of [...state.jobs.values()].filter(isQueued)) {
-		const partition = state.partitions.get(job.work);
-		if (partition === undefined || bestResult(state, partition) === null) continue;
-		if (isTooLate(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
-		else if (isTight(state, partition, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
-	}
-}
-
 /** Cancels the early proof with the least progress that keeps the partition from a slot. Returns true if there was one. */
 function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load): boolean {
 	if (state.jobs.get(partition.item.id)?.early === true) return false;
@@ -120,7 +102,8 @@ export function preempt(state: LeasesContext, partition: Partition, load: Load):
 		const mayCancel =
 			bestResult(state, partition) === null
 				? mayProveFirst(state, partition, other) && !shouldFinishFirst(state, partition, other, job.proveAt, slot)
-				: mayImproveFirst(state, partition, other, load, slot);
+				: wouldBeSent(state, partition, slotProofMs(state, partition, slot)) &&
+					fitsAfterBetterProofs(state, other, load);
 		if (mayCancel) later.push(job);
 	}
 	const [youngest] = later.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
@@ -142,20 +125,6 @@ function mayProveFirst(state: LeasesContext, partition: Partition, other: Partit
 	return tierOf(state, partition) < tierOf(state, other) || !pastNoReturn(state, other, 0);
 }
 
-/** True if the better proof would be in time, and `other` could begin again after it, by its own latest start. */
-function mayImproveFirst(
-	state: LeasesContext,
-	partition: Partition,
-	other: Partition,
-	load: Load,
-	slot: string,
-): boolean {
-	const { p95Ms, p99Ms } = slotEstimate(state, partition.item.proofType, slot);
-	// `isTight` uses the node's time. With a shorter one, the two partitions would keep displacing each other.
-	const delayMs = Math.max(p99Ms, proofEstimate(state, other.item.proofType).p99Ms);
-	return isInTime(state, partition, p95Ms) && !isLatestStart(state, other, load, undefined, delayMs);
-}
-
 /** True if the proof of `other` is at least half done and waiting for it does not make the partition late. */
 function shouldFinishFirst(
 	state: Uses<'peers' | 'slots' | 'durations'>,
@@ -164,10 +133,10 @@ function shouldFinishFirst(
 	proveAt: number | null,
 	slot: string,
 ): boolean {
-	const halfMs = halfProofMs(state, other, slot);
+	const halfMs = Math.floor(slotProofMs(state, other, slot) / 2);
 	if (proveAt === null || !isReached(state, proveAt + halfMs)) return false;
 	const leftMs = Math.max(0, proveAt + 2 * halfMs - state.now);
-	const ownMs = 2 * halfProofMs(state, partition, slot);
+	const ownMs = slotProofMs(state, partition, slot);
 	// Cancel nothing for a partition that is late either way.
 	return isInTime(state, partition, leftMs + ownMs) || !isInTime(state, partition, ownMs);
 }

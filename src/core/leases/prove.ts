@@ -17,7 +17,7 @@ import { noteCrash } from './quarantine.ts';
 import { claimOf, forgetShortfall, type Job, type LeasesContext, type Uses } from './state.ts';
 
 const PERMILLE = 1_000;
-/** A proof can still be restarted this many tenths of T95 after the point of no return. */
+/** A proof can still be restarted this many tenths of T after the point of no return. */
 const IN_TIME_TENTHS = 4;
 
 export function onProveProgress(state: Uses<'jobs'>, event: EventOf<'prove-progress'>): void {

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';
-import { slotEstimate } from '../slots/index.ts';
+import { publishedTimes, slotProofMs } from '../slots/index.ts';
 import { pickSlot } from './assign-slots.ts';
 import type { LiveLease } from './expiry.ts';
 import type { Load } from './load.ts';
@@ -28,10 +28,8 @@ export function queuedAt(
 	const running = record?.leases.filter(({ phase }) => phase === 'prove') ?? [];
 	const slot = pickSlot(state, partition, load);
 	if (failures + incomplete > 0 || running.length === 0 || slot === undefined) return null;
-	const { proofType } = partition.item;
-	const ownMs = slotEstimate(state, proofType, slot).p95Ms;
-	const reported = record?.estimates.filter((entry) => entry.proofType === proofType) ?? [];
-	const peerMs = reported.length === 0 ? ownMs : Math.min(...reported.map(({ p95Ms }) => p95Ms));
+	const ownMs = slotProofMs(state, partition, slot);
+	const [peerMs = ownMs] = publishedTimes(record?.estimates ?? [], partition.item.proofType);
 	const waitMs = (peerMs * (PERMILLE - Math.max(...running.map(({ permille }) => permille)))) / PERMILLE;
 	return ownMs + limits.gatherShareMs < waitMs + peerMs ? held.node : null;
 }

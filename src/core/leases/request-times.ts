@@ -4,10 +4,11 @@
  */
 
 import type { NodeId, WorkId } from '../../domain/ids.ts';
-import type { Partition } from '../deadlines/index.ts';
-import { endTimes, type MeshSlot, meshSlots, unprovenPartitions } from './late-partitions.ts';
-import { currentLoad, incompleteWorks } from './load.ts';
+import { type Partition, recentPartitions } from '../deadlines/index.ts';
+import { endTimes } from './late-partitions.ts';
+import { type MeshSlot, meshSlots } from './mesh-slots.ts';
 import type { LeasesContext } from './state.ts';
+import { incompleteWorks, unprovenPartitions } from './unproven.ts';
 
 /** A running proof as the requester has observed it. A prover's usual time does not show that it has just become slow. */
 export interface Pace {
@@ -23,7 +24,7 @@ export function requestsEndMs(state: LeasesContext, works: readonly WorkId[], pa
 	const wanted = new Set(works.flatMap((work) => state.partitions.get(work) ?? []).map(statementOf));
 	// A partition that waits for its sectors takes no slot.
 	const incomplete = incompleteWorks(state);
-	const queue = unprovenPartitions(state, currentLoad(state)).filter(
+	const queue = unprovenPartitions(state, recentPartitions(state)).filter(
 		(partition) => wanted.has(statementOf(partition)) || !incomplete.has(partition.item.id),
 	);
 	// In standby mode the mesh's own proof also answers the request, so the two count once.
@@ -44,19 +45,16 @@ function statementOf({ item }: Partition): string {
 function pacedSlots(state: LeasesContext, paces: readonly Pace[]): readonly MeshSlot[] {
 	const slots = new Set(meshSlots(state, 'hopeful'));
 	for (const { holder, work, permille, paceMs } of paces) {
-		const proofType = state.partitions.get(work)?.item.proofType;
-		if (paceMs === undefined || proofType === undefined) continue;
-		const usual = slots.values().find((slot) => slot.holder === holder && slot.running?.work === work);
+		const partition = state.partitions.get(work);
+		if (paceMs === undefined || partition === undefined) continue;
+		const usual = slots.values().find((slot) => slot.holder === holder && slot.running?.partition === partition);
 		if (usual !== undefined) slots.delete(usual);
-		const proofMs = (partition: Partition): number | null => {
-			const usualMs = usual === undefined ? paceMs : usual.proofMs(partition);
-			return usualMs !== null && partition.item.proofType === proofType ? paceMs : usualMs;
-		};
 		slots.add({
 			holder,
-			count: 1,
-			proofMs,
-			running: { work, leftMs: Math.ceil((paceMs * (1_000 - permille)) / 1_000) },
+			accepts: (other) => usual?.accepts(other) ?? true,
+			proofMs: (other) =>
+				usual === undefined || other.item.proofType === partition.item.proofType ? paceMs : usual.proofMs(other),
+			running: { partition, elapsedMs: Math.floor((paceMs * permille) / 1_000) },
 		});
 	}
 	return [...slots];

@@ -10,14 +10,15 @@ import { clearAlarm, isReached, longEpochMs, setTimer } from '../runtime/index.t
 import {
 	eligibleReserves,
 	eligibleSlots,
+	evenChanceMs,
 	hasFailedLast,
 	hasFailedRetry,
 	isInTime,
 	isTimed,
-	measuredIn,
+	measuredMs,
+	nodeProofMs,
 	pastNoReturn,
-	proofEstimate,
-	slotEstimate,
+	slotProofMs,
 } from '../slots/index.ts';
 import { hasIdleSlot } from './capacity.ts';
 import { acquireLease } from './claim.ts';
@@ -25,9 +26,11 @@ import { ownLease } from './conflicts.ts';
 import { mayTakeInReserve } from './eligibility.ts';
 import { isOnPace } from './expiry.ts';
 import { HUNG, releaseJob } from './jobs.ts';
-import { isStalled, latePartitions, type PartitionEnd, uncoveredPartitions } from './late-partitions.ts';
-import { type Load, needsProof } from './load.ts';
+import { latePartitions, type PartitionEnd } from './late-partitions.ts';
+import type { Load } from './load.ts';
+import { isSlotStalled } from './running-proofs.ts';
 import type { Job, LeasesContext } from './state.ts';
+import { needsProof, uncoveredPartitions } from './unproven.ts';
 
 /** An idle reserve slot compares the unproven partitions with the other slots this often. */
 const RESERVE_CHECK_MS = 1_000;
@@ -56,7 +59,7 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 }
 
 function takeLatePartition(state: LeasesContext, idle: readonly string[], load: Load): boolean {
-	const partitions = uncoveredPartitions(state, load);
+	const partitions = uncoveredPartitions(state, load.partitions);
 	const inDoubt = latePartitions(state, partitions, 'wary');
 	const shortAt = inDoubt.length === 0 ? null : (state.reserve.shortAt ?? state.now);
 	state.reserve.shortAt = shortAt;
@@ -68,7 +71,7 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 		if (partition === undefined || !isReached(state, shortAt + waitMs(state, partition))) continue;
 		const { id } = partition.item;
 		const job = state.jobs.get(id);
-		if (job?.slot != null && isStalled(state, job.slot)) releaseJob(state, id, 'failed', HUNG);
+		if (job?.slot != null && isSlotStalled(state, job.slot)) releaseJob(state, id, 'failed', HUNG);
 		else if (job !== undefined) releaseJob(state, id, 'withdrawn', 'moved-to-reserve');
 		acquireLease(state, partition, true, null, { slot, reason: certain ? 'slots-short' : 'slots-in-doubt' });
 		state.reserve.taken.set(slot, id);
@@ -89,8 +92,8 @@ function pastPatience(
 	const leadMs = RESERVE_LEAD_EPOCHS * longEpochMs(state.clock);
 	return late.filter(({ partition }, before) => {
 		const { proofType } = partition.item;
-		if (isReached(state, sinceMs + RESERVE_DOUBT_PROOFS * proofEstimate(state, proofType).p95Ms)) return true;
-		const proofMs = measuredIn(state, proofType, slot)?.p99Ms;
+		if (isReached(state, sinceMs + RESERVE_DOUBT_PROOFS * nodeProofMs(state, partition))) return true;
+		const proofMs = measuredMs(state, proofType, slot);
 		// An untimed slot has no known time to spare.
 		if (proofMs === undefined) return true;
 		const leftMs = timeLeftMs(state, partition);
@@ -107,7 +110,9 @@ function choose(state: LeasesContext, slot: string, late: readonly PartitionEnd[
 	const possible = late.filter(({ partition, endMs }) => {
 		if (!eligibleReserves(state, partition).includes(slot)) return false;
 		// With no other slot at all, an even chance is worth the attempt.
-		const proofMs = measuredIn(state, partition.item.proofType, slot)?.[endMs === Infinity ? 'p50Ms' : 'p95Ms'] ?? 0;
+		const { proofType } = partition.item;
+		const proofMs =
+			(endMs === Infinity ? evenChanceMs(state, proofType, slot) : measuredMs(state, proofType, slot)) ?? 0;
 		if (!mayReplaceJob(state, partition, slot)) return false;
 		return proofMs < endMs && isInTime(state, partition, proofMs) && mayTakeInReserve(state, partition, load);
 	});
@@ -118,7 +123,7 @@ function choose(state: LeasesContext, slot: string, late: readonly PartitionEnd[
 function mayReplaceJob(state: LeasesContext, partition: Partition, reserve: string): boolean {
 	const slot = state.jobs.get(partition.item.id)?.slot;
 	if (slot === undefined || (isTimed(state, partition, reserve) && !hasFailedLast(state, reserve))) return true;
-	return slot !== null && (hasFailedRetry(state, slot) || isStalled(state, slot));
+	return slot !== null && (hasFailedRetry(state, slot) || isSlotStalled(state, slot));
 }
 
 /** Provers start in rank order, so that the reserve slots of two nodes do not both cover one missing proof. */
@@ -136,11 +141,11 @@ function shouldGiveBack(state: LeasesContext, job: Job): boolean {
 	const partition = state.partitions.get(job.work);
 	if (partition === undefined || job.phase === 'verify' || !hasIdleSlot(state)) return false;
 	return eligibleSlots(state, partition).some((slot) => {
-		const { p95Ms } = slotEstimate(state, partition.item.proofType, slot);
+		const proofMs = slotProofMs(state, partition, slot);
 		if (state.slots.busy.has(slot) || hasFailedLast(state, slot)) return false;
-		const isSilent = state.now - job.progressAt > p95Ms;
+		const isSilent = state.now - job.progressAt > proofMs;
 		const isBehind = job.phase !== 'prove' || isSilent || !isOnPace(state, partition, ownLease(state, job.work));
-		return isBehind && pastNoReturn(state, partition, 0, { p95Ms }) && isInTime(state, partition, p95Ms);
+		return isBehind && pastNoReturn(state, partition, 0, proofMs) && isInTime(state, partition, proofMs);
 	});
 }
 

@@ -3,7 +3,9 @@
 import { isReserveLease } from '../../codec/mesh/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import type { Partition } from '../deadlines/index.ts';
-import { isSlow, liveLeases } from './expiry.ts';
+import { slotProofMs } from '../slots/index.ts';
+import { ownLease } from './conflicts.ts';
+import { isOnPace, isSlowProof } from './expiry.ts';
 import type { LeasesContext, Uses } from './state.ts';
 
 export interface RunningProof {
@@ -28,8 +30,13 @@ export function runningOn(state: Uses<'peers' | 'partitions' | 'peerLeases'>, pe
 	});
 }
 
-/** True if the proof has left its slot, and its prover is verifying it. It needs no further time in a slot. */
-export function isBeingVerified(state: LeasesContext, partition: Partition): boolean {
-	if (state.jobs.get(partition.item.id)?.phase === 'verify') return true;
-	return liveLeases(state, partition).some((held) => held.lease.phase === 'verify' && !isSlow(state, partition, held));
+/** True if the slot's proof is slow, unless it still progresses at a rate that ends it in time. */
+export function isSlotStalled(state: LeasesContext, slot: string): boolean {
+	return runningIn(state, slot).some(({ partition, elapsedMs }) => {
+		const { id } = partition.item;
+		const proofMs = slotProofMs(state, partition, slot);
+		if (!isSlowProof(elapsedMs, proofMs)) return false;
+		const silentMs = state.now - (state.jobs.get(id)?.progressAt ?? state.now);
+		return silentMs > proofMs || !isOnPace(state, partition, ownLease(state, id));
+	});
 }

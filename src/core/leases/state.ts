@@ -30,7 +30,7 @@ export interface Claim {
 	lastHolder: NodeId | null;
 	/** How long each peer held leases that it released. Claiming again does not reset that time. */
 	readonly heldMs: SortedMap<NodeId, number>;
-	/** Peers that gave up after proving for longer than T95. The partition may be slow everywhere. */
+	/** Peers that gave up after proving for longer than T. The partition may be slow everywhere. */
 	slowProvers: readonly NodeId[];
 	/** Failed local attempts. The partition is left to peers until `retryAt`. */
 	failures: number;

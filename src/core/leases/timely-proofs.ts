@@ -1,14 +1,14 @@
 /** Finds the proofs that do not exist yet, but need no operator. They hold back a page, so every doubt counts against them. */
 
 import type { WorkId } from '../../domain/ids.ts';
-import type { Partition } from '../deadlines/index.ts';
-import { latePartitions, unprovenPartitions } from './late-partitions.ts';
-import { currentLoad, incompleteWorks, isBeingProven } from './load.ts';
+import { type Partition, recentPartitions } from '../deadlines/index.ts';
+import { latePartitions } from './late-partitions.ts';
 import type { LeasesContext } from './state.ts';
+import { incompleteWorks, isBeingProven, unprovenPartitions } from './unproven.ts';
 
 /** The partitions that close by `lastClose`, and that healthy slots will prove before the safety margin. */
 export function timelyProofs(state: LeasesContext, lastClose: number): readonly WorkId[] {
-	const queue = unprovenPartitions(state, currentLoad(state));
+	const queue = unprovenPartitions(state, recentPartitions(state));
 	const closing = queue.filter(({ item }) => item.kind === 'post' && item.close <= lastClose);
 	const running = closing.filter((partition) => isBeingProven(state, partition));
 	if (running.length === 0) return [];

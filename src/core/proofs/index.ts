@@ -31,6 +31,7 @@ export {
 	hasUnbackedSkip,
 	holdOf,
 	isDoubtful,
+	longestHold,
 	noteImproving,
 	reviewSkips,
 } from './skips.ts';

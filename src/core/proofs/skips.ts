@@ -111,6 +111,12 @@ export function holdOf(
 	return hold('doubtful-skips', resultsOf(state, partition).improving ? IMPROVING_EPOCHS : limits.marginEpochs);
 }
 
+/** The epoch until which `holdOf` waits for a better proof that is running. */
+export function longestHold(state: HoldContext, partition: Partition): number {
+	const isBrief = awaitsOnlyArrivals(state, partition, awaitedSkips(state, partition));
+	return partition.item.close - (isBrief ? limits.doubtfulEpochs : IMPROVING_EPOCHS);
+}
+
 export function noteImproving(state: Uses<'results'>, partition: Partition, improving: boolean): void {
 	resultsOf(state, partition).improving = improving;
 }

@@ -1,26 +1,25 @@
 /** This node's proving slots, and how long proofs take. */
 
 export {
-	halfProofMs,
+	evenChanceMs,
 	isTimed,
 	learnDuration,
-	measuredIn,
+	measuredMs,
+	nodeProofMs,
 	onMeasured,
 	onSlotTime,
 	ownEstimates,
-	percentile,
-	proofEstimate,
 	raiseSlotEstimate,
 	resetDurations,
-	slotEstimate,
-	speedRank,
+	slotProofMs,
 	supportsProofType,
-	watchdogEstimate,
+	watchdogMs,
 } from './estimates.ts';
 export { eligibleReserves, eligibleSlots, filterOf, generality, whyFiltered } from './filters.ts';
 export { type Demand, type Fit, fitProofs, type Slot } from './fit.ts';
+export { estimateOf, percentile, planningMs, publishedTimes } from './planning-time.ts';
 export { slotReaders } from './restore.ts';
-export { createSlotsState, type Estimate, isReserve, type SlotsState } from './state.ts';
+export { createSlotsState, isReserve, type SlotsState } from './state.ts';
 export {
 	drainSlots,
 	freeSlot,
@@ -34,4 +33,4 @@ export {
 	onSlots,
 	ownCapacity,
 } from './status.ts';
-export { endsInTime, isInTime, isTooLate, pastNoReturn, spareMs, timelySlots } from './time-budget.ts';
+export { isInTime, isTooLate, pastNoReturn, spareMs, timelySlots } from './time-budget.ts';

@@ -9,12 +9,10 @@ import type { MembershipState } from '../membership/index.ts';
 import { type Runtime, SortedMap } from '../runtime/index.ts';
 import type { SectorsState } from '../sectors/index.ts';
 
-export type Estimate = Pick<ProofEstimate, 'p95Ms' | 'p99Ms'>;
-
-/** Durations of local proofs in milliseconds, oldest first, and their percentiles. */
+/** The times of this node's proofs in any ordinary slot, oldest first. They stand in while no slot is timed. */
 export interface Durations {
 	readonly known: readonly number[];
-	readonly estimate: Estimate;
+	readonly estimate: ProofEstimate;
 }
 
 export interface Slots {

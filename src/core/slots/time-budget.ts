@@ -1,14 +1,14 @@
 /**
- * Compares proof time estimates with the time left. The point of no return is the last safe moment to start a proof:
- * close - margin - 1.6 x T95.
+ * Compares the planning time T with the time left. The point of no return is the last safe moment to start a proof:
+ * close - margin - 1.6 x T.
  */
 
 import { limits } from '../../domain/limits.ts';
 import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
-import { measuredIn, proofEstimate, slotEstimate } from './estimates.ts';
+import { measuredMs, nodeProofMs } from './estimates.ts';
 import { eligibleSlots } from './filters.ts';
-import type { Estimate, Uses } from './state.ts';
+import type { Uses } from './state.ts';
 
 /** A single proof may have been slow for a passing reason. */
 const MIN_SAMPLES = 3;
@@ -22,28 +22,28 @@ export function isTooLate(state: Uses<'durations'>, partition: Partition): boole
 	return closesWithin(state, partition, Math.min(...known));
 }
 
-/** True from `tenths` / 10 x T95 after the point of no return. */
+/** True from `tenths` / 10 x T after the point of no return. */
 export function pastNoReturn(
-	state: Uses<'peers' | 'durations'>,
+	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,
 	tenths: number,
-	{ p95Ms }: Pick<Estimate, 'p95Ms'> = proofEstimate(state, partition.item.proofType),
+	proofMs: number = nodeProofMs(state, partition),
 ): boolean {
-	const ms = noReturnMs(p95Ms, tenths);
+	const ms = noReturnMs(proofMs, tenths);
 	return isWithin(state, partition.item.close - limits.marginEpochs, ms, shortEpochMs(state.clock)) ?? false;
 }
 
 /** Milliseconds until the point of no return. Zero after it, or while no epoch is known. */
 export function spareMs(
-	state: Uses<'peers' | 'durations'>,
+	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,
-	{ p95Ms }: Pick<Estimate, 'p95Ms'> = proofEstimate(state, partition.item.proofType),
+	proofMs: number = nodeProofMs(state, partition),
 ): number {
-	return Math.max(0, timeLeftMs(state, partition) - noReturnMs(p95Ms, 0));
+	return Math.max(0, timeLeftMs(state, partition) - noReturnMs(proofMs, 0));
 }
 
-function noReturnMs(p95Ms: number, tenths: number): number {
-	return Math.floor((p95Ms * (16 - tenths)) / 10);
+function noReturnMs(proofMs: number, tenths: number): number {
+	return Math.floor((proofMs * (16 - tenths)) / 10);
 }
 
 /**
@@ -51,20 +51,17 @@ function noReturnMs(p95Ms: number, tenths: number): number {
  * the GPU next to it. A slot that is nearly as fast counts too, because it ends sooner than a wait for the faster one.
  */
 export function timelySlots(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots' | 'peers' | 'durations'>,
+	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
 	partition: Partition,
 ): readonly string[] {
 	const eligible = eligibleSlots(state, partition);
-	const timely = eligible.filter((name) => endsInTime(state, partition, name));
+	// An untimed slot counts as fast enough.
+	const proofMs = (name: string): number => measuredMs(state, partition.item.proofType, name) ?? 0;
+	const timely = eligible.filter((name) => isInTime(state, partition, proofMs(name)));
 	if (timely.length === 0) return eligible;
-	const proofMs = (name: string): number => slotEstimate(state, partition.item.proofType, name).p95Ms;
 	const queuedMs = QUEUED_PROOFS * Math.min(...timely.map(proofMs));
 	const beatsWaiting = (ms: number): boolean => ms < queuedMs && !closesWithin(state, partition, ms);
 	return eligible.filter((name) => timely.includes(name) || beatsWaiting(proofMs(name)));
-}
-
-export function endsInTime(state: Uses<'slots'>, partition: Partition, slot: string): boolean {
-	return isInTime(state, partition, measuredIn(state, partition.item.proofType, slot)?.p95Ms ?? 0);
 }
 
 /** True if a proof that takes `ms` leaves enough epochs for its message to land. */

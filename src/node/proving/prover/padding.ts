@@ -19,7 +19,7 @@ export interface PaddingPlan {
 export function planPadding(times: ProofTimes, slot: string, { proofType, sectors }: PostStatement): PaddingPlan {
 	const mergePadding = times.isOwn(slot, proofType);
 	const isShortened = mergePadding && sectors.length < NEARLY_FULL * proofShape(proofType).partitionSectors;
-	const usualMs = times.whole(slot, proofType)?.p95Ms ?? 0;
+	const usualMs = times.planningMs(slot, proofType) ?? 0;
 	// A shortened proof that is slower than usual shows that the slot has become slower.
 	return { mergePadding, isRepresentative: ({ ms, engine }) => !isShortened || engine !== 'own' || ms > usualMs };
 }

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import type { ProofEstimate } from '../../../codec/mesh/record.ts';
+import { estimateOf, planningMs } from '../../../core/reader.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -127,8 +128,13 @@ export class ProofTimes {
 	}
 
 	#notify({ slot, proofType, device, whole }: Samples): void {
-		const { p50Ms, p95Ms, p99Ms } = spreadOf(whole);
-		this.#listener?.(slot, { proofType, device: device.slice(0, limits.deviceChars), p50Ms, p95Ms, p99Ms });
+		this.#listener?.(slot, estimateOf(proofType, device.slice(0, limits.deviceChars), whole));
+	}
+
+	/** The time that the core plans with. Undefined before the first proof of this slot and type. */
+	planningMs(slot: string, proofType: PoStProofType): number | undefined {
+		const known = this.#known.get(keyOf(slot, proofType));
+		return known && planningMs(known.whole);
 	}
 
 	/** Undefined before the first proof of this slot and type. */

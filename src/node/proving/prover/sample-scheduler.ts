@@ -205,7 +205,7 @@ export class SampleScheduler {
 	/** Cancelling a sample restarts its worker, which then has to load the parameters again. */
 	#isChallengeNear({ supervisor, proofType, accepts }: Target): boolean {
 		const { core, proofTimes } = this.#ports;
-		const endEpoch = core.epoch() + (proofTimes.whole(supervisor.name, proofType)?.p95Ms ?? 0) / core.shortEpochMs();
+		const endEpoch = core.epoch() + (proofTimes.planningMs(supervisor.name, proofType) ?? 0) / core.shortEpochMs();
 		return (this.#miners?.() ?? [])
 			.filter((miner) => accepts(actorId(miner.minerId)) && sectorSizeOf(miner.proofType) === sectorSizeOf(proofType))
 			.flatMap(({ deadlines }) => deadlines)

@@ -190,7 +190,7 @@ export class SlotSupervisor {
 			known: (engine) => proofTimes.bounds(slot.name, proofType, engine),
 			wholeMs: usualMs,
 			// A phase that the built-in prover lacks belongs to rust-fil-proofs, which is many times slower.
-			otherPhaseMs: proofTimes.isOwn(slot.name, proofType) ? undefined : proofTimes.whole(slot.name, proofType)?.p95Ms,
+			otherPhaseMs: proofTimes.isOwn(slot.name, proofType) ? undefined : proofTimes.planningMs(slot.name, proofType),
 			attempts,
 			activity: () => slot.activity,
 			hung: (phase) => {
@@ -248,7 +248,7 @@ export class SlotSupervisor {
 	/** Infinity if nothing says how long this proof should take. */
 	#usualMs(run: Run): number {
 		if (run.job.isTrial === true || this.#mayWait(run)) return Infinity;
-		const timedMs = (slot: string): number => this.#ports.proofTimes.whole(slot, run.proofType)?.p95Ms ?? 0;
+		const timedMs = (slot: string): number => this.#ports.proofTimes.planningMs(slot, run.proofType) ?? 0;
 		const { proofMs = 0 } = this.#record(run.proofType).health;
 		// The plan relies on the timings, which a slow sample does not change. So a partition is compared with those.
 		const lastMs = run.purpose.kind === 'partition' ? 0 : proofMs;

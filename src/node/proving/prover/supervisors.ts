@@ -51,7 +51,7 @@ export class Supervisors {
 			new SlotSupervisor(slot, traitsOf(ports.config, slot.name, cpu), {
 				...ports,
 				verifier,
-				restore: (type) => restored(stored.get(keyOf(slot.name, type)), ports.proofTimes.whole(slot.name, type)?.p95Ms),
+				restore: (type) => restored(stored.get(keyOf(slot.name, type)), ports.proofTimes.planningMs(slot.name, type)),
 				changed: (type, health) => this.#report(slot.name, type, health),
 			});
 		this.window = slots.filter(({ spareOf }) => spareOf === undefined).map(supervise);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { Effect } from '../../../../src/core/api.ts';
 import { currentLoad } from '../../../../src/core/leases/index.ts';
 import { isLatestStart, neededMs } from '../../../../src/core/leases/load.ts';
+import { estimateOf } from '../../../../src/core/slots/index.ts';
 import { type ActorId, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { WorkItem } from '../../../../src/domain/work.ts';
@@ -147,5 +148,18 @@ test("infeasible is raised when a miner's own slots are overloaded", () => {
 		const [alarm] = alarms.filter(({ code }) => code === 'infeasible');
 		assert.equal(alarm !== undefined, raised, `${leftMs} ms left`);
 		if (raised) assert.deepEqual([alarm?.facts['items'], alarm?.facts['slots']], [24, 8]);
+	}
+});
+
+test("a peer's slots count with the times that it publishes", () => {
+	for (const [times, expected] of [
+		[[0.25], 0.75],
+		[[10], 6],
+		[[0.5, 10], 2],
+	] as const) {
+		const bench = meshOf({ self: { slots: 1, miners: [] }, p: { slots: 2, miners: [] } });
+		bench.timeSlot('slot0', PROOF_MS);
+		bench.beacon('p', [], { estimates: times.map((time, i) => estimateOf(10, `gpu${i}`, [time * PROOF_MS])) });
+		assert.equal(rounds(bench, due(bench, 6)), expected);
 	}
 });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createState, step } from '../../../../src/core/poster.ts';
-import { ownEstimates, proofEstimate } from '../../../../src/core/slots/index.ts';
+import { nodeProofMs, ownEstimates, planningMs } from '../../../../src/core/slots/index.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SimNode } from '../../../sim/node.ts';
 import { drawPlan } from '../../../sim/plan.ts';
 import { World } from '../../../sim/world.ts';
-import { ClaimBench } from '../../../support/claim-bench.ts';
+import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 
 test('the latest durations of each proof type survive a restart', () => {
 	const [{ config }] = new World(drawPlan({ seed: 1, nodes: 1, kind: 'short', classes: [] })).nodes as [SimNode];
@@ -24,7 +24,7 @@ test('the latest durations of each proof type survive a restart', () => {
 	assert.deepEqual(
 		ownEstimates(restarted).map(({ proofType, p99Ms }) => [proofType, p99Ms]),
 		[
-			[10, limits.durations + 3],
+			[10, limits.durations + 2],
 			[13, 90_000],
 		],
 	);
@@ -32,13 +32,15 @@ test('the latest durations of each proof type survive a restart', () => {
 
 test("without local timings, a node uses the median of its peers' estimates", () => {
 	const bench = new ClaimBench({ others: 5 });
+	bench.announce(itemOf(0));
+	const partition = bench.state.partitions.get(itemOf(0).id);
 	for (const [i, ms] of [0, 0, 60_000, 70_000, 80_000].entries()) {
 		const estimates = [{ proofType: 10, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms }];
 		bench.beacon(bench.others[i] ?? '', [], { estimates });
 	}
-	assert.equal(proofEstimate(bench.state, 10).p99Ms, 60_000);
+	assert.equal(nodeProofMs(bench.state, partition), 60_000);
 	bench.give({ type: 'measured', proofType: 10, sectors: 4, ms: 90_000 });
-	assert.equal(proofEstimate(bench.state, 10).p99Ms, 90_000);
+	assert.equal(nodeProofMs(bench.state, partition), 90_000);
 });
 
 test('estimates are published by proof type and device, using the slowest of identical devices', () => {
@@ -55,4 +57,21 @@ test('estimates are published by proof type and device, using the slowest of ide
 		[10, 'cpu', 900],
 		[11, '', 50],
 	]);
+});
+
+test('one outlier does not move the planning time, and two slow proofs in a row do', () => {
+	for (const length of [1, 2, 5, 19, limits.durations - 3]) {
+		const after = (...latest: number[]): number => planningMs([...Array(length).fill(10), ...latest]);
+		assert.deepEqual([after(20), after(20, 10), after(3), after(20, 19)], [10, 10, 10, 19], `after ${length} proofs`);
+	}
+	assert.equal(planningMs([20, 10, 10]), 10, 'a slow first proof');
+});
+
+test('the time of a slot that has left service is not published beside that of a working one', () => {
+	const bench = new ClaimBench();
+	const devices = () => ownEstimates(bench.state).map(({ device }) => device);
+	bench.timeSlot('removed', 900);
+	assert.deepEqual(devices(), ['removed']);
+	bench.timeSlot('slot0', 100);
+	assert.deepEqual(devices(), ['slot0']);
 });

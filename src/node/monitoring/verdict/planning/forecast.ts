@@ -106,11 +106,13 @@ export class Forecast {
 		const margin = close - limits.marginEpochs;
 		// Work that does not fit at all gains nothing from a part that is back before its start.
 		const start = challenge + this.pathOf(miner).requestEpochs();
+		const isAttached = this.pathOf(miner).requesters().length > 0;
 		switch (step) {
 			case 'sending':
 				return margin;
 			case 'proving':
-				return Math.max(start, Math.min(margin, this.mesh.latestStart(window, 'unproven')));
+				// A proof with skips answers no request, so it is made again.
+				return Math.max(start, Math.min(margin, this.mesh.latestStart(window, isAttached ? 'incomplete' : 'unproven')));
 			case 'slots':
 				return Math.max(start, this.mesh.latestStart(window, 'late'));
 			case 'reading':
@@ -118,9 +120,7 @@ export class Forecast {
 			case 'early-reading':
 				return Math.max(start, this.#latestRead(window, open));
 			case 'software':
-				return this.pathOf(miner).requesters().length > 0
-					? this.#latestStart(window, 'proving')
-					: this.software.latestStart(window);
+				return isAttached ? this.#latestStart(window, 'proving') : this.software.latestStart(window);
 			case 'start':
 				return this.software.start(window);
 		}

@@ -1,4 +1,5 @@
 /** Lists the mesh's proving slots with their measured times, from what the members publish. */
+import { publishedTimes } from '../../../../core/reader.ts';
 import type { Member } from '../../observations/members/members.ts';
 import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
@@ -13,7 +14,7 @@ export interface ListedSlot {
 	readonly isOutOfService: boolean;
 	/** How long its current proof has run, or 0. */
 	readonly elapsedMs: number;
-	/** The p95 proof time. */
+	/** The planning time that its prover publishes. */
 	readonly timeOf: (proofType: number) => number | 'untimed' | null;
 }
 
@@ -60,19 +61,14 @@ function ordinarySlots(member: Member): readonly ListedSlot[] {
 		isReserve: false,
 		isOutOfService,
 		elapsedMs: running[index] ?? 0,
-		timeOf: memoize((proofType) => {
-			const timed = record?.estimates.filter((estimate) => estimate.proofType === proofType) ?? [];
-			if (timed.length === 0) return 'untimed';
-			const own = timed.find((estimate) => estimate.device === device);
-			return Math.max(1, ...(own === undefined ? timed : [own]).map(({ p95Ms }) => p95Ms));
-		}),
+		timeOf: memoize((proofType) => publishedTimes(record?.estimates ?? [], proofType, device).at(-1) ?? 'untimed'),
 	}));
 }
 
 /** How long each of the member's proofs has run. One that has exceeded its usual time may hang, and does not count. */
 function runningProofsMs({ record }: Member): readonly number[] {
 	if (record === null) return [];
-	const usualMs = Math.min(...record.estimates.map(({ p95Ms }) => p95Ms));
+	const usualMs = Math.min(...record.estimates.flatMap(({ proofType }) => publishedTimes(record.estimates, proofType)));
 	return record.leases
 		.filter(({ phase, backup }) => phase === 'prove' && !backup)
 		.map(({ workSeconds }) => workSeconds * 1000)

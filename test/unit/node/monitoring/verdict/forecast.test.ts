@@ -149,3 +149,11 @@ test('a change warns of the deadlines that it puts at risk, also beside sectors 
 	assert.deepEqual(await warnings(slow, { modes: { f01000: 'standby' } }), []);
 	assert.match(String(await warnings(slow, { modes: { f01000: 'active' } })), /too slow/);
 });
+
+test('attached software must be back in time for the proofs that the mesh has made only with skips', async () => {
+	const adapters = [{ caller: 'damocles', name: 'manager', miners: null, window: true, lastRequestWallMs: null }];
+	const base = situationOf([everyDeadline(1000)], [prover('a', 10)], 30);
+	const proofsMade = (_miner, _close, filter) => (filter?.withoutSkips ? 0 : 1);
+	const situation = { ...beside('damocles', base, { mode: 'shadow', adapters }), proofsMade };
+	assert.deepEqual(await windowOf(situation, { software: 'all' }), [30, 50]);
+});
