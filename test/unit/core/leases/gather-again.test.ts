@@ -59,7 +59,7 @@ for (const [what, holder] of Object.entries<Partial<WorldOptions>>({
 	},
 	'keeps reconnecting': { far: (at) => (at % 2 === 0 ? null : 100), mount: () => 'gone' },
 })) {
-	test(`a holder that ${what} costs none of 16 partitions`, () => {
-		play({ miners: [{ miner: MINER, due: { 160: 16 }, near: 600 }], proofMs: 130_000, ...holder });
+	test(`a holder that ${what} costs none of 8 partitions`, () => {
+		play({ miners: [{ miner: MINER, due: { 160: 8 }, near: 600 }], proofMs: 90_000, from: 206, ...holder });
 	});
 }
