@@ -12,7 +12,8 @@ export function sweep<Case>(sampleSize: number, cases: readonly Case[]): readonl
 	return IS_GATE ? cases.slice(sampleSize) : cases.slice(0, sampleSize);
 }
 
-export const SWEPT = { only: IS_GATE };
+/** Where files share a process, Node silently drops a test that has `only: false`. */
+export const SWEPT = IS_GATE ? { only: true } : {};
 
 /** The options of a long test whose file keeps other tests of its subject. `npm test` reports it as skipped. */
 export const LONG = IS_GATE ? { only: true } : { skip: 'runs in the gate' };

@@ -159,6 +159,7 @@ test('the tests and the gate divide the cases of a file between them', (t) => {
 		return spawnSync('sh', ['-c', line], { cwd: REPOSITORY, encoding: 'utf8' }).stdout.match(/(?<=ran )\w+/g);
 	};
 	assert.deepEqual(ran(TESTS.e2e), ['plain', 'first']);
+	assert.deepEqual(ran(TESTS.sim), ['plain', 'first']);
 	assert.deepEqual(ran(HARNESSES.releases), ['long', 'second']);
 	assert.deepEqual(ran(HARNESSES.sweeps), ['long', 'second']);
 });
