@@ -72,7 +72,12 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		usual: { minutes: 3, args: '--seed SEED' },
 		long: { minutes: 15 },
 	},
-	'ordinary-day': { stage: 'nodes', ...tests('test/long/ordinary-day.check.ts'), usual: { minutes: 7 } },
+	'ordinary-month': {
+		stage: 'nodes',
+		...tests('test/long/ordinary-month.check.ts'),
+		usual: { minutes: 5, args: '--test-name-pattern=needless' },
+		long: { minutes: 12 },
+	},
 	'bad-week': { stage: 'nodes', command: 'node test/long/bad-week.ts', usual: { minutes: 7 } },
 	sweeps: { stage: 'nodes', ...restOf(simulations(['test/sim/**/*.test.ts'])), long: { minutes: 27 } },
 
