@@ -189,7 +189,8 @@ function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]):
 	const codes: Code[] = [];
 	if (stopped.length > 0 || skipsSectors) codes.push('miner-software-down');
 	if (stopped.some((miner) => pathOf(miner).attached().length > 0)) codes.push('adapter-disconnected');
-	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost');
+	// A full node returns with its old head, and lags until it has synced.
+	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost', 'chain-stalled');
 	return codes;
 }
 
