@@ -222,3 +222,21 @@ test('a mesh that is slower than the program does not claim to cover its skips',
 	await landed(world, 2);
 	assert.deepEqual(world.chain.faults(1000), [2, 4]);
 });
+
+test('standby sends first after a PoSt worker without an address was down at the challenge', LONG, async () => {
+	using world = await start('standby', {
+		machines: [{ ...ONE, hasProxy: true }, TWO],
+		softwareMachines: [
+			{ name: 'store', stores: ['/b', '/c'] },
+			{ name: 'gpu', proves: 'window', hasNoLocalStorage: true },
+		],
+		epochMs: 30_000,
+		proveMs: 4 * 30_000,
+	});
+	const worker = world.callers[0].part('gpu');
+	worker.kill();
+	await world.runTo(epochsOf(1).challenge + 4);
+	worker.start();
+	await landed(world, 1);
+	assert.deepEqual(world.chain.faults(1000), []);
+});

@@ -51,6 +51,8 @@ export class Doubts {
 
 	/** By miner: the last epoch in which the probes found that its software can send no proof. */
 	readonly #outageEpochs = new Map<ActorId, number>();
+	/** By miner: the sectors that the probes last found it unable to read, and when. */
+	readonly #partialOutages = new Map<ActorId, { readonly epoch: number; readonly sectors: Bitfield }>();
 
 	constructor(sources: DoubtSources) {
 		this.#sources = sources;
@@ -60,6 +62,8 @@ export class Doubts {
 	noteFailures(miner: ActorId): void {
 		const { core, health, values } = this.#sources;
 		if (isDown(values, miner)) this.#outageEpochs.set(miner, core.epoch());
+		const sectors = sharedSkips(values, miner).possible;
+		if (sectors.size > 0) this.#partialOutages.set(miner, { epoch: core.epoch(), sectors });
 		const epochs = this.#pathFailures.get(miner) ?? new Map<string, number>();
 		for (const place of health.failedPaths(miner)) epochs.set(placeText(place), core.epoch());
 		this.#pathFailures.set(miner, epochs);
@@ -68,7 +72,7 @@ export class Doubts {
 	/** The deadline's sectors that the program may skip. */
 	async in(miner: ActorId, deadline: Deadline, signal: AbortSignal): Promise<Bitfield> {
 		const due = unionOf(deadline.partitions.map(sectorsToProve));
-		// A worker without an address is in no list of machines. Its loss shows only as an outage of the whole program.
+		// A worker without an address is in no list of machines. Its loss shows only as a whole or partial outage.
 		const hasProverFailed =
 			this.#machines(miner, deadline.challenge).some(({ proves, isUp }) => proves && !isUp) ||
 			(this.#outageEpochs.get(miner) ?? -Infinity) >= deadline.challenge;
@@ -91,8 +95,10 @@ export class Doubts {
 		});
 		const failures = this.#pathFailures.get(miner);
 		const failedPaths = paths.filter((path) => (failures?.get(placeText(path)) ?? -Infinity) >= challenge);
+		const outage = this.#partialOutages.get(miner);
 		return unionOf([
 			this.unreadable(miner),
+			outage !== undefined && outage.epoch >= challenge ? outage.sectors : Bitfield.empty,
 			await this.#sectorsLostWith(miner, servers, signal),
 			await this.#sectorsLostWith(miner, [{ isUp: false, stores: keysOf(failedPaths) }], signal),
 		]);
