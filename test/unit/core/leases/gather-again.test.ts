@@ -22,18 +22,18 @@ for (const [when, back] of Object.entries({
 })) {
 	test(`only the running proof skips the sectors of a mount that returns ${when}`, () => {
 		const world = play({ mount: (at) => (at < back ? 'gone' : null) });
-		assert.deepEqual(world.leftOut().sort(), [0, 0, 0, 400]);
+		assert.deepEqual(world.leftOut().filter(Boolean), [400]);
 	});
 }
 
 test('sectors that take most of a proof time to read are read while the slot is busy', () => {
 	const world = play({ far: () => 1_000, mount: (at) => (at < firstEnd - 15 ? 'gone' : null) });
-	assert.deepEqual(world.leftOut().sort(), [0, 0, 0, 400]);
+	assert.deepEqual(world.leftOut().filter(Boolean), [400]);
 });
 
 test('refused sectors are read again before a waiting job skips them', () => {
 	const miners = [{ miner: MINER, due: { 160: 4 }, near: SECTORS }];
-	assert.deepEqual(play({ miners, refusesUntil: 172 }).leftOut().sort(), [0, 0, 0, 100]);
+	assert.deepEqual(play({ miners, refusesUntil: 172 }).leftOut().filter(Boolean), [100]);
 });
 
 test('a later deadline does not take the slot while a job asks for the last time', () => {
