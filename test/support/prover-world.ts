@@ -198,7 +198,7 @@ export class ProverWorld {
 	#refused(miner: ActorId): Bitfield {
 		const { refusesUntil = 0, miners } = this.#options;
 		const near = miners.find((one) => one.miner === miner)?.near ?? 0;
-		return this.#at < refusesUntil ? range(near - DISK_SECTORS, near) : Bitfield.empty;
+		return this.#at < refusesUntil && near > 0 ? range(near - DISK_SECTORS, near) : Bitfield.empty;
 	}
 
 	/** Objections to the skipped sectors that the holder has. */

@@ -38,16 +38,18 @@ test('refused sectors are read again before a waiting job skips them', () => {
 
 test('a later deadline does not take the slot while a job asks for the last time', () => {
 	const miners = [
-		{ miner: MINER, due: { 160: 3 }, near: 600 },
-		{ miner: OTHER_MINER, due: { 200: 2 }, near: SECTORS },
+		{ miner: MINER, due: { 160: 2 }, near: SECTORS },
+		{ miner: OTHER_MINER, due: { 164: 1 }, near: 0 },
 	];
-	assert.equal(play({ miners, mount: () => 'gone' }).begun, 5, 'one proof each');
+	const world = new ProverWorld({ miners, far: () => 0, refusesUntil: 240, proofMs: 190_000 });
+	world.runTo(178);
+	assert.deepEqual(world.leftOut(), [100, 100, undefined]);
 });
 
 const inTurns = (at: number, seconds: number): boolean => Math.floor(at / SECOND / seconds) % 2 === 0;
 
 for (const [what, holder] of Object.entries<Partial<WorldOptions>>({
-	'hangs when it is asked again': { mount: (at) => (inTurns(at, 45) ? 'gone' : 'hung') },
+	'hangs when it is asked again': { mount: (at) => (at < 209 ? 'gone' : 'hung') },
 	'delivers a few sectors whenever its mount returns': {
 		far: () => 1_000,
 		mount: (at) => (inTurns(at, 3) ? 'gone' : null),
