@@ -15,10 +15,10 @@ import { isPresent, isReachable, membersWith } from '../membership/index.ts';
 import { backedSkips, bestResult } from '../proofs/index.ts';
 import { isReached, longEpochMs } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
-import { liveLeases } from './expiry.ts';
 import { currentLoad, type Load, neededMs } from './load.ts';
 import { releaseRequest } from './requests.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
+import { isGathered } from './unproven.ts';
 
 /** How long a request waits for a storage node after a gather fails. Its caller can then retry without the sectors. */
 export const REQUEST_HOLDER_MS = 600_000;
@@ -89,11 +89,6 @@ function isJobStalled(state: Uses<'jobs'>, partition: Partition): boolean {
 	const job = state.jobs.get(partition.item.id);
 	if (job === undefined || suppliersOf(partition).length > 0) return false;
 	return job.shares.size === 0 || isReached(state, job.progressAt + limits.gatherStallMs);
-}
-
-function isGathered(state: LeasesContext, partition: Partition): boolean {
-	const leases = [state.jobs.get(partition.item.id) ?? [], liveLeases(state, partition).map(({ lease }) => lease)];
-	return leases.flat().some(({ phase }) => phase !== 'gather');
 }
 
 /** The sectors that each present prover reports. A stalled prover reports none. */

@@ -29,6 +29,12 @@ export function incompleteWorks(state: Uses<'peers' | 'released'>): ReadonlySet<
 	return new Set(ended.flat().flatMap(({ work, reason }) => (reason === 'incomplete' ? [work] : [])));
 }
 
+/** True if some prover waits for no more sectors of the partition. */
+export function isGathered(state: LeasesContext, partition: Partition): boolean {
+	const leases = [state.jobs.get(partition.item.id) ?? [], liveLeases(state, partition).map(({ lease }) => lease)];
+	return leases.flat().some(({ phase }) => phase !== 'gather');
+}
+
 /** True if this node is proving the partition, or a peer is and is not slow, or its reserve slot is on time. */
 export function isBeingProven(state: LeasesContext, partition: Partition): boolean {
 	const job = state.jobs.get(partition.item.id);

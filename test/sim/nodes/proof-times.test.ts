@@ -58,7 +58,8 @@ for (const one of sweep(1, CASES)) {
 		using world = await start(one);
 		const { chain } = world;
 		const { challenge, close } = chain.deadline(1000, DUE);
-		const pages = () => world.notifications.filter(({ severity }) => severity === 'critical');
+		const pages = () =>
+			world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
 		await world.epochs(6);
 		await world.skipTo(challenge - 8);
 		await world.runTo(challenge - 4);
@@ -70,8 +71,16 @@ for (const one of sweep(1, CASES)) {
 		assert.ok(promised >= close - 12 - one.epochs, `the time ends ${close - promised} epochs before the close`);
 		await world.runTo(promised - 1);
 		await repair();
+		const paged = pages().length;
 		await world.find(() => chain.hasLanded(1000, DUE), close - chain.height);
 		await world.skipTo(close + 1);
 		assert.deepEqual(chain.faults(1000), []);
+		assert.deepEqual(
+			pages()
+				.slice(paged)
+				.map(({ code }) => code),
+			[],
+			'no page follows the repair',
+		);
 	});
 }
