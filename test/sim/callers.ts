@@ -4,8 +4,8 @@
  */
 import { encodeOpenRequests, encodeTimeLeft, type OpenRequest, requestItem } from '../../src/codec/mesh/requests.ts';
 import { textHash } from '../../src/codec/mesh/work-id.ts';
-import { currentLoad, neededMs } from '../../src/core/leases/load.ts';
-import { REQUEST_HOLDER_MS } from '../../src/core/leases/request-reports.ts';
+import { currentLoad, neededMs } from '../../src/core/leases/planning/load.ts';
+import { REQUEST_HOLDER_MS } from '../../src/core/leases/requests/request-reports.ts';
 import type { State } from '../../src/core/poster.ts';
 import { inspect, longEpochMs } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';

@@ -3,7 +3,7 @@
 import type { Envelope } from '../../src/codec/mesh/envelope.ts';
 import { decodeGiveUp } from '../../src/codec/mesh/give-up.ts';
 import type { Effect } from '../../src/core/api.ts';
-import { MISSING_EPOCHS, MISSING_LEAST_MS } from '../../src/core/leases/missing-sectors.ts';
+import { MISSING_EPOCHS, MISSING_LEAST_MS } from '../../src/core/leases/gathering/missing-sectors.ts';
 import { epochNow, inspect } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';

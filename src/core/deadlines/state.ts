@@ -23,7 +23,7 @@ export interface Partition {
 	localView: 'agrees' | 'differs' | 'unknown';
 	/** The local full node shows the partition in the deadline's PostSubmissions. */
 	posted: boolean;
-	/** Set while its miner has a backlog: the epochs by which it is ordered after its close (leases/overload.ts). */
+	/** Set while its miner has a backlog: the epochs by which it is ordered after its close (leases/planning/overload.ts). */
 	postponed: number | null;
 	/** Set for a request. `suppliers` are the requesters that have its vanilla proofs. `leftMs` is the last listed time. */
 	request?: { readonly dueAt: number; readonly leftMs: number; readonly suppliers: readonly NodeId[] };

@@ -1,6 +1,6 @@
 import { partitionReader } from '../deadlines/index.ts';
 import { readNumbers, type StoreReader } from '../runtime/index.ts';
-import { readCrashes } from './quarantine.ts';
+import { readCrashes } from './claiming/quarantine.ts';
 import { claimOf, type Uses } from './state.ts';
 
 /** Restores lease terms and crash counts. Jobs are not resumed: this node's first record releases its old leases. */

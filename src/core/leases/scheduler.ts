@@ -1,14 +1,14 @@
 import type { Partition } from '../deadlines/index.ts';
-import { claimPartitions } from './claim.ts';
-import { yieldLeases } from './conflicts.ts';
-import { advanceQueuedJobs } from './gather.ts';
-import { hedgePartitions } from './hedge.ts';
-import { currentLoad } from './load.ts';
-import { noteImprovements } from './missing-sectors.ts';
-import { moveToTimedSlots } from './prove.ts';
-import { publishReports } from './request-reports.ts';
-import { followSources } from './requests.ts';
-import { scheduleReserves } from './reserve.ts';
+import { claimPartitions } from './claiming/claim.ts';
+import { hedgePartitions } from './claiming/hedge.ts';
+import { scheduleReserves } from './claiming/reserve.ts';
+import { advanceQueuedJobs } from './gathering/gather.ts';
+import { noteImprovements } from './gathering/missing-sectors.ts';
+import { yieldLeases } from './peers/conflicts.ts';
+import { currentLoad } from './planning/load.ts';
+import { moveToTimedSlots } from './proving/prove.ts';
+import { publishReports } from './requests/request-reports.ts';
+import { followSources } from './requests/requests.ts';
 import type { LeasesContext } from './state.ts';
 
 /** Runs the lease rules in order. Returns true if this node took a new lease. */

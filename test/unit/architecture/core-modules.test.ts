@@ -67,8 +67,8 @@ test('a core module writes only its own state and the shared runtime', () => {
 
 test('the checks detect upward imports, private imports and writes', () => {
 	assert.equal(violation('core/proofs/results.ts', 'core/leases/index.ts'), 'upward');
-	assert.equal(violation('core/leases/claim.ts', 'core/poster.ts'), 'upward');
-	assert.equal(violation('core/leases/claim.ts', 'core/proofs/results.ts'), 'private');
+	assert.equal(violation('core/leases/claiming/claim.ts', 'core/poster.ts'), 'upward');
+	assert.equal(violation('core/leases/claiming/claim.ts', 'core/proofs/results.ts'), 'private');
 	assert.equal(violation('node/run-node.ts', 'core/proofs/results.ts'), 'private');
 	assert.deepEqual(writtenFields('state.a.b = 1; state.c.d.set(k, v); state.e === 1; state.f.get(k)'), ['a', 'c']);
 });

@@ -16,15 +16,15 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/membership/peers.ts': 1,
 	'core/membership/roll-call.ts': 2,
 	// Evaluated on the timer of `RESERVE_CHECK_MS`.
-	'core/leases/reserve.ts': 1,
+	'core/leases/claiming/reserve.ts': 1,
 	// Ages and durations that are reported or remembered.
 	'core/sync/heartbeat.ts': 3,
 	'core/sync/anti-entropy.ts': 2,
-	'core/leases/conflicts.ts': 1,
+	'core/leases/peers/conflicts.ts': 1,
 	'core/leases/jobs.ts': 1,
-	'core/leases/overload.ts': 1,
-	'core/leases/peer-leases.ts': 2,
-	'core/leases/running-proofs.ts': 3,
+	'core/leases/planning/overload.ts': 1,
+	'core/leases/peers/peer-leases.ts': 2,
+	'core/leases/planning/running-proofs.ts': 3,
 	'core/views/view.ts': 3,
 	'core/reader.ts': 4,
 };

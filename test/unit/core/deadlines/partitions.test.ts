@@ -7,7 +7,7 @@ import { addPartition } from '../../../../src/core/deadlines/partitions.ts';
 import { LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts';
 import { RETIRED_PER_SECOND } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad } from '../../../../src/core/leases/index.ts';
-import { neededMs } from '../../../../src/core/leases/load.ts';
+import { neededMs } from '../../../../src/core/leases/planning/load.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import {
 	attoFil,

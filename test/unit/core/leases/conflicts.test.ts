@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Lease } from '../../../../src/codec/mesh/lease.ts';
-import { compareContenders, progressBucket } from '../../../../src/core/leases/conflicts.ts';
+import { compareContenders, progressBucket } from '../../../../src/core/leases/peers/conflicts.ts';
 import { nodeId, workIdOf } from '../../../../src/domain/ids.ts';
 import { leaseOf } from '../../../support/claim-bench.ts';
 

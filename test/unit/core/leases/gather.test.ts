@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodePages } from '../../../../src/codec/mesh/holdings-page.ts';
 import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, SectorFault } from '../../../../src/core/api.ts';
-import { GATHER_HOLDER_MS } from '../../../../src/core/leases/skip-sectors.ts';
+import { GATHER_HOLDER_MS } from '../../../../src/core/leases/gathering/skip-sectors.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber, workIdOf } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

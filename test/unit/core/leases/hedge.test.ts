@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Lease } from '../../../../src/codec/mesh/lease.ts';
-import { SPLIT_MS } from '../../../../src/core/leases/copies.ts';
+import { SPLIT_MS } from '../../../../src/core/leases/peers/copies.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

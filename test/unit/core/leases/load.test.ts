@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect } from '../../../../src/core/api.ts';
 import { currentLoad } from '../../../../src/core/leases/index.ts';
-import { isLatestStart, neededMs } from '../../../../src/core/leases/load.ts';
+import { isLatestStart, neededMs } from '../../../../src/core/leases/planning/load.ts';
 import { estimateOf } from '../../../../src/core/slots/index.ts';
 import { type ActorId, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/codec/mesh/requests.ts';
 import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import { REQUEST_KEPT_MS } from '../../../../src/core/deadlines/requests.ts';
-import { REQUEST_HOLDER_MS } from '../../../../src/core/leases/request-reports.ts';
+import { REQUEST_HOLDER_MS } from '../../../../src/core/leases/requests/request-reports.ts';
 import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { CoreReader } from '../../../../src/core/reader.ts';
 import { GATHER_RETRY_MS } from '../../../../src/core/sectors/attempts.ts';

@@ -5,7 +5,7 @@ import type { ProofEstimate } from '../../../../src/codec/mesh/record.ts';
 import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad, whyNotClaim } from '../../../../src/core/leases/index.ts';
-import { TAKERS_MS } from '../../../../src/core/leases/peer-leases.ts';
+import { TAKERS_MS } from '../../../../src/core/leases/peers/peer-leases.ts';
 import type { State } from '../../../../src/core/poster.ts';
 import { createState, step, updateDeadlines } from '../../../../src/core/poster.ts';
 import { spareMs } from '../../../../src/core/slots/index.ts';

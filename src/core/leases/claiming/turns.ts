@@ -1,0 +1,81 @@
+/**
+ * Decides when it is this node's turn to claim. It waits one step for each free prover that ranks before it, so
+ * normally one node claims and the others see its lease in time.
+ *
+ * Invariant: a peer can only delay this node's claim. If it does not claim, this node's turn still comes.
+ *
+ * Example: p1 is busy, and p2 and p3 are free. p2 claims at once, and p3 would after one step. p1 would queue the
+ * partition after three.
+ */
+
+import { limits } from '../../../domain/limits.ts';
+import type { Partition } from '../../deadlines/index.ts';
+import { isPresent, ranking, scaleByHealth } from '../../membership/index.ts';
+import { jitter } from '../../runtime/index.ts';
+import { ownCapacity } from '../../slots/index.ts';
+import { freeSlots, hasReleased } from '../peers/peer-leases.ts';
+import { jobToDisplace } from '../proving/preemption.ts';
+import { claimOf, type LeasesContext, type Uses } from '../state.ts';
+import { canProve, roomFor } from './capacity.ts';
+
+/** Ranks beyond `limits.rankSteps` are spread over this many extra steps. */
+const STEP_JITTER = 5;
+
+/** How long after the partition became available this node may claim it. Null if it has no room. */
+export function claimDelayMs(state: LeasesContext, partition: Partition): number | null {
+	const other = jobToDisplace(state, partition);
+	const displaces = other !== undefined;
+	const competitors = countCompetitors(state, partition, displaces);
+	const room = roomFor(state, partition) + (displaces ? 1 : 0);
+	// Other busy provers may also have a backup to drop, and only one of them needs to.
+	const displacers = other?.why === 'due-work-first' ? competitors.withBackup : 0;
+	if (room > 0) return stepsMs(state, partition, competitors.ahead + displacers);
+	// Queue one extra partition if no free prover wants it. If no prover is free, queue abandoned partitions up to the
+	// roster's lease quota.
+	const quotaLeft = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
+	const isAbandoned = claimOf(state, partition).lastHolder !== null && competitors.free === 0 && quotaLeft >= 0;
+	if (ownCapacity(state) === 0 || (room < 0 && !isAbandoned)) return null;
+	// Stagger equally busy provers by rank, or they would all gather the same partition.
+	return stepsMs(state, partition, competitors.free + competitors.asBusy + 1);
+}
+
+/** The numbers of peers that could claim a partition. */
+interface Competitors {
+	/** They have a free slot. */
+	free: number;
+	/** They have a free slot, and rank before this node. */
+	ahead: number;
+	/** They rank before this node and could queue the partition, by displacing a job if this node would. */
+	asBusy: number;
+	/** They rank before this node, and could free a slot by dropping a backup. */
+	withBackup: number;
+}
+
+function countCompetitors(state: LeasesContext, partition: Partition, displaces: boolean): Competitors {
+	const counts = { free: 0, ahead: 0, asBusy: 0, withBackup: 0 };
+	let isBeforeSelf = true;
+	for (const id of ranking(state, partition.item.id, 'prover', partition.item.miner)) {
+		if (id === state.config.self) {
+			isBeforeSelf = false;
+			continue;
+		}
+		if (!isPresent(state, id) || !canProve(state, id, partition) || hasReleased(state, id, partition)) continue;
+		const slots = freeSlots(state, id);
+		if (slots > 0) counts.free++;
+		if (!isBeforeSelf) continue;
+		if (slots > 0) counts.ahead++;
+		if (slots === 0 || (displaces && slots < 0)) counts.asBusy++;
+		if (slots <= 0 && state.peers.get(id)?.record?.envelope.body.leases.some(({ backup }) => backup))
+			counts.withBackup++;
+	}
+	return counts;
+}
+
+function stepsMs(state: Uses<'liveness' | 'claims'>, partition: Partition, rank: number): number {
+	const step = scaleByHealth(state, limits.rankStepMs);
+	const more =
+		rank > limits.rankSteps
+			? jitter(state.config.self, partition.item.id, claimOf(state, partition).term, STEP_JITTER * step)
+			: 0;
+	return Math.min(rank, limits.rankSteps) * step + more;
+}

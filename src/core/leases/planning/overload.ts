@@ -1,0 +1,135 @@
+/**
+ * What happens when more is due than the slots can prove. The operator gets an alarm. The miner that causes the overload
+ * has a backlog, which waits for the other miners' partitions that it would make late (docs/development/adr/0012).
+ *
+ * Example: the one slot has time for 7 proofs. Miner A has 10 partitions that close at 160, and B has one that closes at
+ * 162. A's are ordered as if they closed at 163, so that B loses nothing.
+ */
+
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { compareCloses, type Partition, postpone, recentPartitions, tierOf } from '../../deadlines/index.ts';
+import { bestResult } from '../../proofs/index.ts';
+import { clearAlarm, isWithin, msUntil, raiseAlarm, shortEpochMs } from '../../runtime/index.ts';
+import type { LeasesContext } from '../state.ts';
+import { provingMs } from './late-partitions.ts';
+import type { MeshSlot } from './mesh-slots.ts';
+import { allPools, closingBy, poolMs, type SlotPool } from './pools.ts';
+import { incompleteWorks, isBeingProven } from './unproven.ts';
+
+/** A close that the pool cannot meet, with the number of proofs that it needs until then. */
+interface Overrun {
+	readonly close: number;
+	readonly items: number;
+	readonly neededMs: number;
+}
+
+interface Backlog {
+	readonly miner: ActorId;
+	/** All its partitions are postponed alike, so that they keep their order. */
+	readonly epochs: number;
+}
+
+/** Finds the backlogs anew, and keeps `infeasible` raised during an overload. Returns true if the backlogs changed. */
+export function checkOverload(state: LeasesContext): boolean {
+	// A node that cannot verify never learns which partitions are proven.
+	if (state.config.keys === null) return false;
+	const partitions = recentPartitions(state);
+	const before = partitions.map(({ postponed }) => postponed);
+	for (const partition of partitions) postpone(partition, null);
+	const pools = allPools(state, partitions);
+	if (pools.filter((pool) => reportOverruns(state, pool)).length === 0) clearAlarm(state, 'infeasible', 'capacity');
+	let backlog = findBacklog(state, pools);
+	// Each round takes one miner out of the lowest tier.
+	while (backlog !== undefined) {
+		for (const partition of partitions) if (partition.item.miner === backlog.miner) postpone(partition, backlog.epochs);
+		backlog = findBacklog(state, allPools(state, partitions));
+	}
+	return partitions.some(({ postponed }, i) => postponed !== before[i]);
+}
+
+/** Returns true if the pool has an overrun. */
+function reportOverruns(state: LeasesContext, pool: SlotPool): boolean {
+	// Running proofs need less than a full proof time, and more slots would not help a partition that lacks sectors.
+	const incomplete = incompleteWorks(state);
+	const waiting = pool.partitions.filter((other) => !isBeingProven(state, other) && !incomplete.has(other.item.id));
+	const overruns = overrunsOf(state, pool, waiting, (like, due) => poolMs(state, pool, like, due.length));
+	for (const { close, items, neededMs } of overruns) {
+		const leftMs = msUntil(state.clock, close - limits.marginEpochs, state.now, shortEpochMs(state.clock)) ?? 0;
+		raiseAlarm(state, 'infeasible', 'capacity', { close, items, slots: pool.slots.length, neededMs, leftMs });
+	}
+	return overruns.length > 0;
+}
+
+/** `timeFor` gives the time for the partitions that are due by a close, if all were of the same type as `like`. */
+function overrunsOf(
+	state: LeasesContext,
+	pool: SlotPool,
+	waiting: readonly Partition[],
+	timeFor: (like: Partition, due: readonly Partition[]) => number,
+): readonly Overrun[] {
+	return [...Map.groupBy(pool.partitions, ({ item }) => item.close)].flatMap(([close, closing]) => {
+		const due = waiting.filter(({ item }) => item.close <= close);
+		if (due.length === 0) return [];
+		const byType = new Map(closing.map((partition) => [partition.item.proofType, partition]));
+		const neededMs = Math.max(...byType.values().map((like) => timeFor(like, due)));
+		const isLate = isWithin(state, close - limits.marginEpochs, neededMs - 1, shortEpochMs(state.clock));
+		return isLate === true ? { close, items: due.length, neededMs } : [];
+	});
+}
+
+/**
+ * The time that the pool still needs for the partitions that are due. A running proof counts only with its
+ * remaining time. Counted whole, it would make a load that just fits look like a backlog, and the postponed miner would miss.
+ */
+function remainingMs(state: LeasesContext, { slots }: SlotPool, like: Partition, due: readonly Partition[]): number {
+	const waiting = new Set(due);
+	const busy: MeshSlot[] = [];
+	for (const slot of slots) if (slot.running !== undefined && waiting.delete(slot.running.partition)) busy.push(slot);
+	return provingMs(state, slots, like, waiting.size, busy);
+}
+
+/**
+ * The miner with the most partitions before the first overrun that their number causes. It is postponed past the last
+ * overrun at another miner's close.
+ */
+function findBacklog(state: LeasesContext, pools: readonly SlotPool[]): Backlog | undefined {
+	for (const pool of pools) {
+		const waiting = pool.partitions;
+		if (waiting.some((partition) => tierOf(state, partition) > 0)) continue;
+		// A miner whose proofs can all run at once delays the others by one proof at most.
+		const isLarge = ({ length }: readonly Partition[]): boolean => length > Math.max(1, pool.slots.length);
+		if (!isLarge(largestMiner(waiting))) continue;
+		const overruns = overrunsOf(state, pool, waiting, (like, due) => remainingMs(state, pool, like, due));
+		for (const overrun of overruns) {
+			const excess = largestMiner(closingBy(pool, overrun.close));
+			const [first] = excess;
+			if (first === undefined || !isLarge(excess) || hadEnoughTime(state, pool, overrun, first)) continue;
+			const { miner, close } = first.item;
+			const late = waiting.filter(({ item }) => item.miner !== miner && overruns.some((at) => at.close === item.close));
+			return { miner, epochs: late.reduce((most, { item }) => Math.max(most, item.close + 1 - close), 0) };
+		}
+	}
+	return undefined;
+}
+
+/** The partitions of the miner that has the most, by close. */
+function largestMiner(partitions: readonly Partition[]): readonly Partition[] {
+	const groups = [...Map.groupBy(partitions, ({ item }) => item.miner).values()];
+	return groups.reduce((most, some) => (some.length > most.length ? some : most), []).sort(compareCloses);
+}
+
+/**
+ * True if the overrun would not exist had the slots worked ever since the partition appeared. Provers wait for missing
+ * sectors until the latest start, and the haste that follows is no backlog.
+ */
+function hadEnoughTime(state: LeasesContext, pool: SlotPool, { close, items }: Overrun, first: Partition): boolean {
+	const epochMs = shortEpochMs(state.clock);
+	const leftMs = msUntil(state.clock, close - limits.marginEpochs, state.now, epochMs) ?? 0;
+	const windowMs = state.now - first.firstSeenAt + leftMs;
+	const since = close - limits.marginEpochs - Math.ceil(windowMs / epochMs);
+	const proven = recentPartitions(state).filter(
+		(other) => (bestResult(state, other)?.storedEpoch ?? -Infinity) >= since,
+	);
+	return poolMs(state, pool, first, items + proven.length) <= windowMs;
+}

@@ -1,0 +1,28 @@
+/** Finds the proofs that do not exist yet, but need no operator. They hold back a page, so every doubt counts against them. */
+
+import type { WorkId } from '../../../domain/ids.ts';
+import { type Partition, recentPartitions } from '../../deadlines/index.ts';
+import type { LeasesContext } from '../state.ts';
+import { latePartitions } from './late-partitions.ts';
+import { meshSlots } from './mesh-slots.ts';
+import { incompleteWorks, isBeingProven, isGathered, unprovenPartitions } from './unproven.ts';
+
+/** The partitions that close by `lastClose`, and that healthy slots will prove before the safety margin. */
+export function timelyProofs(state: LeasesContext, lastClose: number): readonly WorkId[] {
+	const queue = unprovenPartitions(state, recentPartitions(state));
+	const closing = queue.filter(({ item }) => item.kind === 'post' && item.close <= lastClose);
+	if (closing.length === 0) return [];
+	// A lease can be slow by this node's time, and still be on schedule by that of its own prover.
+	const onSchedule = new Set(meshSlots(state, 'wary').map((slot) => slot.running?.partition));
+	const running = closing.filter((partition) => onSchedule.has(partition) || isBeingProven(state, partition));
+	if (running.length === 0) return [];
+	// If the slots are idle or have moved on to a later deadline, the partition waits for something other than a slot.
+	const isQueueMoving = ({ item }: Partition): boolean => running.some((other) => other.item.close <= item.close);
+	const late = new Set(latePartitions(state, queue, 'wary').map(({ partition }) => partition));
+	const incomplete = incompleteWorks(state);
+	const lacksSectors = (partition: Partition): boolean =>
+		incomplete.has(partition.item.id) && !isGathered(state, partition);
+	return closing
+		.filter((partition) => isQueueMoving(partition) && !late.has(partition) && !lacksSectors(partition))
+		.map(({ item }) => item.id);
+}
