@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { RemoteIndex } from '../../../src/compat/storage/remote-index.ts';
-import { encodeSector } from '../../../src/compat/storage/wire.ts';
 import { serveExtProver } from '../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import { proveBatch } from '../../../src/node/programs/damocles/adapter/partitions.ts';
 import { startLotusWorker } from '../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { extProverTask } from '../../support/fakes/damocles-manager.ts';
+import { proofParams } from '../../support/fakes/lotus-calls.ts';
 import { callWorker, fakeLotusMiner } from '../../support/fakes/lotus-miner.ts';
 import { MINER } from '../../support/lotus-recordings.ts';
 import { until } from '../../support/until.ts';
@@ -37,8 +37,7 @@ const worker = await startLotusWorker(ports, {
 	name: 'bench',
 });
 await until('the worker is registered', () => miner.workers.size > 0);
-const partition = sectors.slice(0, 2349).map((sector) => encodeSector(batch, sector));
-const params = [13, MINER, partition, 0, Buffer.alloc(32).toString('base64')];
+const params = proofParams({ ...batch, sectors: sectors.slice(0, 2349) });
 await measure('Lotus request, 2,349 sectors', () =>
 	callWorker(miner.worker('window').url, 'GenerateWindowPoSt', params),
 );

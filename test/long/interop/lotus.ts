@@ -1,18 +1,13 @@
 /** Drives the Lotus worker and both sides of `/remote/vanilla/single`. */
 import assert from 'node:assert/strict';
-import { encodeSector } from '../../../src/compat/storage/wire.ts';
 import { post } from '../../support/fakes/json-server.ts';
+import { proofParams } from '../../support/fakes/lotus-calls.ts';
 import { ADMIN_TOKEN, callWorker } from '../../support/fakes/lotus-miner.ts';
 import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
 import { eventually, type InteropMesh, PROVERS, statement } from './mesh.ts';
 import type { Tally } from './tally.ts';
 
-function paramsOf(wanted) {
-	const sectors = wanted.sectors.map((sector) => encodeSector(wanted, sector));
-	return [wanted.proofType, wanted.miner, sectors, 0, Buffer.from(wanted.randomness, 'hex').toString('base64')];
-}
-
-async function proveWindow({ miner }: InteropMesh, tally: Tally, wanted, params = paramsOf(wanted)) {
+async function proveWindow({ miner }: InteropMesh, tally: Tally, wanted, params = proofParams(wanted)) {
 	await eventually('a worker is registered', () => miner.worker('window') !== undefined);
 	const { PoStProofs, Skipped } = await callWorker(miner.worker('window').url, 'GenerateWindowPoSt', params);
 	assert.deepEqual([PoStProofs.PoStProof, Skipped], [wanted.proofType, null]);

@@ -10,8 +10,21 @@ const JOB_MAX_TRY = 2;
 const HEARTBEAT_TIMEOUT_MS = 15_000;
 /** `RetryFailedJobsInterval` in dep/prover.go. */
 export const SWEEP_MS = 10_000;
+/** `runNotifyJobDone` in modules/impl/prover/worker. */
+const POLL_MS = 3_000;
+/** Proving starts this many epochs after the challenge (modules/poster/poster.go:25). */
+export const CHALLENGE_CONFIDENCE = 10;
+/** The pause before a batch is proven again (modules/poster/runner.go:474). */
+export const RETRY_MS = 5_000;
 
-export const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
+const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
+
+/** Waits for a job as the manager does. Rejects with the error of its last try. */
+export async function outputOf(job, sleep: (ms: number) => Promise<void>) {
+	while (!isFinal(job)) await sleep(POLL_MS);
+	if (job.error !== '') throw new Error(job.error);
+	return job.output;
+}
 
 export function extProverTask({ miner, proofType, randomness, sectors }) {
 	const replicas = sectors.map(({ number, commR }) => ({

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { recordedCall, recording } from '../lotus-recordings.ts';
 import { dispatch, jsonServer, post } from './json-server.ts';
+import { checkWorker } from './lotus-calls.ts';
 
 const jwt = (claims: object) =>
 	[{ alg: 'HS256', typ: 'JWT' }, claims, randomUUID()]
@@ -115,9 +116,9 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 		/** One round of `poStScheduler.watch`. */
 		heartbeat: async () => {
 			for (const worker of miner.workers.values()) {
-				const session = await call(worker.url, 'Session').catch(() => undefined);
-				worker.enabled = session !== undefined;
-				if (worker.enabled && session !== worker.session) miner.workers.delete(worker.session);
+				const state = await checkWorker(worker, call(worker.url, 'Session'));
+				worker.enabled = state !== 'disabled';
+				if (state === 'removed') miner.workers.delete(worker.session);
 			}
 		},
 	};

@@ -28,6 +28,8 @@ export interface Caller {
 }
 
 export const EPOCH_MS = 30_000;
+/** From a deadline's challenge to its close. */
+export const CHALLENGE_TO_CLOSE_EPOCHS = 80;
 
 /** Splits ascending sectors into partitions of two, the size at 2 KiB. */
 export function partitionsOf(wanted) {

@@ -1,10 +1,8 @@
 /** How one machine of Curio e0294b0f gets its WindowPoSt proofs. It has no fallback to a prover of its own. */
 import { callProve, proveRequest } from '../../../support/curio-client.ts';
+import { COMPUTE_ATTEMPTS } from '../../../support/fakes/curio/facts.ts';
 import { type Caller, type Duty, partitionsOf } from './caller.ts';
 import { quietPort } from './quiet-port.ts';
-
-/** `MaxFailures` in tasks/window/compute_task.go, which sets no `RetryWait`. */
-const ATTEMPTS = 5;
 
 export function curioCaller({ shared, note }): Caller {
 	const addresses: string[] = [];
@@ -14,7 +12,7 @@ export function curioCaller({ shared, note }): Caller {
 	 * After the last, the task is deleted (task_type_handler.go) and never created again (sql/20230823-wdpost.sql).
 	 */
 	async function runTask(partition, duty: Duty): Promise<void> {
-		for (let attempt = 1; attempt <= ATTEMPTS && !duty.signal.aborted; attempt++) {
+		for (let attempt = 1; attempt <= COMPUTE_ATTEMPTS && !duty.signal.aborted; attempt++) {
 			const request = proveRequest(partition, await shared.vanilla(partition));
 			// lib/cuzk/client.go resolves one name and keeps gRPC's defaults. A call goes to the first address that connects,
 			// fails at once if none does, and has no keepalive.
@@ -23,7 +21,7 @@ export function curioCaller({ shared, note }): Caller {
 			);
 			if (proof !== undefined) return duty.accept(partition, proof);
 		}
-		throw new Error(`Curio dropped a partition after ${ATTEMPTS} attempts`);
+		throw new Error(`Curio dropped a partition after ${COMPUTE_ATTEMPTS} attempts`);
 	}
 
 	return {

@@ -5,12 +5,17 @@
 import { EventEmitter, once } from 'node:events';
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fakeDamoclesManager, isFinal, SWEEP_MS } from '../../../support/fakes/damocles-manager.ts';
+import {
+	CHALLENGE_CONFIDENCE,
+	fakeDamoclesManager,
+	outputOf,
+	RETRY_MS,
+	SWEEP_MS,
+} from '../../../support/fakes/damocles-manager.ts';
 import { openExtProver } from '../damocles.ts';
-import { type Caller, type Duty, without } from './caller.ts';
+import { type Caller, CHALLENGE_TO_CLOSE_EPOCHS, type Duty, without } from './caller.ts';
 
-/** Proving starts ten epochs after the challenge (`DefaultChallengeConfidence` in modules/poster/poster.go). */
-const EPOCHS = 70;
+const EPOCHS = CHALLENGE_TO_CLOSE_EPOCHS - CHALLENGE_CONFIDENCE;
 
 /** `generatePoStForPartitionBatch` in modules/poster/runner.go. It gives up on an error, and repeats after faults. */
 async function runBatch(duty: Duty, ask): Promise<void> {
@@ -21,7 +26,7 @@ async function runBatch(duty: Duty, ask): Promise<void> {
 		if (faults.length === 0) return duty.accept(good, Buffer.from(proofs[0] ?? '', 'base64'));
 		duty.skip(faults);
 		good = without(good, faults);
-		await sleep(5_000, undefined, { signal: duty.signal });
+		await sleep(RETRY_MS, undefined, { signal: duty.signal });
 	}
 }
 
@@ -53,13 +58,9 @@ export async function workerProverCaller({ stack, note }): Promise<Caller> {
 		epochs: EPOCHS,
 		config: async () => ({ damocles_worker: { managers: [`/ip4/127.0.0.1/tcp/${manager.port}`] } }),
 		checked: () => once(sweeps, 'swept'),
-		prove: (duty) =>
-			runBatch(duty, async (wanted) => {
-				const job = manager.add(wanted);
-				// `runNotifyJobDone`
-				while (!isFinal(job)) await sleep(3_000, undefined, { signal: duty.signal });
-				if (job.error !== '') throw new Error(`the last of ${job.tries} tries failed: ${job.error}`);
-				return job.output;
-			}),
+		prove(duty) {
+			const pause = (ms: number) => sleep(ms, undefined, { signal: duty.signal });
+			return runBatch(duty, (wanted) => outputOf(manager.add(wanted), pause));
+		},
 	};
 }

@@ -1,11 +1,11 @@
 /** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover work, unless `needsMesh` is set. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeSector } from '../../../../src/compat/storage/wire.ts';
+import { CHALLENGE_CONFIDENCE, requestProof } from '../../../support/fakes/lotus-calls.ts';
 import { fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { sectorsOf } from '../../../support/lotus-recordings.ts';
 import { eventually } from '../mesh.ts';
-import { type Caller, type Duty, EPOCH_MS, partitionsOf, without } from './caller.ts';
+import { type Caller, CHALLENGE_TO_CLOSE_EPOCHS, type Duty, EPOCH_MS, partitionsOf, without } from './caller.ts';
 import { MinerPanic, PostScheduler } from './lotus-scheduler.ts';
 import { quietPort } from './quiet-port.ts';
 
@@ -33,10 +33,9 @@ export async function lotusCaller(
 		return { status: 200, base64: Buffer.from(proof).toString('base64') };
 	};
 	return {
-		// WindowPoSt starts one epoch after the challenge (`ChallengeConfidence` in storage/wdpost/wdpost_changehandler.go).
 		// Mining starts 10 s into an epoch, and the other miners collect blocks until 10 s into the next
 		// (`PropagationDelaySecs` in build/buildconstants/params_mainnet.go).
-		epochs: kind === 'window' ? 79 : 1,
+		epochs: kind === 'window' ? CHALLENGE_TO_CLOSE_EPOCHS - CHALLENGE_CONFIDENCE : 1,
 		env: { MINER_API_INFO: miner.apiInfo },
 		config: async () => ({ lotus_worker: { listen: `127.0.0.1:${await quietPort()}`, ...section } }),
 		attach: () =>
@@ -64,20 +63,16 @@ export async function lotusCaller(
 
 /** `runPoStCycle` in storage/wdpost/wdpost_run.go, and `GenerateWindowPoSt` in storage/sealer/manager_post.go. */
 async function proveDeadline(scheduler: PostScheduler, duty: Duty, note): Promise<void> {
+	const call = (method, params) => scheduler.schedule(true, method, params, duty.signal);
 	for (let { wanted } = duty; wanted.sectors.length > 0; ) {
 		if (!scheduler.hasWorker) return note('Lotus used its own prover');
 		const partitions = partitionsOf(wanted);
 		// All partitions run at once, and Lotus waits for every one, also after an error.
-		const results = await Promise.allSettled(
-			partitions.map((part, index) =>
-				scheduler.schedule(true, 'GenerateWindowPoSt', paramsOf(part, index), duty.signal),
-			),
-		);
+		const results = await Promise.allSettled(partitions.map((part, index) => requestProof(call, part, index)));
 		const errors = results.flatMap(({ reason }) => reason ?? []);
-		const skipped = results.flatMap(({ value }) => value?.Skipped ?? []).map((id) => id.Number);
+		const skipped = results.flatMap(({ value }) => value?.skipped ?? []);
 		for (const [index, { value }] of results.entries()) {
-			const proof = value?.PoStProofs.ProofBytes;
-			if (proof) await duty.accept(partitions[index], Buffer.from(proof, 'base64'));
+			if (value?.proof) await duty.accept(partitions[index], value.proof);
 			else if (value !== undefined && skipped.length === 0) errors.push(new Error('neither a proof nor a skip'));
 		}
 		const panic = errors.find((error) => error instanceof MinerPanic);
@@ -92,12 +87,7 @@ async function proveDeadline(scheduler: PostScheduler, duty: Duty, note): Promis
 /** `GenerateWinningPoSt` in storage/sealer/manager_post.go. */
 async function proveBlock(scheduler: PostScheduler, duty: Duty, note): Promise<void> {
 	if (!scheduler.hasWorker) return note('Lotus used its own prover');
-	const [{ ProofBytes }] = await scheduler.schedule(false, 'GenerateWinningPoSt', paramsOf(duty.wanted), duty.signal);
-	await duty.accept(duty.wanted, Buffer.from(ProofBytes, 'base64'));
-}
-
-function paramsOf(wanted, ...partition: number[]) {
-	const sectors = wanted.sectors.map((sector) => encodeSector(wanted, sector));
-	const randomness = Buffer.from(wanted.randomness, 'hex').toString('base64');
-	return [wanted.proofType, wanted.miner, sectors, ...partition, randomness];
+	const call = (method, params) => scheduler.schedule(false, method, params, duty.signal);
+	const { proof } = await requestProof(call, duty.wanted);
+	await duty.accept(duty.wanted, proof);
 }

@@ -3,10 +3,9 @@ import { EventEmitter, once } from 'node:events';
 import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setInterval as every } from 'node:timers/promises';
+import { checkWorker, HEARTBEAT_MS } from '../../../support/fakes/lotus-calls.ts';
 import { CALLBACK_TOKEN } from '../../../support/fakes/lotus-miner.ts';
 
-/** `HeartbeatInterval` in storage/paths/index.go. A check may take half of it. */
-const CHECK_MS = 10_000;
 /** StackedDrg2KiBV1_1. */
 const SEAL_PROOF = 5;
 
@@ -76,11 +75,11 @@ export class PostScheduler extends EventEmitter {
 
 	/** `watch`. It wakes no call when it enables or removes a worker. */
 	async #watch(worker, signal: AbortSignal): Promise<void> {
-		for await (const _ of every(CHECK_MS, undefined, { signal })) {
-			const session = await call(worker.url, 'Session', [], AbortSignal.timeout(CHECK_MS / 2)).catch(() => undefined);
-			if (session !== undefined && session !== worker.session) break;
-			const enabled = session !== undefined;
-			if (enabled !== worker.enabled) this.#note(`Lotus ${enabled ? 'enabled' : 'disabled'} a worker`);
+		for await (const _ of every(HEARTBEAT_MS, undefined, { signal })) {
+			const state = await checkWorker(worker, call(worker.url, 'Session', [], AbortSignal.timeout(HEARTBEAT_MS / 2)));
+			if (state === 'removed') break;
+			const enabled = state === 'enabled';
+			if (enabled !== worker.enabled) this.#note(`Lotus ${state} a worker`);
 			worker.enabled = enabled;
 			this.emit('checked');
 		}

@@ -1,4 +1,6 @@
 /** The API of one machine of a Curio cluster, after `Info` in cmd/curio/rpc/rpc.go:392. It needs no token. */
+
+import { storeMetric, WINDOW_POST_TASKS, workInfo } from '../../../support/fakes/curio/facts.ts';
 import { dispatch } from '../../../support/fakes/json-server.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { SoftwareMachine } from '../layout.ts';
@@ -100,19 +102,15 @@ export class CurioMachine implements Part {
 		if (this.clock.now() - this.#startedMs < 10_000) return '';
 		return this.#cluster.world.machines
 			.flatMap(({ disks }) => disks.filter(({ path }) => this.serves(path) && !this.#unlistedAtStart.has(path)))
-			.map(({ path }) => `curio_stor_capacity_bytes{can_seal="false",can_store="true",id="${path}"} 1.8e+13\n`)
+			.map(({ path }) => storeMetric(path))
 			.join('');
 	}
 
 	#info(): object {
 		if (!this.#cluster.hasDatabase) throw new Error('failed to connect to the database: connection refused');
-		const post = this.enablesWindowPost ? ['WdPost', 'WdPostSubmit', 'WdPostRecover'] : [];
+		const post = this.enablesWindowPost ? [...WINDOW_POST_TASKS] : [];
 		if (this.enablesWinningPost) post.push('WinPost');
-		return {
-			HostPort: `${this.host}:${PORT}`,
-			Unschedulable: this.isCordoned,
-			Tasks: { String: ['SendMessage', ...post, 'AlertManager'].join(), Valid: true },
-			Miners: { String: this.miners.map((id) => `t0${id}`).join(), Valid: true },
-		};
+		const tasks = ['SendMessage', ...post, 'AlertManager'];
+		return workInfo({ hostPort: `${this.host}:${PORT}`, isCordoned: this.isCordoned, tasks, miners: this.miners });
 	}
 }

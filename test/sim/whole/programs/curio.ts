@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { proofIn, proveRequest } from '../../../support/curio-client.ts';
+import { COMPUTE_ATTEMPTS } from '../../../support/fakes/curio/facts.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import type { Disk } from '../fakes/disk.ts';
 import type { ProcessClock } from '../fakes/time.ts';
@@ -12,8 +13,7 @@ import { FIL } from './daemon.ts';
 import { type Answer, Caller, type Partition, type Post } from './program.ts';
 
 const PORT = 9820;
-/** `MaxFailures` in compute_task.go:458 and submit_task.go:199. */
-const COMPUTE_ATTEMPTS = 5;
+/** `MaxFailures` in submit_task.go:199. */
 const SUBMIT_ATTEMPTS = 10;
 /** lib/paths/local.go:513 */
 const REDECLARE_MS = 4 * 3_600_000;

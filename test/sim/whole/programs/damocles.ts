@@ -10,20 +10,21 @@ import { limits } from '../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import { retryUntilLate } from '../../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
-import { fakeDamoclesManager, isFinal, SWEEP_MS } from '../../../support/fakes/damocles-manager.ts';
+import {
+	CHALLENGE_CONFIDENCE,
+	fakeDamoclesManager,
+	outputOf,
+	RETRY_MS,
+	SWEEP_MS,
+} from '../../../support/fakes/damocles-manager.ts';
 import type { Disk } from '../fakes/disk.ts';
 import { submits } from '../layout.ts';
 import { MESSAGER_MAX_FEE, Messager } from './messager.ts';
 import { type Answer, Caller, type Partition, type Post, type Window } from './program.ts';
 
 const PORT = 1789;
-/** poster/poster.go:24-25 */
+/** poster/poster.go:24 */
 const SUBMIT_CONFIDENCE = 4;
-const CHALLENGE_CONFIDENCE = 10;
-/** poster/runner.go:474 */
-const RETRY_MS = 5_000;
-/** `runNotifyJobDone` in modules/impl/prover/worker. */
-const POLL_MS = 3_000;
 
 export abstract class Damocles extends Caller {
 	/** `GasFeeCap` and `MaxFeeCap`, in attoFIL per gas. The second counts only if the first is zero (config.go:325-345). */
@@ -146,10 +147,8 @@ export class WorkerProver extends Damocles {
 	protected async prove(wanted: PostStatement): Promise<Answer> {
 		if (this.adapter === undefined) return this.proveAlone(wanted);
 		const { clock } = this;
-		const job = this.server.add(wanted);
-		while (!isFinal(job)) await clock.sleep(POLL_MS);
-		if (job.error !== '') throw new Error(job.error);
-		return { proof: Buffer.from(job.output.proofs[0] ?? '', 'base64'), skipped: job.output.faults };
+		const { proofs, faults } = await outputOf(this.server.add(wanted), (ms) => clock.sleep(ms));
+		return { proof: Buffer.from(proofs[0] ?? '', 'base64'), skipped: faults };
 	}
 }
 

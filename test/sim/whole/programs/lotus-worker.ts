@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { raceSignal } from 'race-signal';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { dispatch } from '../../../support/fakes/json-server.ts';
+import { HEARTBEAT_MS } from '../../../support/fakes/lotus-calls.ts';
 import { CALLBACK_TOKEN, READ_TOKEN } from '../../../support/fakes/lotus-miner.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { ProcessClock } from '../fakes/time.ts';
@@ -14,8 +15,6 @@ import type { SoftwareMachine } from '../layout.ts';
 import type { LotusMiner } from './lotus.ts';
 import { type Answer, OWN_BLOCK_MS, type Part, START_MS } from './program.ts';
 
-/** `HeartbeatInterval` in storage/paths/index.go. */
-export const HEARTBEAT_MS = 10_000;
 const TASKS = { window: 'post/v0/windowproof', winning: 'post/v0/winningproof', sealing: 'seal/v0/fetch' };
 
 export class LotusWorker implements Part {

@@ -4,25 +4,25 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { encodeSector, leafChallenges } from '../../../../src/compat/storage/wire.ts';
+import { leafChallenges } from '../../../../src/compat/storage/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
+import { CHALLENGE_CONFIDENCE, HEARTBEAT_MS, requestProof } from '../../../support/fakes/lotus-calls.ts';
 import { ADMIN_TOKEN, CALLBACK_TOKEN, fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { commROf, type Disk, SECTOR_BYTES } from '../fakes/disk.ts';
 import { FIL } from './daemon.ts';
 import { submitPost } from './lotus-sender.ts';
 import { declarationsOf, type Store, storeMethods } from './lotus-stores.ts';
-import { HEARTBEAT_MS, LotusWorker } from './lotus-worker.ts';
+import { LotusWorker } from './lotus-worker.ts';
 import { type Answer, Caller, OWN_BLOCK_MS, type Partition, type Post, type Window } from './program.ts';
 
 const PORT = 2345;
 /** The default of a lotus-worker (cli/worker/worker.go:123), which the adapter also has. */
 const WORKER_PORT = 3456;
-/** wdpost_changehandler.go:16-17 */
+/** wdpost_changehandler.go:16 */
 const SUBMIT_CONFIDENCE = 4;
-const CHALLENGE_CONFIDENCE = 1;
 /** wdpost_run.go:463 */
 const VERIFY_AGAIN_MS = 5_000;
 
@@ -243,17 +243,9 @@ export class LotusMiner extends Caller {
 		}
 		const own = this.workers.find(({ url }) => worker.url === `${url}/rpc/v0`);
 		if (own !== undefined) return own.prove(wanted);
-		const head = [wanted.proofType, wanted.miner, wanted.sectors.map((sector) => encodeSector(wanted, sector))];
-		const randomness = Buffer.from(wanted.randomness, 'hex').toString('base64');
 		this.#open.add(wanted);
 		try {
-			if (kind === 'winning') {
-				const [{ ProofBytes }] = await this.#call(worker.url, 'GenerateWinningPoSt', [...head, randomness]);
-				return { proof: Buffer.from(ProofBytes, 'base64'), skipped: [] };
-			}
-			const { PoStProofs, Skipped } = await this.#call(worker.url, 'GenerateWindowPoSt', [...head, 0, randomness]);
-			const proof = PoStProofs.ProofBytes && Buffer.from(PoStProofs.ProofBytes, 'base64');
-			return { proof, skipped: (Skipped ?? []).map((sector) => sector.Number) };
+			return await requestProof((method, params) => this.#call(worker.url, method, params), wanted);
 		} finally {
 			this.#open.delete(wanted);
 		}

@@ -13,8 +13,9 @@ import { nativeChild } from '../../native-fixtures.ts';
 import { systemClock } from '../../system-clock.ts';
 import { dispatch } from '../json-server.ts';
 import type { CurioDatabase, SectorId } from './database.ts';
+import { nullable, storeMetric, WINDOW_POST_TASKS, workInfo } from './facts.ts';
 
-const POST_TASKS = ['SendMessage', 'WdPost', 'WdPostSubmit', 'WdPostRecover', 'AlertManager'];
+const POST_TASKS = ['SendMessage', ...WINDOW_POST_TASKS, 'AlertManager'];
 /** Above the kernel's highest process id, so that it never names a real process. */
 const PID = '4200000';
 
@@ -160,12 +161,8 @@ export class CurioMachine {
 		return { status: 404, body: '404 page not found\n' };
 	}
 
-	/** lib/paths/db_index.go:365 */
 	#metrics(): Reply {
-		const lines = Object.keys(this.#pathsById).map(
-			(id) => `curio_stor_capacity_bytes{can_seal="false",can_store="true",id="${id}"} 1.8e+13\n`,
-		);
-		return { status: 200, body: lines.join('') };
+		return { status: 200, body: Object.keys(this.#pathsById).map(storeMetric).join('') };
 	}
 
 	/** Returns the token's permissions, or undefined if the cluster's secret did not sign it. */
@@ -207,20 +204,16 @@ export class CurioMachine {
 	#info(): object {
 		const { id, database, miners } = this.#place;
 		database.connect();
-		const nullable = (text: string) => ({ String: text, Valid: true });
 		return {
+			...workInfo({ hostPort: this.hostPort, isCordoned: this.isCordoned, tasks: this.tasks, miners }),
 			ID: id,
 			CPU: 8,
 			RAM: 22_390_124_544,
 			GPU: 0,
-			HostPort: this.hostPort,
 			LastContact: new Date().toISOString(),
-			Unschedulable: this.isCordoned,
 			Name: nullable(`curio-${id}`),
 			StartupTime: { Time: this.#startedAt.toISOString(), Valid: true },
-			Tasks: nullable(this.tasks.join()),
 			Layers: nullable(this.#layers),
-			Miners: nullable(miners.map((miner) => `t0${miner}`).join()),
 		};
 	}
 

@@ -1,0 +1,45 @@
+/**
+ * How lotus-miner b835fab70 calls its PoSt workers. The caller supplies the connection, so that the simulator and the
+ * tests with real sockets share these rules.
+ */
+import { encodeSector } from '../../../src/compat/storage/wire.ts';
+import { proofShape } from '../../../src/domain/proof.ts';
+import type { PostStatement } from '../../../src/ports/verifier.ts';
+
+/** `HeartbeatInterval` in storage/paths/index.go. A check of a worker may take half of it. */
+export const HEARTBEAT_MS = 10_000;
+/** WindowPoSt starts this many epochs after the challenge (storage/wdpost/wdpost_changehandler.go:17). */
+export const CHALLENGE_CONFIDENCE = 1;
+
+/** The parameters of `GenerateWindowPoSt`, or those of `GenerateWinningPoSt`, which has no partition. */
+export function proofParams(wanted: PostStatement, partition = 0): unknown[] {
+	const head = [wanted.proofType, wanted.miner, wanted.sectors.map((sector) => encodeSector(wanted, sector))];
+	const randomness = Buffer.from(wanted.randomness, 'hex').toString('base64');
+	return proofShape(wanted.proofType).kind === 'window' ? [...head, partition, randomness] : [...head, randomness];
+}
+
+/** storage/sealer/manager_post.go. Resolves with a proof, or with the sectors that the worker could not read. */
+export async function requestProof(
+	call: (method: string, params: unknown[]) => Promise<unknown>,
+	wanted: PostStatement,
+	partition = 0,
+): Promise<{ proof: Uint8Array | null; skipped: number[] }> {
+	const params = proofParams(wanted, partition);
+	if (proofShape(wanted.proofType).kind === 'winning') {
+		const [{ ProofBytes }] = await call('GenerateWinningPoSt', params);
+		return { proof: Buffer.from(ProofBytes, 'base64'), skipped: [] };
+	}
+	const { PoStProofs, Skipped } = await call('GenerateWindowPoSt', params);
+	const proof = PoStProofs.ProofBytes && Buffer.from(PoStProofs.ProofBytes, 'base64');
+	return { proof, skipped: (Skipped ?? []).map((sector) => sector.Number) };
+}
+
+/** What `watch` in storage/sealer/sched_post.go does with a worker, given its answer to `Session`. */
+export async function checkWorker(
+	worker: { readonly session: string },
+	answer: Promise<string>,
+): Promise<'enabled' | 'disabled' | 'removed'> {
+	const session = await answer.catch(() => undefined);
+	if (session === undefined) return 'disabled';
+	return session === worker.session ? 'enabled' : 'removed';
+}
