@@ -132,8 +132,7 @@ function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs
 	const hasStore = task === 'reboot' || task === 'repair' || task === 'edit';
 	const choices = hasStore ? [['main'], ['main'], ['store'], ['main', 'store'], ['gpu']] : [['main']];
 	const provers = task === 'guides' ? ['gpu'] : random.pick(choices);
-	// The slots are busy for at most 36 of a deadline's 60 epochs. For `plan`, the work may or may not fit.
-	const rounds = Math.floor((task === 'plan' ? random.between(50, 75) : 36) / proofEpochs);
+	const rounds = Math.floor(drawBusyEpochs(random, task, setup) / proofEpochs);
 	const proofs = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 	const slots = Math.ceil(proofs / rounds / provers.length);
 	const followers = random.pick([['main'], ['main'], ['main', 'store']]);
@@ -169,6 +168,15 @@ function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs
 		...(hasStore ? [machine('store', { disks: other })] : []),
 		...(provers.includes('gpu') ? [machine('gpu')] : []),
 	];
+}
+
+/** The slots are busy for at most this many of a deadline's 60 epochs. */
+function drawBusyEpochs(random: Random, task: Task, setup: Setup): number {
+	// The work may or may not fit.
+	if (task === 'plan') return random.between(50, 75);
+	// There is no time to prove everything twice, so a prover that stops waiting too soon loses sectors.
+	if (task === 'repair' && setup === 'active') return 48;
+	return 36;
 }
 
 function partsFor(task: Task, setup: Setup, machines: readonly MachineLayout[]): readonly (string | undefined)[] {
