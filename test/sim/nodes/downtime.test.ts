@@ -107,6 +107,7 @@ function besideEqualMachines(more: Partial<Layout> = {}): Promise<World> {
 test('the page starts a Curio whose machines all prove and store without a lost sector', async () => {
 	using world = await besideEqualMachines();
 	await world.epochs(9);
+	assert.match(await run(world.machine('one'), 'maintenance --software --minutes 1'), /skip sectors, in any order/);
 	const curio = world.callers[0] as Curio;
 	curio.kill();
 	await world.epochs(4);

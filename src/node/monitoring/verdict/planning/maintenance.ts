@@ -20,7 +20,7 @@ import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/a
 import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/holders.ts';
 import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
-import { machinesOf } from '../software-machines.ts';
+import { canStartSafely, machinesOf } from '../software-machines.ts';
 import { type Absence, NOTHING } from './absence.ts';
 import { Forecast, RESUME_EPOCHS } from './forecast.ts';
 import { type Gap, gapsBetween } from './gaps.ts';
@@ -161,6 +161,10 @@ function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need |
 		notes.push(
 			'Stop the machines that make WindowPoSt first, and start them last. They skip the sectors of a machine that is down.',
 		);
+	if (miners.map(forecast.pathOf).some(hasNoSafeOrder))
+		notes.push(
+			'All machines of your miner software must be running again by the end of the interval. A later start can skip sectors, in any order.',
+		);
 	if (endedBy?.step === 'software') {
 		const { window } = endedBy;
 		const provesItself = forecast.pathOf(window.miner).requesters().length === 0;
@@ -178,6 +182,12 @@ function needsRestartOrder({ situation, miner, absence }: PlannedPath): boolean 
 	const machines = machinesOf(situation, miner);
 	const hasSeveral = new Set(machines.map(({ address }) => address)).size > 1;
 	return hasSeveral && machines.some(({ stores }) => stores?.length);
+}
+
+function hasNoSafeOrder({ situation, miner, absence }: PlannedPath): boolean {
+	return (
+		situation.modeOf(miner) !== 'active' && absence.software(miner).losesAllProvers && !canStartSafely(situation, miner)
+	);
 }
 
 /** The mute of a code also hides other machines' faults, so a code that would only warn is left out. */
