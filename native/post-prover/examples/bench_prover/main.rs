@@ -15,6 +15,10 @@
 //! proofs and print JSON lines. With more threads than cores, they also measure the serial share. `--arithmetic avx512,avx2` adds a
 //! proof for each arithmetic after the first, and `ratioCpuByArithmetic` compares each with bellperson.
 //!
+//! The speed of a virtual machine varies, so `--once` runs both provers at the same time, by default with half of the cores each. Ours
+//! repeats its proof until bellperson is done, and the summary has its mean times. The provers run in turn only with `--winning`,
+//! `--cold` or several thread counts, which need the machine to themselves.
+//!
 //! With `--once`, `--cold` drops the parameters from the page cache before each proof. `--sectors 157,2300 --shape 32GiB,64GiB` gives
 //! each circuit its own shape, and `ratioPerConstraint` compares its CPU time per constraint with that of the first.
 //!
@@ -104,7 +108,7 @@ impl Options {
             winning: false,
             prepare: false,
             library: true,
-            threads: vec![cores() as usize],
+            threads: Vec::new(),
             arithmetics: vec![Arithmetic::detect()],
             child: None,
         };
@@ -140,7 +144,18 @@ impl Options {
                 vec![9]
             };
         }
+        if options.threads.is_empty() {
+            // On a shared core, the lower clock rate of AVX-512 would slow bellperson down too.
+            let provers = if options.is_simultaneous() { 2 } else { 1 };
+            options.threads = vec![(cores() as usize / provers).max(1)];
+        }
         options
+    }
+
+    /// Whether bellperson and our prover run at the same time.
+    fn is_simultaneous(&self) -> bool {
+        let needs_whole_machine = self.winning || self.cold || self.threads.len() > 1;
+        self.once && self.library && self.baseline.is_none() && !needs_whole_machine
     }
 }
 

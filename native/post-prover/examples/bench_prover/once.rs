@@ -2,6 +2,8 @@
 
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
+use std::thread;
 
 use post_prover::Arithmetic;
 use serde_json::{json, Value};
@@ -10,11 +12,11 @@ use crate::common::{comparable, mapped, Sample};
 use crate::stopwatch::{cores, median, rounded, Cost, Stopwatch};
 use crate::{concurrency, evict, open, own_proof, peak_mb, run_child, warm, Options, PHASES};
 
-/// Prints a JSON line for each prover, and then the summary. Returns whether all proofs are equal and verify.
+/// Prints a JSON line for each proof, and then the summary. Returns whether all proofs are equal and verify.
 pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Option<f64>) -> bool {
     let path = sample.fast_parameters();
-    let mut proofs = Vec::new();
-    let mut run = |which: &str, threads: usize, arithmetic| {
+    let proofs = Mutex::new(Vec::new());
+    let run = |which: &str, threads: usize, arithmetic| {
         match options.cold {
             true => evict(&path),
             false => warm(&path),
@@ -27,22 +29,33 @@ pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Op
             arithmetic,
         );
         let proof = report.as_object_mut().unwrap().remove("proof").unwrap();
-        proofs.push(serde_json::from_value::<Vec<u8>>(proof).unwrap());
+        let proof: Vec<u8> = serde_json::from_value(proof).unwrap();
+        proofs.lock().unwrap().push(proof);
         println!("{}", json!({ which: report }));
         report
     };
-    let runs: Vec<Value> = options
-        .threads
-        .iter()
-        .map(|&threads| run("timed", threads, options.arithmetics[0]))
-        .collect();
-    let others: Vec<Value> = options.arithmetics[1..]
-        .iter()
-        .map(|&arithmetic| run("timed", options.threads[0], arithmetic))
-        .collect();
-    let stock = options
-        .library
-        .then(|| run("timed-stock", options.threads[0], options.arithmetics[0]));
+    let (threads, arithmetic) = (options.threads[0], options.arithmetics[0]);
+    let run_own = || {
+        let by_threads = options
+            .threads
+            .iter()
+            .map(|&each| run("timed", each, arithmetic));
+        let by_arithmetic = options.arithmetics[1..]
+            .iter()
+            .map(|&each| run("timed", threads, each));
+        by_threads.chain(by_arithmetic).collect()
+    };
+    let run_stock = || {
+        options
+            .library
+            .then(|| run("timed-stock", threads, arithmetic))
+    };
+    let (reports, stock) = match options.is_simultaneous() {
+        true => simultaneously(run_own, run_stock),
+        false => (run_own(), run_stock()),
+    };
+    let proofs = proofs.into_inner().unwrap();
+    let (runs, others) = reports.split_at(options.threads.len());
     let (own, most) = (&runs[0], &runs[runs.len() - 1]);
     let ratio =
         |a: &Value, b: &Value, key: &str| Some(rounded(a[key].as_f64()? / b[key].as_f64()?));
@@ -58,6 +71,7 @@ pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Op
         "constraints": sample.circuit.rows(),
         "verified": verified,
         "bitEqual": options.library.then_some(is_equal),
+        "simultaneous": options.is_simultaneous(),
         "ratioCpu": to_stock("cpuMs"),
         "ratioWall": to_stock("wallMs"),
         "target": target(sample, options.arithmetics[0]),
@@ -70,7 +84,7 @@ pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Op
     for (arithmetic, run) in options
         .arithmetics
         .iter()
-        .zip([own].into_iter().chain(&others))
+        .zip([own].into_iter().chain(others))
     {
         summary["ratioCpuByArithmetic"][arithmetic.name()] =
             json!(stock.as_ref().and_then(|stock| ratio(run, stock, "cpuMs")));
@@ -82,6 +96,41 @@ pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Op
     }
     println!("{summary}");
     is_equal && verified
+}
+
+/// Repeats our proofs until bellperson's is done. Returns the mean of each of our reports, and bellperson's result.
+fn simultaneously<T: Send>(
+    run_own: impl Fn() -> Vec<Value>,
+    run_stock: impl FnOnce() -> T + Send,
+) -> (Vec<Value>, T) {
+    thread::scope(|scope| {
+        let stock = scope.spawn(run_stock);
+        let mut rounds = vec![run_own()];
+        while !stock.is_finished() {
+            rounds.push(run_own());
+        }
+        let means = (0..rounds[0].len())
+            .map(|index| mean(rounds.iter().map(|round| &round[index]).collect()));
+        (means.collect(), stock.join().unwrap())
+    })
+}
+
+/// The first report with the mean times of all. A median would leave out slow periods that bellperson's time includes.
+fn mean(reports: Vec<&Value>) -> Value {
+    let mut mean = reports[0].clone();
+    let phases = PHASES.map(|name| format!("/phases/{name}"));
+    for part in phases.iter().map(String::as_str).chain([""]) {
+        for key in [format!("{part}/wallMs"), format!("{part}/cpuMs")] {
+            let time = |report: &&Value| report.pointer(&key).unwrap().as_f64().unwrap();
+            let total: f64 = reports.iter().map(time).sum();
+            *mean.pointer_mut(&key).unwrap() = json!((total / reports.len() as f64).round());
+        }
+    }
+    mean["cpuMsOfEach"] = reports
+        .iter()
+        .map(|report| report["cpuMs"].clone())
+        .collect();
+    mean
 }
 
 /// Makes one proof with this build and one with `baseline`. They run at the same time, because the speed of a virtual machine varies
