@@ -1,7 +1,9 @@
 //! Additions of affine points that share one inversion: six multiplications per addition instead of eleven.
 
+use std::array::from_fn;
+
 use crate::base_field::reduce_fully;
-use crate::buffer::prefetch;
+use crate::buffer::{prefetch, prefetch_bytes};
 use crate::group::Affine;
 use crate::lanes::{Addition, Lanes};
 
@@ -73,10 +75,12 @@ impl<L: Lanes> Batch<L> {
         let products = self.products.as_mut_ptr();
         *products = L::one();
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate() {
-            // The cache misses of later points overlap with this group's multiplication.
-            self.prefetch_group(i + PREFETCH_ADDITIONS / L::COUNT);
+            // The cache misses of later points overlap with this group's work.
+            let later = Self::parts::<2>(&self.additions, i + PREFETCH_ADDITIONS / L::COUNT);
             let difference = &mut self.differences[i];
+            prefetch_x(later[0]);
             L::difference(difference, group);
+            prefetch_x(later[1]);
             L::multiply(products.add(i + 1), products.add(i), difference);
         }
         let Some(mut inverse) = L::invert(&*products.add(groups)) else {
@@ -85,22 +89,28 @@ impl<L: Lanes> Batch<L> {
         };
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate().rev() {
             // A batch exceeds the smallest cache, so the first pass has pushed these points out again.
-            self.prefetch_group(i.saturating_sub(1));
+            let next = Self::parts::<3>(&self.additions, i.saturating_sub(1));
             // This prefix product is no longer needed, so the difference's inverse overwrites it.
             let (product, difference) = (products.add(i), &self.differences[i]);
+            prefetch_points(next[0]);
             L::multiply(product, &raw const inverse, product);
+            prefetch_points(next[1]);
             L::multiply(&raw mut inverse, &raw const inverse, difference);
+            prefetch_points(next[2]);
             L::add(group, difference, &*product);
         }
         true
     }
 
+    /// Splits a group for prefetching. A CPU fetches only about ten cache lines at a time, and a longer burst stops its other work.
     #[inline(always)]
-    fn prefetch_group(&self, index: usize) {
-        let group = self.additions.chunks_exact(L::COUNT).nth(index);
-        for addition in group.unwrap_or_default() {
-            prefetch(addition.target);
-            prefetch(addition.source);
+    fn parts<const N: usize>(
+        additions: &[Addition<L::Point>],
+        group: usize,
+    ) -> [&[Addition<L::Point>]; N] {
+        match additions.chunks_exact(L::COUNT).nth(group) {
+            Some(group) => from_fn(|i| &group[i * L::COUNT / N..(i + 1) * L::COUNT / N]),
+            None => [&[]; N],
         }
     }
 
@@ -136,6 +146,22 @@ impl<L: Lanes> Batch<L> {
             }
             None => self.vanished.push(addition.target),
         }
+    }
+}
+
+#[inline(always)]
+fn prefetch_x<P>(additions: &[Addition<P>]) {
+    for addition in additions {
+        prefetch_bytes(addition.target, size_of::<P>() / 2);
+        prefetch_bytes(addition.source, size_of::<P>() / 2);
+    }
+}
+
+#[inline(always)]
+fn prefetch_points<P>(additions: &[Addition<P>]) {
+    for addition in additions {
+        prefetch(addition.target);
+        prefetch(addition.source);
     }
 }
 
@@ -198,7 +224,7 @@ mod tests {
                 false => usual.to_le_bytes()[..6].to_vec(),
             };
             let bytes: Vec<u8> = (0..8).flat_map(limb).collect();
-            *element = std::array::from_fn(|i| u64::from_le_bytes(bytes.as_chunks().0[i]));
+            *element = from_fn(|i| u64::from_le_bytes(bytes.as_chunks().0[i]));
             element[5] %= base_field::MODULUS[5];
             if rng.gen_bool(0.05) {
                 *element = base_field::MODULUS;

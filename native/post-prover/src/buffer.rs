@@ -55,16 +55,22 @@ impl Buffer {
 /// Asks the CPU to load a value into its cache. The pointer need not be valid.
 #[inline(always)]
 pub(crate) fn prefetch<T>(pointer: *const T) {
+    prefetch_bytes(pointer, size_of::<T>());
+}
+
+/// Like [`prefetch`], for the first `bytes` of the value.
+#[inline(always)]
+pub(crate) fn prefetch_bytes<T>(pointer: *const T, bytes: usize) {
     #[cfg(target_arch = "x86_64")]
     // SAFETY: a hint that reads nothing.
     unsafe {
         use std::arch::x86_64::{_mm_prefetch, _MM_HINT_T0};
-        for line in 0..size_of::<T>().div_ceil(64) {
+        for line in 0..bytes.div_ceil(64) {
             _mm_prefetch::<_MM_HINT_T0>(pointer.cast::<i8>().wrapping_add(64 * line));
         }
         // An unaligned point reaches into one more cache line.
-        _mm_prefetch::<_MM_HINT_T0>(pointer.wrapping_add(1).cast::<i8>().wrapping_sub(1));
+        _mm_prefetch::<_MM_HINT_T0>(pointer.cast::<i8>().wrapping_add(bytes - 1));
     }
     #[cfg(not(target_arch = "x86_64"))]
-    let _ = pointer;
+    let _ = (pointer, bytes);
 }

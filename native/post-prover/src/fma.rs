@@ -5,7 +5,8 @@
 //! Both widths compile the same four files, because a target feature cannot depend on a type parameter. The module of a width gives them:
 //!
 //! - `WIDTH`, the number of doubles in a vector, and the instructions under common names;
-//! - `with_features!`, which enables the instructions in a function, and `with_register!`, which names the registers for assembly;
+//! - `with_features!`, which enables the instructions in a function, and `with_operands!`, which places the operands of assembly;
+//! - `reduced_product`, in as many passes as its registers need;
 //! - `load_blocks` and `store_blocks`, which move one block of 128 bits for every second lane from `first` on.
 
 #![allow(clippy::duplicate_mod)]

@@ -11,6 +11,7 @@ use std::arch::x86_64::{
     _mm256_sllv_epi64 as shift_left, _mm256_srlv_epi64 as shift_right, _mm256_sub_pd as sub,
     _mm256_unpackhi_epi64 as unpack_high, _mm256_unpacklo_epi64 as unpack_low,
 };
+use std::mem::MaybeUninit;
 
 macro_rules! with_features {
     ($function:item) => {
@@ -19,9 +20,10 @@ macro_rules! with_features {
     };
 }
 
-macro_rules! with_register {
-    ($instructions:ident) => {
-        $instructions!(ymm_reg)
+/// Sixteen registers are too few for the second factor, so it stays in memory.
+macro_rules! with_operands {
+    ($instructions:ident, $b:ident) => {
+        $instructions!(ymm_reg, "[{b}]", reg, $b)
     };
 }
 
@@ -34,12 +36,25 @@ mod points;
 #[path = "scalars.rs"]
 mod scalars;
 
+use field::{product_into, reduce_into, Elements};
 pub(crate) use {points::FmaG1 as G1, points::FmaG2 as G2, scalars::FmaScalars as Scalars};
 
 const WIDTH: usize = 4;
 
 pub(crate) fn is_available() -> bool {
     is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma")
+}
+
+/// Takes two passes, because the columns of a single pass do not fit into the registers.
+#[inline(always)]
+unsafe fn reduced_product<const N: usize, const IS_SQUARE: bool>(
+    out: *mut Elements<N>,
+    a: *const Elements<N>,
+    b: *const Elements<N>,
+) {
+    let mut wide = MaybeUninit::uninit();
+    product_into::<N, IS_SQUARE>(wide.as_mut_ptr(), &*a, &*b);
+    reduce_into(out, wide.as_ptr());
 }
 
 #[inline(always)]

@@ -19,14 +19,16 @@ macro_rules! with_features {
     };
 }
 
-macro_rules! with_register {
-    ($instructions:ident) => {
-        $instructions!(zmm_reg)
+/// Both factors are in registers.
+macro_rules! with_operands {
+    ($instructions:ident, $b:ident) => {
+        $instructions!(zmm_reg, "{b}", zmm_reg, *$b)
     };
 }
 
 #[path = "field.rs"]
 mod field;
+mod one_pass;
 #[path = "packing.rs"]
 mod packing;
 #[path = "points.rs"]
@@ -34,6 +36,7 @@ mod points;
 #[path = "scalars.rs"]
 mod scalars;
 
+use one_pass::reduced_product;
 pub(crate) use {points::FmaG1 as G1, points::FmaG2 as G2, scalars::FmaScalars as Scalars};
 
 const WIDTH: usize = 8;

@@ -24,14 +24,14 @@ pub(super) type Wide = [[Doubles; 16]; 2];
 pub(super) const INTEGER: f64 = (1u64 << 52) as f64;
 
 /// The constants of the field with `N` limbs.
-struct Field<const N: usize>;
+pub(super) struct Field<const N: usize>;
 
 impl<const N: usize> Field<N> {
     const IS_BASE: bool = N == 8;
     const BITS: i64 = if Self::IS_BASE { 48 } else { 44 };
     const RADIX: f64 = (1u64 << Self::BITS) as f64;
     /// Doubles within a third of this value are one radix apart.
-    const ROUNDER: f64 = 1.5 * INTEGER * Self::RADIX;
+    pub(super) const ROUNDER: f64 = 1.5 * INTEGER * Self::RADIX;
     /// In balanced limbs.
     const MODULUS: [i64; 8] = match Self::IS_BASE {
         true => [
@@ -65,8 +65,16 @@ impl<const N: usize> Field<N> {
     const QUOTIENT_ERROR: f64 = 1.0 / (1u64 << if Self::IS_BASE { 41 } else { 29 }) as f64;
 
     #[inline(always)]
-    const fn modulus(limb: usize) -> Doubles {
+    pub(super) const fn modulus(limb: usize) -> Doubles {
         splat(Self::MODULUS[limb] as f64)
+    }
+
+    /// The balanced factor whose product with the modulus makes this limb a multiple of the radix.
+    #[inline(always)]
+    pub(super) unsafe fn clearing_factor(limb: Doubles) -> Doubles {
+        let (montgomery, rounder) = (splat(Self::MONTGOMERY), splat(Self::ROUNDER));
+        let high = v::fmadd(limb, montgomery, rounder);
+        v::fmadd(limb, montgomery, v::sub(rounder, high))
     }
 }
 
@@ -81,14 +89,14 @@ pub(super) const fn splat(value: f64) -> Doubles {
 /// The upper halves are the carry into the next column, and their sum starts at `ROUNDER`. So the sum of the lower halves starts at
 /// `-ROUNDER / RADIX`. The two offsets cancel, and one instruction adds a carry.
 #[derive(Clone, Copy)]
-struct Column<const N: usize> {
-    high: Doubles,
+pub(super) struct Column<const N: usize> {
+    pub(super) high: Doubles,
     low: Option<Doubles>,
 }
 
 impl<const N: usize> Column<N> {
     const LOW_START: f64 = -Field::<N>::ROUNDER / Field::<N>::RADIX;
-    const EMPTY: Self = Self {
+    pub(super) const EMPTY: Self = Self {
         high: splat(Field::<N>::ROUNDER),
         low: None,
     };
@@ -96,18 +104,18 @@ impl<const N: usize> Column<N> {
     with_features!(
         /// Adds `a · b`. Assembly keeps the order of the source. The compiler's own order spills most values and takes twice as long.
         #[inline]
-        unsafe fn add(&mut self, a: Doubles, b: &Doubles) {
+        pub(super) unsafe fn add(&mut self, a: Doubles, b: &Doubles) {
             let low;
             macro_rules! instructions {
-                ($register:ident) => {
+                ($register:ident, $b:literal, $b_register:ident, $b_value:expr) => {
                     match self.low {
                         None => asm!(
-                            "vmovapd {high}, [{b}]",
+                            concat!("vmovapd {high}, ", $b),
                             "vfmadd213pd {high}, {a}, {rounder}",
                             "vsubpd {low}, {start}, {high}",
-                            "vfmadd231pd {low}, {a}, [{b}]",
+                            concat!("vfmadd231pd {low}, {a}, ", $b),
                             a = in($register) a,
-                            b = in(reg) b,
+                            b = in($b_register) $b_value,
                             rounder = in($register) self.high,
                             start = in($register) splat(Field::<N>::ROUNDER + Self::LOW_START),
                             low = out($register) low,
@@ -115,13 +123,13 @@ impl<const N: usize> Column<N> {
                             options(nostack, preserves_flags),
                         ),
                         Some(sum) => asm!(
-                            "vmovapd {high}, [{b}]",
+                            concat!("vmovapd {high}, ", $b),
                             "vfmadd213pd {high}, {a}, {low}",
                             "vsubpd {low}, {low}, {high}",
-                            "vfmadd231pd {low}, {a}, [{b}]",
+                            concat!("vfmadd231pd {low}, {a}, ", $b),
                             "vaddpd {low}, {low}, {sum}",
                             a = in($register) a,
-                            b = in(reg) b,
+                            b = in($b_register) $b_value,
                             sum = in($register) sum,
                             low = inout($register) self.high => low,
                             high = out($register) self.high,
@@ -130,33 +138,33 @@ impl<const N: usize> Column<N> {
                     }
                 };
             }
-            with_register!(instructions);
+            with_operands!(instructions, b);
             self.low = Some(low);
         }
     );
 
     /// The column's limb, given `high` of the previous column.
     #[inline(always)]
-    unsafe fn limb(&self, carry: Doubles) -> Doubles {
+    pub(super) unsafe fn limb(&self, carry: Doubles) -> Doubles {
         let low = self.low.unwrap_or(splat(Self::LOW_START));
         v::fmadd(carry, splat(1.0 / Field::<N>::RADIX), low)
     }
 }
 
-/// `a · b`, reduced.
+/// `a · b`, reduced. The limb bounds of the factors must multiply to at most 1.01 · 2^96.
 #[inline(always)]
 pub(super) unsafe fn product(a: &Elements, b: &Elements) -> Elements {
-    let mut wide = MaybeUninit::uninit();
-    product_into::<8, false>(wide.as_mut_ptr(), a, b);
-    reduce(wide.as_ptr())
+    let mut out = MaybeUninit::uninit();
+    v::reduced_product::<8, false>(out.as_mut_ptr(), a, b);
+    out.assume_init()
 }
 
 /// `a²`, reduced.
 #[inline(always)]
 pub(super) unsafe fn square(a: &Elements) -> Elements {
-    let mut wide = MaybeUninit::uninit();
-    product_into::<8, true>(wide.as_mut_ptr(), a, a);
-    reduce(wide.as_ptr())
+    let mut out = MaybeUninit::uninit();
+    v::reduced_product::<8, true>(out.as_mut_ptr(), a, a);
+    out.assume_init()
 }
 
 with_features!(
@@ -203,9 +211,7 @@ pub(super) unsafe fn multiply<const N: usize>(
     a: *const Elements<N>,
     b: *const Elements<N>,
 ) {
-    let mut wide = MaybeUninit::uninit();
-    product_into::<N, false>(wide.as_mut_ptr(), &*a, &*b);
-    reduce_into(out, wide.as_ptr());
+    v::reduced_product::<N, false>(out, a, b);
 }
 
 /// Montgomery reduction. The result has balanced limbs, and is within p / 2 of `wide` / 2^384.
@@ -237,8 +243,7 @@ with_features!(
                 }
                 let limb = column.low.expect("it was just set");
                 if k < N {
-                    let high = v::fmadd(limb, splat(Field::<N>::MONTGOMERY), splat(Field::<N>::ROUNDER));
-                    newest[half] = v::fmadd(limb, splat(Field::<N>::MONTGOMERY), v::sub(splat(Field::<N>::ROUNDER), high));
+                    newest[half] = Field::<N>::clearing_factor(limb);
                     factors[half][k % 8].write(newest[half]);
                     // The lowest limb of p is small, and the sum is a multiple of the radix, so it is exact.
                     let cleared = v::fmadd(newest[half], Field::<N>::modulus(0), limb);
@@ -267,20 +272,23 @@ with_features!(
 /// The same elements with balanced limbs.
 #[inline(always)]
 pub(super) unsafe fn balance(a: &Elements) -> Elements {
-    let (rounder, per_radix) = (splat(Field::<8>::ROUNDER), splat(1.0 / Field::<8>::RADIX));
-    let mut out = *a;
-    for limbs in &mut out {
-        let mut excess = splat(-0.0);
-        unroll!(k in [0 1 2 3 4 5 6 7] {
-            let previous = excess;
-            excess = match k {
-                7 => splat(0.0),
-                _ => v::sub(v::add(limbs[k], rounder), rounder),
-            };
-            limbs[k] = v::fmadd(previous, per_radix, v::sub(limbs[k], excess));
-        });
+    [balance_group(a[0]), balance_group(a[1])]
+}
+
+/// Moves each limb's excess to the next limb. No carry waits for another, so a limb may end slightly above half the radix.
+#[inline(always)]
+pub(super) unsafe fn balance_group<const N: usize>(mut limbs: [Doubles; N]) -> [Doubles; N] {
+    let (rounder, per_radix) = (splat(Field::<N>::ROUNDER), splat(1.0 / Field::<N>::RADIX));
+    let mut excess = splat(-0.0);
+    for (k, limb) in limbs.iter_mut().enumerate() {
+        let previous = excess;
+        excess = match k + 1 < N {
+            true => v::sub(v::add(*limb, rounder), rounder),
+            false => splat(0.0),
+        };
+        *limb = v::fmadd(previous, per_radix, v::sub(*limb, excess));
     }
-    out
+    limbs
 }
 
 /// Reduces elements with limbs of at most 2^50 to the range of stored coordinates. Each word holds a limb from 0 to 2^48 - 1 in its
@@ -353,4 +361,87 @@ pub(super) unsafe fn signed_difference(a: &Elements, b: &Elements, negative: u16
 #[inline(always)]
 pub(super) unsafe fn biased(limb: Words) -> Doubles {
     v::from_bits(v::or(limb, v::to_bits(splat(INTEGER))))
+}
+
+#[cfg(test)]
+mod tests {
+    use blstrs::{G1Affine, Scalar};
+    use rand::seq::SliceRandom;
+    use rand::{Rng, SeedableRng};
+    use rand_chacha::ChaCha20Rng;
+
+    use super::*;
+
+    /// Limbs close to their bounds. In most lanes they have one sign, so that the products in a column do not cancel.
+    fn extreme<const N: usize>(rng: &mut ChaCha20Rng, bound: i64, top: i64) -> [i64; N] {
+        let negative = *[0.0, 1.0, 0.5].choose(rng).unwrap();
+        let distance = *[0, 1, 1 << 26, 1 << 32].choose(rng).unwrap();
+        from_fn(|k| {
+            let magnitude = if k + 1 < N { bound } else { top } - rng.gen_range(0..=distance);
+            if rng.gen_bool(negative) {
+                -magnitude
+            } else {
+                magnitude
+            }
+        })
+    }
+
+    fn pack<const N: usize>(lanes: &[[i64; N]; LANES]) -> Elements<N> {
+        let limb = |half: usize, k: usize| from_fn(|lane| lanes[WIDTH * half + lane][k] as f64);
+        from_fn(|half| from_fn(|k| unsafe { transmute::<[f64; WIDTH], Doubles>(limb(half, k)) }))
+    }
+
+    fn unpack<const N: usize>(elements: &Elements<N>, lane: usize) -> [i64; N] {
+        let limbs =
+            elements[lane / WIDTH].map(|limb| unsafe { transmute::<Doubles, [f64; WIDTH]>(limb) });
+        limbs.map(|limb| limb[lane % WIDTH] as i64)
+    }
+
+    fn value<F: ff::Field + From<u64>>(limbs: &[i64], radix: F) -> F {
+        limbs.iter().rfold(F::ZERO, |sum, &limb| {
+            let magnitude = F::from(limb.unsigned_abs());
+            sum * radix + if limb < 0 { -magnitude } else { magnitude }
+        })
+    }
+
+    /// `bounds` limits the limbs of each factor, and `moduli` its magnitude.
+    fn agrees<const N: usize, const IS_SQUARE: bool, F: ff::Field + From<u64>>(
+        _field: F,
+        bounds: [i64; 2],
+        moduli: i64,
+    ) {
+        let rng = &mut ChaCha20Rng::seed_from_u64(1);
+        let radix = F::from(1 << Field::<N>::BITS);
+        let montgomery = radix.pow_vartime([N as u64]);
+        let top = moduli * Field::<N>::MODULUS[N - 1];
+        let balanced = (1 << (Field::<N>::BITS - 1)) + 64;
+        for _ in 0..1000 {
+            let [a, b] = bounds.map(|bound| from_fn(|_| extreme::<N>(rng, bound, top)));
+            let b = if IS_SQUARE { a } else { b };
+            let mut out = pack(&a);
+            let in_place = &raw mut out;
+            unsafe { v::reduced_product::<N, IS_SQUARE>(in_place, in_place, &pack(&b)) };
+            for (lane, (a, b)) in a.iter().zip(&b).enumerate() {
+                let limbs = unpack(&out, lane);
+                let expected = value(a, radix) * value(b, radix);
+                assert_eq!(value(&limbs, radix) * montgomery, expected, "{a:?} · {b:?}");
+                assert!(limbs.iter().all(|limb| limb.abs() <= balanced), "{limbs:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn products_agree_with_blst_at_the_bounds_of_their_limbs() {
+        if !v::is_available() {
+            return;
+        }
+        let above = |bits: u32| (1 << bits) + (1 << bits) / 201;
+        // blstrs does not export the type of its base field.
+        let base = G1Affine::default().x();
+        agrees::<8, false, _>(base, [above(48), above(48)], 4);
+        agrees::<8, false, _>(base, [above(49), above(47)], 4);
+        agrees::<8, false, _>(base, [above(47), above(49)], 4);
+        agrees::<8, true, _>(base, [above(48), above(48)], 4);
+        agrees::<6, false, _>(Scalar::default(), [1 << 47, 1 << 44], 16);
+    }
 }
