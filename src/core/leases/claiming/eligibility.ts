@@ -78,7 +78,8 @@ function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean
 		isPresent(state, id) &&
 		canProve(state, id, partition) &&
 		servesMiner(state, id, peer, partition) &&
-		!hasReleased(state, id, partition);
+		// A peer that released the partition while sectors were missing will still make the better proof.
+		(isReopened(state, partition) || !hasReleased(state, id, partition));
 	return state.peers.entries().some(([id, peer]) => willTake(id, peer) && isFaster(peer));
 }
 
