@@ -21,13 +21,15 @@ export function lowerRepairedSkips(
 ): readonly Alarm[] {
 	if (!alarms.some(({ code }) => SKIP_CODES.includes(code))) return alarms;
 	const held = Map.groupBy(core.heldProofs(), ({ item }) => `${minerAddress(item.miner)}/${item.deadline}`);
-	const isRepaired = ({ miner, deadline = -1 }: Alarm['facts']): boolean => {
-		const areReopened = held.get(`${miner}/${deadline}`)?.every(({ isReopened }) => isReopened) ?? false;
+	const isRepaired = ({ miner, deadline = -1 }: Alarm['facts'], code: Code): boolean => {
+		// `proof-held` outlasts the hold by a moment, and must not become critical again then.
+		const areReopened =
+			held.get(`${miner}/${deadline}`)?.every(({ isReopened }) => isReopened) ?? code === 'proof-held';
 		return areReopened && health.summaries().find((one) => one.miner === miner)?.deadlines[deadline]?.atRisk === 0;
 	};
 	return alarms.map((alarm) => {
 		const { code, subject, facts } = alarm;
-		if (!SKIP_CODES.includes(code) || !isRepaired(facts)) return alarm;
+		if (!SKIP_CODES.includes(code) || !isRepaired(facts, code)) return alarm;
 		return alarmOf(code, subject, { ...facts, severity: 'warning' });
 	});
 }
