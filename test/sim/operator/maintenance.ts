@@ -15,13 +15,20 @@ const ENDLESS_MINUTES = 180;
 const WORK_SHARE = 0.8;
 /** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
 const PATIENCE_EPOCHS = 90;
+/** A landing shows in the state of the next tipset, which the mesh has read one epoch later. */
+const SEEN_EPOCHS = 2;
 
-const question = (part: string, minutes: number): string =>
-	`maintenance ${isProgram(part) ? `--${part}` : part} --minutes ${minutes}`;
+function question({ world }: Provider, part: string, minutes: number): string {
+	const subject = [isProgram(part) ? `--${part}` : part];
+	// Only the miner software's full node stops. Without its address, the answer would be for the fallback too.
+	if (part === 'full-node' && world.machine('main').layout.fullNodes.length > 1)
+		subject.push(new URL(world.chain.fullNodes.at(-1).url).host.replace('main.invalid', '127.0.0.1'));
+	return `maintenance ${subject.join(' ')} --minutes ${minutes}`;
+}
 
 /** Asks again at the start that each answer names. Returns the window's last epoch, or undefined if there is none. */
 async function awaitWindow(provider: Provider, part: string, minutes: number): Promise<number | undefined> {
-	const line = question(part, minutes);
+	const line = question(provider, part, minutes);
 	const last = provider.epoch + PATIENCE_EPOCHS;
 	while (provider.faultySectors === 0) {
 		const { interval } = await json(provider.world.machine('main'), line);
@@ -38,7 +45,7 @@ async function awaitWindow(provider: Provider, part: string, minutes: number): P
 
 /** Asks for these minutes of a window that has begun, and types the printed mutes. */
 async function announce(provider: Provider, part: string, minutes: number): Promise<void> {
-	const answer = await provider.type(question(part, minutes));
+	const answer = await provider.type(question(provider, part, minutes));
 	for (const [, mute] of answer.matchAll(/^ +poster-node (alerts mute .+)$/gm)) await provider.type(mute);
 }
 
@@ -107,6 +114,9 @@ export async function useWindow(trial: Trial, begin = trial.case.begin): Promise
 	if (landedWhileOff !== undefined)
 		return begin === trial.case.begin ? useWindow(trial, landedWhileOff + 1) : { outcome: 'held', detail };
 	const end = await trial.overrun((epochs, proofsFail) => loses(trial, from, until + epochs, proofsFail));
+	// The same holds for a proof whose landing the mesh has not read yet.
+	const seen = lastLanding + SEEN_EPOCHS;
+	if (end.isTimid && from === begin && from < seen) return useWindow(trial, seen);
 	// Until a proof has landed, it can fail and need the part again. So only the wait after a landing is needless.
 	const waited = from - Math.max(begin, lastLanding);
 	const start = await trial.exceed((epochs) => loses(trial, from - epochs, until), waited);
