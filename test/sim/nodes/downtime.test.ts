@@ -88,7 +88,7 @@ test('work on Curio that overruns pages in time, and the page starts its machine
 	await world.runTo(open - 2);
 	const { text } = await expectAmong(world, 'critical miner-software-down');
 	await world.runTo(open + 1);
-	for (const [host] of /^Fix: .*/m.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
+	for (const [host] of /repair the cause: .*/.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
 		curio.machines.find((machine) => machine.host === host).start();
 		await world.epochs(4);
 	}

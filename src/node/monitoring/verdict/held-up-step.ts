@@ -22,6 +22,7 @@ import type { Window } from './planning/windows.ts';
 
 const PROVING: readonly (Component | null)[] = ['params', 'slot', 'spool', 'capacity', 'plan'];
 const SENDING: readonly (Component | null)[] = ['submitter', 'signers', 'sender', 'message'];
+const NEEDS_NO_RESTART: readonly (Component | null)[] = ['caller-full-node', 'full-node', 'head', 'caller-sender'];
 
 /** For a fault that hides sectors. The step depends on how many of them a window has. */
 export function readingStep(forecast: Forecast, path: PlannedPath, cause: Incident): (window: Window) => Step {
@@ -60,7 +61,8 @@ function isSentWithoutHold(path: PlannedPath, { component, error, node }: Incide
 export function provingStep(path: PlannedPath, cause: Incident): Step {
 	if (SENDING.includes(cause.component)) return 'sending';
 	if (makesSoftwareGiveUp(path, cause)) return 'start';
-	if (cause.component === 'caller-sender' || !path.needsMeshProofs()) return 'software';
+	if (cause.component === 'caller-sender' || !path.needsMeshProofs())
+		return NEEDS_NO_RESTART.includes(cause.component) ? 'running-software' : 'software';
 	if (stopsAdapter(path, cause)) return stepWithoutAdapter(path);
 	return stopsOnlySlots(path, cause) ? stepWithoutSlots(path) : 'proving';
 }

@@ -31,6 +31,11 @@ export interface ExpectedDeadline {
 	readonly followsDueDeadline: boolean;
 }
 
+export interface Outage {
+	/** False if the process keeps running, for example while its full node is down. */
+	readonly restarts: boolean;
+}
+
 export class Expectation {
 	/** The time from the program's start on the deadline until its last message. */
 	readonly workEpochs: number;
@@ -47,7 +52,7 @@ export class Expectation {
 		this.workEpochs = Math.max(0, deadline.close - deadline.usualMargin - LANDING_EPOCHS - this.#start);
 	}
 
-	/** When the proofs are ready. `returnEpoch` is the end of the program's last outage. */
+	/** When the proofs are ready. `returnEpoch` is the end of the program's last outage, which may have hidden a restart. */
 	ready(returnEpoch = -Infinity): number {
 		const warm = returnEpoch + WARM_UP_EPOCHS;
 		// The program abandons the previous deadline at its close, which is the opening of this one.
@@ -60,16 +65,16 @@ export class Expectation {
 	}
 
 	/** The last epoch in which the program can return. Other deadlines may need it to begin this one by `beginBy`. */
-	latestReturn(beginBy = Infinity): number {
+	latestReturn({ restarts }: Outage, beginBy = Infinity): number {
 		const begin = Math.min(this.#close - limits.marginEpochs - this.workEpochs, beginBy);
-		const latest = Math.max(this.#start, begin - WARM_UP_EPOCHS);
+		const latest = Math.max(this.#start, restarts ? begin - WARM_UP_EPOCHS : begin);
 		const fitsAfterOpening = this.#open + this.workEpochs <= this.#close - limits.lastEpochs;
 		return this.#repeatsPrevious && !fitsAfterOpening ? latest - this.workEpochs : latest;
 	}
 
 	/** True if the program has returned too late for the forecast. A probe sees its return up to an epoch later. */
-	hasOverrun(returnEpoch: number): boolean {
-		return returnEpoch - 1 > this.latestReturn();
+	hasOverrun(returnEpoch: number, outage: Outage): boolean {
+		return returnEpoch - 1 > this.latestReturn(outage);
 	}
 
 	landsBeforeClose(returnEpoch: number): boolean {

@@ -13,12 +13,13 @@ import { isGranted } from '../../../../domain/roster.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Member } from '../members/members.ts';
 import { isDown } from './doubt.ts';
+import type { Outage } from './expectation.ts';
 import { passedProbesIn } from './probe-results.ts';
 
 /** The state of the operator's mute for the miner software. One that has ended is remembered for an hour. */
 export type Announcement = 'in-force' | 'ended' | 'none';
 
-export interface Interruption {
+export interface Interruption extends Outage {
 	/** -Infinity if it began before this node started. */
 	readonly from: number;
 	/** The last epoch in which the program could not work. */
@@ -54,7 +55,10 @@ export class Interruptions {
 		const last = this.#last.get(miner);
 		const wasProbed = last !== undefined && core.epoch() - last.until <= limits.restartEpochs;
 		if (session !== before && !wasProbed)
-			this.#last.set(miner, extended(last, core.epoch(), announcement() === 'in-force'));
+			this.#last.set(
+				miner,
+				extended(last, core.epoch(), { isAnnounced: announcement() === 'in-force', restarts: true }),
+			);
 	}
 
 	/** Call this several times per epoch. The programs of the `waiting` miners have an open request to the mesh. */
@@ -75,19 +79,30 @@ export class Interruptions {
 			const lacksProver =
 				waiting.has(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
 			const isInterrupted = isDown(values, miner) || lacksProver || (isAnnounced && !isSeen());
-			this.#last.set(miner, isInterrupted ? extended(last, epoch, isAnnounced) : last && ended(last, epoch));
+			const restarts = isDown(values, miner) && !isSeen();
+			this.#last.set(
+				miner,
+				isInterrupted ? extended(last, epoch, { isAnnounced, restarts }) : last && ended(last, epoch),
+			);
 		}
 	}
 }
 
 function beforeStart(announcement: Announcement, epoch: number): Interruption | undefined {
-	return announcement === 'none' ? undefined : { from: -Infinity, until: epoch, isOver: false, isAnnounced: true };
+	return announcement === 'none'
+		? undefined
+		: { from: -Infinity, until: epoch, isOver: false, isAnnounced: true, restarts: true };
 }
 
 /** The parts of a machine come up one by one, so failures that follow each other closely are one interruption. */
-function extended(last: Interruption | undefined, epoch: number, isAnnounced: boolean): Interruption {
+function extended(
+	last: Interruption | undefined,
+	epoch: number,
+	found: Pick<Interruption, 'isAnnounced' | 'restarts'>,
+): Interruption {
 	const isSame = last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
-	return { from: epoch, isAnnounced, ...(isSame && last), until: epoch, isOver: false };
+	if (!isSame) return { ...found, from: epoch, until: epoch, isOver: false };
+	return { ...last, restarts: last.restarts || found.restarts, until: epoch, isOver: false };
 }
 
 /** It ends with the next head, because our own epoch stalls too while a shared full node is down or syncs. */

@@ -65,7 +65,9 @@ export class LateProofs {
 		if (watched.offers.length > 0) return excused;
 		if (mayHaveGivenUp(watched, open, interruption)) return ordinary;
 		// Waiting after an overrun would use up the time for a rescue.
-		return expectation.hasOverrun(until) ? { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) } : excused;
+		return expectation.hasOverrun(until, interruption)
+			? { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) }
+			: excused;
 	}
 
 	/** Marks the delayed proofs once the history has their rows, so that they do not become the usual time. */

@@ -40,6 +40,8 @@ export type Step =
 	| 'early-reading'
 	/** The miner software does nothing, and catches up when it is back. */
 	| 'software'
+	/** The same, but its process keeps running, so its first proof is not slower. */
+	| 'running-software'
 	/** The miner software tries once, when it starts on the deadline. */
 	| 'start';
 
@@ -120,7 +122,10 @@ export class Forecast {
 			case 'early-reading':
 				return Math.max(start, this.#latestRead(window, open));
 			case 'software':
-				return isAttached ? this.#latestStart(window, 'proving') : this.software.latestStart(window);
+			case 'running-software':
+				return isAttached
+					? this.#latestStart(window, 'proving')
+					: this.software.latestStart(window, { restarts: step === 'software' });
 			case 'start':
 				return this.software.start(window);
 		}

@@ -165,7 +165,7 @@ function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need |
 		notes.push(
 			'All machines of your miner software must be running again by the end of the interval. A later start can skip sectors, in any order.',
 		);
-	if (endedBy?.step === 'software') {
+	if (endedBy?.step === 'software' || endedBy?.step === 'running-software') {
 		const { window } = endedBy;
 		const provesItself = forecast.pathOf(window.miner).requesters().length === 0;
 		if (provesItself && !forecast.software.isKnown(window))

@@ -77,8 +77,9 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 		case 'no-submitter':
 			return 'sending';
 		case 'no-software':
-		case 'no-full-node':
 			return 'software';
+		case 'no-full-node':
+			return 'running-software';
 		case 'slow-storage':
 		case 'sectors-lost':
 			return path.absence.isRestart ? 'reading' : stepWithoutSectors(path, [path.absence]);

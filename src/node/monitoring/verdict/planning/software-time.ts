@@ -8,7 +8,7 @@
  */
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { Expectation } from '../../observations/miner-software/expectation.ts';
+import { Expectation, type Outage } from '../../observations/miner-software/expectation.ts';
 import type { Pace } from '../../observations/miner-software/usual-time.ts';
 import { memoize } from './memoize.ts';
 import { UNTIMED_EPOCHS } from './mesh-time.ts';
@@ -42,10 +42,10 @@ export class SoftwareTime {
 	}
 
 	/** The last epoch in which the program can start, and still prove the window. */
-	latestStart(window: Window): number {
+	latestStart(window: Window, outage: Outage): number {
 		const expectation = this.#slow(window);
 		if (expectation === undefined) return Math.max(this.start(window), window.open);
-		return expectation.latestReturn(this.#latestBeforeOthers(window, expectation.workEpochs));
+		return expectation.latestReturn(outage, this.#latestBeforeOthers(window, expectation.workEpochs));
 	}
 
 	/**

@@ -64,8 +64,8 @@ test('standby covers a restart of the miner software only if the mesh can prove'
 test('the full node of Curio may not stop while Curio works on a deadline', async () => {
 	const at = (epoch: number) =>
 		windowOf(beside('curio', situationOf([everyDeadline(1000)], [], epoch), { landing: 31 }), { fullNode: 'all' });
-	assert.deepEqual(await at(10), [10, 56]);
-	assert.deepEqual(await at(22), [31, 116]);
+	assert.deepEqual(await at(10), [10, 60]);
+	assert.deepEqual(await at(22), [31, 120]);
 });
 
 test('one of two provers must be back for the proofs that the other cannot make', async () => {
