@@ -78,6 +78,17 @@ const dependsOn: Relation = (effect, cause, delays) => {
 /** Rule 1, for a path or a server on another member's machine. */
 const isServedBy: Relation = ({ servedBy }, { code, node }) => code === 'member-down' && node === servedBy;
 
+/**
+ * Rule 1, for the miner software's full node, which often only one member probes. Members that lose their full node at
+ * the same moment probably share it, so a cause of one's incident also explains the others'.
+ */
+function sharesFullNode(incidents: readonly Incident[]): Relation {
+	return (effect, cause, delays) =>
+		incidents
+			.filter((other) => other.code === effect.code && Math.abs(gapMs(effect, other)) <= delays.settleMs)
+			.some((other) => dependsOn(other, cause, delays));
+}
+
 /** Rule 2. */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
@@ -139,6 +150,7 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 		const cause =
 			find(dependsOn, uses) ??
 			find(isServedBy, effect.servedBy ? ['member'] : []) ??
+			find(sharesFullNode(all), uses?.includes('caller-full-node') ? ['caller-full-node'] : []) ??
 			find(costsAsMuch, follows) ??
 			find(isSameFault, [effect.component]);
 		if (cause !== undefined) effect.causedBy = cause.id;
