@@ -47,14 +47,16 @@ export class Outage {
 		return this.#programs.includes('full-node') ? MOUNT_EPOCHS : 0;
 	}
 
-	/** Boots the part so that all of it works in this epoch. Stages whose time has passed follow at once. */
-	async endAt(epoch: number): Promise<void> {
+	/**
+	 * Boots the part so that all of it works in this epoch. Stages whose time has passed follow at once. Nothing orders
+	 * the services at boot, so the seed decides whether the node comes first or last.
+	 */
+	async endAt(epoch: number, isNodeFirst = this.#provider.world.seed % 2 === 0): Promise<void> {
 		const provider = this.#provider;
 		const { world } = provider;
 		const machine = this.#machine;
 		const hasSoftware = this.#programs.includes('miner-software');
-		// Nothing orders the services at boot, so the node comes first with even seeds, and last with odd ones.
-		if (machine && world.seed % 2 === 0) {
+		if (machine && isNodeFirst) {
 			await provider.runTo(epoch - this.bootEpochs);
 			this.#mountDisks();
 			await machine.start();
@@ -74,10 +76,10 @@ export class Outage {
 		provider.note(`${this.#part} is on`);
 	}
 
-	/** No stage comes back before this epoch, which is the worst boot that advice must allow for. */
+	/** No stage comes back before this epoch, and the node comes last. Advice must allow for such a boot. */
 	async endAllAt(epoch: number): Promise<void> {
 		await this.#provider.runTo(epoch);
-		await this.endAt(epoch);
+		await this.endAt(epoch, false);
 	}
 
 	#mountDisks(): void {

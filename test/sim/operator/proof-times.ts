@@ -74,12 +74,23 @@ export async function rememberLandings(world: World): Promise<void> {
 	for (const { store } of world.machines) await store.write(writes);
 }
 
-function pastRows({ seed, layout, chain }: World, { id, deadlines, partitionSectors = Infinity }: MinerLayout) {
+/** Attached software waits for the mesh's slots, at worst behind the partitions of all miners. */
+function slowestWorkMs({ layout, machines, chain, callers }: World): number {
+	if (callers[0].adapter === undefined) return layout.proveMs;
+	const provers = machines.filter((machine) => machine.layout.roles.includes('prover'));
+	const slots = provers.reduce((sum, prover) => sum + prover.layout.slots, 0);
+	const proofs = layout.miners.flatMap(({ id }) => chain.miner(id).deadlines[1].partitions).length;
+	return Math.ceil(proofs / slots) * provers[0].hardware.proveMs;
+}
+
+function pastRows(world: World, { id, deadlines, partitionSectors = Infinity }: MinerLayout) {
+	const { seed, layout, chain } = world;
+	const slowestMs = slowestWorkMs(world);
 	const random = Random.of(seed, `past proofs of f0${id}`);
 	return Object.entries(deadlines).flatMap(([key, sectors]) => {
 		const { index, challenge, close } = chain.deadline(id, Number(key));
 		return range(chain.miner(id).deadlines[index].partitions.length).map((partition) => {
-			const ms = index === SLOW_DEADLINE ? OUTLIER_FACTOR * layout.proveMs : ordinaryMs(random, layout.proveMs);
+			const ms = index === SLOW_DEADLINE ? OUTLIER_FACTOR * slowestMs : ordinaryMs(random, slowestMs);
 			const sent = challenge + Math.max(SEND_EPOCHS, START_EPOCHS[layout.caller] + Math.floor(ms / EPOCH_MS));
 			const landed = Math.min(sent + 1, close - 1);
 			return {

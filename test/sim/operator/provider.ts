@@ -33,8 +33,9 @@ export class Provider implements Disposable {
 		if (setup === 'active') for (const program of world.callers) setWindowPost(program, false);
 		for (const { name, hardware } of world.machines)
 			hardware.drawProofMs = irregularTimes(world, name, hardware.proveMs, slowFrom);
+		// The load of `plan` may never have fitted.
+		if (hasLandings || (setup === 'attached' && task !== 'plan')) await rememberLandings(world);
 		if (hasLandings) {
-			await rememberLandings(world);
 			for (const program of world.callers)
 				program.drawProofMs = irregularTimes(world, `f0${program.miners[0].id}`, layout.proveMs, slowFrom);
 		}

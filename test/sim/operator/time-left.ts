@@ -1,7 +1,7 @@
 /** A part fails. The operator reads only the pages, and repairs or rescues one epoch before their time left ends. */
 import type { Notification } from '../whole/receivers.ts';
 import { Outage } from './outage.ts';
-import { endOf } from './pages.ts';
+import { endOf, isPage } from './pages.ts';
 import type { Provider } from './provider.ts';
 import type { Result, Trial } from './trial.ts';
 
@@ -60,7 +60,9 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 		return { outcome: 'lost', detail: `${detail}; a repair instead was too late` };
 	// The mesh cannot see whether the miner software has already read its sectors, so it must say "repair it now".
 	const mayBeReading = setup !== 'active' && (part === 'disk' || part === 'store') && isProving && end === pagedAt;
-	if (!areTimesKnown || mayBeReading || actedAt < end - 1) return { outcome: 'held', detail };
+	// The time of a warning in shadow mode is for the mesh's unsent proofs, which the chain cannot judge.
+	const isForUnsentProofs = setup === 'shadow' && !pages.some(isPage);
+	if (!areTimesKnown || isForUnsentProofs || mayBeReading || actedAt < end - 1) return { outcome: 'held', detail };
 	const rescues = rescuesIn(pages);
 	const { isTimid, gap } = await trial.overrun(async (epochs, proofsFail) => {
 		const losesWith = (lines: readonly string[]) => loses(trial, end + epochs, lines, proofsFail ? pagedAt : undefined);
