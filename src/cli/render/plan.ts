@@ -153,21 +153,20 @@ function waysOut(problems: MaintenanceReport['problems']): readonly string[] {
 }
 
 function stopSteps(report: MaintenanceAnswer): readonly string[] {
-	const { part, node, minutes, interval, muteCodes = [], muteMs = minutes * MINUTE_MS } = report;
+	const { part, node, minutes, muteCodes = [], muteMs = minutes * MINUTE_MS } = report;
 	const isMember = part !== 'software' && part !== 'full-node';
 	const targets = [...(isMember ? [`--node ${node}`] : []), ...muteCodes.map((code) => `--code ${code}`)];
 	if (targets.length === 0) return [];
 	const muteTime = duration(Math.min(muteMs, limits.silenceMaxMs)).replace(/(?<=[hm])00[ms]$/, '');
-	const coversInterval = muteMs >= (interval?.endWallMs ?? Infinity) - (interval?.startWallMs ?? 0);
 	return [
 		`The downtime can page you. To mute it for ${muteTime}, first run:`,
 		...targets.map((target) => `  poster-node alerts mute ${target} --for ${muteTime}`),
-		coversInterval
-			? 'That covers the whole interval, so the page for an overrun leaves little time. To be paged sooner, shorten --for.'
-			: 'You are paged if the work takes longer. To use more of the interval, ask again with more --minutes.',
+		'You are paged if the work takes longer. To use more of the interval, ask again with more --minutes.',
 		...(isMember
 			? [`To stop it, run \`poster-node stop --drain\` on ${node}. Its wait for running proofs counts as downtime.`]
 			: []),
+		'If the work ends early, end the mutes:',
+		...(isMember ? [node, ...muteCodes] : muteCodes).map((target) => `  poster-node alerts unmute ${target}`),
 	];
 }
 

@@ -6,6 +6,7 @@ import { wasRaised } from './deadline-steps.ts';
 import { run } from './operator-steps.ts';
 import {
 	announce,
+	announceAll,
 	assertLanded,
 	MAIN,
 	now,
@@ -50,7 +51,7 @@ for (const [name, caller, part, machines] of sweep(1, WHOLE_WINDOWS)) {
 	test(`work on ${name} can use its whole window, and does not shorten the next`, SWEPT, async () => {
 		// The forecast ignores one late landing, but it would not ignore a second.
 		using world = await startProvider(machines, { caller, delays: [20] });
-		const until = await announce(world, part);
+		const until = await announceAll(world, part);
 		await takeDown(world, part, until);
 		await assertLanded(world);
 		await world.epochs(12);
@@ -68,7 +69,7 @@ const PROVER_USERS = [
 for (const [name, mode, main] of PROVER_USERS) {
 	test(`work on the only prover of ${name} can use its whole window`, LONG, async () => {
 		using world = await startProvider([main, GPU], { mode, caller: 'curio', proofEpochs: 6 });
-		await takeDown(world, 'gpu', await announce(world, 'gpu'));
+		await takeDown(world, 'gpu', await announceAll(world, 'gpu'));
 		await assertLanded(world);
 		assert.deepEqual(sent(world), []);
 	});
@@ -79,7 +80,7 @@ test('a server that returns while a proof without its sectors is held sends no p
 	const main = { ...MAIN, roles: ['chain', 'submitter', 'storage', 'prover'], disks: { '/a': own } } as const;
 	const store = { name: 'store', roles: ['storage'], disks: { '/b': other } } as const;
 	using world = await startProvider([main, store], { mode: 'active', proofEpochs: 12 });
-	await takeDown(world, 'store', await announce(world, 'store'));
+	await takeDown(world, 'store', await announceAll(world, 'store'));
 	await assertLanded(world);
 	assert.ok(wasRaised(world, 'proof-held'));
 	assert.deepEqual(sent(world), []);
@@ -97,6 +98,31 @@ test('a program that returns broken pages in time for a rescue', LONG, async () 
 	await assertLanded(world);
 });
 
+for (const period of [4, 15]) {
+	test(`a program that crashes every ${period} epochs pages in time for a rescue`, LONG, async () => {
+		using world = await startProvider([MAIN, GPU], { moment: 0 });
+		while (sent(world).length === 0 && now(world) < 80) {
+			if (now(world) % period === 0) world.callers[0].kill();
+			if (now(world) % period === 1) await world.callers[0].start();
+			await runTo(world, now(world) + 1);
+		}
+		world.callers[0].isIdle = true;
+		await world.epochs(6);
+		const [page] = sent(world);
+		const [, rescue] = /poster-node (mode [^`]+)/.exec(page) ?? assert.fail(page);
+		await run(world.machine('main'), rescue);
+		await assertLanded(world);
+	});
+}
+
+test('after the printed commands have ended the mutes, a dead program pages', async () => {
+	using world = await startProvider([MAIN]);
+	const answer = await run(world.machine('main'), 'maintenance main --minutes 3');
+	for (const [line] of answer.matchAll(/alerts (un)?mute .*/g)) await run(world.machine('main'), line);
+	world.callers[0].kill();
+	await world.until('the page', () => sent(world)[0], 15);
+});
+
 test('a restart does not resolve the page for a proof that was late before it', LONG, async () => {
 	using world = await startProvider([MAIN]);
 	world.callers[0].isIdle = true;
@@ -108,13 +134,24 @@ test('a restart does not resolve the page for a proof that was late before it', 
 
 test('an overrun of one machine sends one page', async () => {
 	using world = await startProvider([MAIN, WITNESS], { moment: 12 });
-	const until = await announce(world, 'main');
+	const until = await announceAll(world, 'main');
 	await takeDown(world, 'main', until + 6);
 	const pages = sent(world);
 	assert.equal(pages.length, 1, pages.join('\n'));
 	assert.match(pages[0], /^.*down: main/);
 	await assertLanded(world);
 	assert.deepEqual(sent(world), pages);
+});
+
+test('a machine that fails to boot pages while a repair can still save the deadline', async () => {
+	using world = await startProvider([MAIN, WITNESS]);
+	await announce(world, 'main');
+	world.machine('main').switchOff();
+	await world.until('the page', () => sent(world)[0], 90);
+	await world.epochs(20);
+	await world.machine('main').switchOn();
+	await assertLanded(world);
+	assert.equal(sent(world).length, 1, sent(world).join('\n'));
 });
 
 test('an overrun of a storage server pages before the miner software skips its sectors', LONG, async () => {

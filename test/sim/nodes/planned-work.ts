@@ -10,6 +10,7 @@ import { epochsOf } from './deadline-steps.ts';
 import { json, run } from './operator-steps.ts';
 
 const EPOCH_MS = 4_000;
+const MINUTE_EPOCHS = 60_000 / EPOCH_MS;
 const DAY_EPOCHS = 2880;
 const CHALLENGE = epochsOf(2).challenge + DAY_EPOCHS;
 const DEADLINES = range(14, 1);
@@ -90,7 +91,7 @@ function pastLanding(deadline: number, landing: number) {
 }
 
 function question(part: string, epochs: number): string {
-	return `maintenance ${part} --minutes ${Math.ceil((epochs * EPOCH_MS) / 60_000)}`;
+	return `maintenance ${part} --minutes ${Math.ceil(epochs / MINUTE_EPOCHS)}`;
 }
 
 /** The first and the last moment of the first window with this many epochs. */
@@ -109,6 +110,15 @@ export async function announce(world: World, part: string, epochs = 15): Promise
 	for (const [line] of answer.matchAll(/alerts mute .*/g)) await run(world.running[0], line);
 	await world.epochs(0.5);
 	return until;
+}
+
+/** Asks for the rest of the window, as soon as that is a whole number of minutes. */
+export async function announceAll(world: World, part: string): Promise<number> {
+	for (;;) {
+		const epochs = (await windowFor(world, part)).until - now(world);
+		if (epochs % MINUTE_EPOCHS === 0) return announce(world, part, epochs);
+		await runTo(world, now(world) + (epochs % MINUTE_EPOCHS));
+	}
 }
 
 /** `part` is a member, `--software` or `--full-node`. */

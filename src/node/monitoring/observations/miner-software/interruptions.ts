@@ -24,6 +24,8 @@ export interface Interruption extends Outage {
 	readonly from: number;
 	/** The last epoch in which the program could not work. */
 	readonly until: number;
+	/** When the program came back from the failure before its latest one, or -Infinity. */
+	readonly previousUntil: number;
 	readonly isOver: boolean;
 	readonly isAnnounced: boolean;
 }
@@ -91,7 +93,7 @@ export class Interruptions {
 function beforeStart(announcement: Announcement, epoch: number): Interruption | undefined {
 	return announcement === 'none'
 		? undefined
-		: { from: -Infinity, until: epoch, isOver: false, isAnnounced: true, restarts: true };
+		: { from: -Infinity, until: epoch, previousUntil: -Infinity, isOver: false, isAnnounced: true, restarts: true };
 }
 
 /** The parts of a machine come up one by one, so failures that follow each other closely are one interruption. */
@@ -101,8 +103,9 @@ function extended(
 	found: Pick<Interruption, 'isAnnounced' | 'restarts'>,
 ): Interruption {
 	const isSame = last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
-	if (!isSame) return { ...found, from: epoch, until: epoch, isOver: false };
-	return { ...last, restarts: last.restarts || found.restarts, until: epoch, isOver: false };
+	if (!isSame) return { ...found, from: epoch, until: epoch, previousUntil: last?.until ?? -Infinity, isOver: false };
+	const previousUntil = last.isOver ? last.until : last.previousUntil;
+	return { ...last, restarts: last.restarts || found.restarts, until: epoch, previousUntil, isOver: false };
 }
 
 /** It ends with the next head, because our own epoch stalls too while a shared full node is down or syncs. */

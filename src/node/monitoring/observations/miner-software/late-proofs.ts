@@ -56,10 +56,12 @@ export class LateProofs {
 		if (interruption === undefined || landings.length === 0) return ordinary;
 
 		const expectation = this.#expect(watched, open, usualOf(landings, deadline));
-		const { from, until } = interruption;
+		const { from, until, previousUntil, isAnnounced } = interruption;
 		if (!expectation.isDelayedBy(until)) return ordinary;
 		this.#noteDelay(open);
 		if (from >= usuallyLate) return ordinary;
+		// A program that keeps crashing would otherwise postpone its page with each start, until a rescue is too late.
+		if (!isAnnounced && expectation.isDelayedBy(previousUntil)) return ordinary;
 		const excused = { lateEpoch: Math.max(usuallyLate, expectation.lateAfter(until)), returnEpoch: until };
 		// An attached program shows each of its steps, so progress.ts finds it stopped without waiting for this time.
 		if (watched.offers.length > 0) return excused;

@@ -12,7 +12,6 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Code } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';
@@ -65,7 +64,10 @@ export interface MaintenanceReport {
 	readonly notes: readonly string[];
 	/** The alarms that can page during the downtime, although the member itself is muted. */
 	readonly muteCodes: readonly Code[];
-	/** How long the mutes should last. */
+	/**
+	 * The mutes last for the minutes that were asked for, and until the checks have seen the part again. If they covered
+	 * the whole interval, a machine that fails to boot would page only when no repair can save the deadline.
+	 */
 	readonly muteMs: number;
 }
 
@@ -115,7 +117,7 @@ export async function maintenance(
 		attached: attached.map(({ path }) => path.address),
 		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
 		muteCodes: muteCodesOf(forecast, miners),
-		muteMs: muteMsOf(first, minutes * MINUTE_MS, epochMs),
+		muteMs: minutes * MINUTE_MS + RESUME_EPOCHS * epochMs,
 	};
 }
 
@@ -202,20 +204,6 @@ function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]):
 	// A full node returns with its old head, and lags until it has synced.
 	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost', 'chain-stalled');
 	return codes;
-}
-
-/**
- * The mutes last for the whole gap, and until the checks have seen the part again. The page for an overrun then leaves the
- * safety margin. A step that is tried only once has no margin, so that page must come before the gap ends.
- *
- * A machine that fails to boot loses blocks, so a long gap is muted for more than an hour only if that was asked for.
- */
-function muteMsOf(gap: Gap | undefined, askedMs: number, epochMs: number): number {
-	const resumeMs = RESUME_EPOCHS * epochMs;
-	if (gap?.endedBy === undefined) return askedMs + resumeMs;
-	const hasMargin = gap.endedBy.step !== 'start';
-	const end = hasMargin ? gap.end : gap.end - limits.marginEpochs - RESUME_EPOCHS;
-	return Math.max(askedMs, Math.min((end - gap.start) * epochMs, limits.muteMs)) + resumeMs;
 }
 
 /** True if WinningPoSt needs the absent part, unless `soleSectors` says so already. */
