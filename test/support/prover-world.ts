@@ -50,6 +50,8 @@ export interface WorldOptions {
 	readonly breaks?: boolean;
 	readonly proofMs: number;
 	readonly slots?: number;
+	/** Gives the prover one timed slot for each of these proof times. */
+	readonly slotMs?: readonly number[];
 	/** The proof that hangs, counted from 0. */
 	readonly hangs?: number;
 	/** Adds another prover that never claims. */
@@ -87,7 +89,9 @@ export class ProverWorld {
 		this.#at = options.from ?? Math.min(...this.#items.map(({ challenge }) => challenge)) + 1;
 		const beside = options.beside ? { beside: ['prover'] as const } : {};
 		this.bench = new CoreBench({ self: ['prover', 'chain'], near: ['storage'], far: ['storage'], ...beside });
-		if (options.slots !== undefined) this.bench.grow('self', options.slots);
+		const slots = options.slotMs?.length ?? options.slots;
+		if (slots !== undefined) this.bench.grow('self', slots);
+		for (const [i, ms] of options.slotMs?.entries() ?? []) this.bench.timeSlot(`slot${i}`, ms);
 		this.give({ type: 'measured', proofType: 10, sectors: SECTORS, ms: options.proofMs });
 		while (this.bench.now < FIRST_SYNC_MS) this.bench.second();
 		this.#connect('near');
@@ -245,8 +249,8 @@ export class ProverWorld {
 			this.#hung = undefined;
 			this.give({ type: 'prove-failed', work, slot, code: 'prover-hung' });
 		}
-		const { proofMs } = this.#options;
 		for (const [work, { slot, beganAt }] of [...this.#proofs]) {
+			const proofMs = this.#options.slotMs?.find((_, i) => slot === `slot${i}`) ?? this.#options.proofMs;
 			const permille = Math.floor(((this.bench.now - beganAt) * 1_000) / proofMs);
 			if (permille < 1_000) {
 				this.give({ type: 'prove-progress', work, slot, phase: 'prove', permille });

@@ -8,7 +8,7 @@ import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { wasPaused } from '../membership/index.ts';
 import { emit, logDecision, longEpochMs, markRecordChanged, SortedMap } from '../runtime/index.ts';
-import { eligibleSlots, raiseSlotEstimate } from '../slots/index.ts';
+import { eligibleSlots, learnUnfinished } from '../slots/index.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /** Failure codes of a proof attempt. See also ports/prover.ts. */
@@ -135,7 +135,7 @@ export function discardTimings(state: Uses<'jobs'>): void {
 	for (const job of state.jobs.values()) job.timed = false;
 }
 
-/** The time that an abandoned proof has run is a lower bound for its slot. */
+/** The time that an abandoned proof has run counts towards its slot's planning time. */
 export function noteUnfinishedProof(
 	state: Uses<'liveness' | 'slots'>,
 	{ item }: Partition,
@@ -144,5 +144,5 @@ export function noteUnfinishedProof(
 	if (phase !== 'prove' || slot === null || proveAt === null) return;
 	// After a pause, the close may be noticed before the tick that calls `discardTimings`.
 	if (!timed || wasPaused(state)) return;
-	raiseSlotEstimate(state, item.proofType, slot, state.now - proveAt);
+	learnUnfinished(state, item.proofType, slot, state.now - proveAt);
 }

@@ -18,7 +18,7 @@ import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isPeerPresent } from '../membership/index.ts';
 import { keys, markRecordChanged, put, SortedMap, writeNumbers } from '../runtime/index.ts';
-import { estimateOf, publishedTimes } from './planning-time.ts';
+import { estimateOf, planningMs, publishedTimes } from './planning-time.ts';
 import { isReserve, type Uses } from './state.ts';
 
 /** Defaults until a proof is timed: a full partition on a slow GPU or on six slow cores, and a test partition on a CPU. */
@@ -106,11 +106,22 @@ export function onSlotTime(state: Uses<'slots'>, { slot, estimate: reported }: E
 	markRecordChanged(state);
 }
 
-/** Records that proofs in the slot take at least `ms`, until it has timed another. */
-export function raiseSlotEstimate(state: Uses<'slots'>, proofType: PoStProofType, slot: string, ms: number): void {
+/**
+ * A proof that was abandoned after `ms` counts like a slow one. So the second in a row raises the planning time, or the
+ * first in an untimed slot. That lasts until the slot has timed another proof.
+ */
+export function learnUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string, ms: number): void {
+	const { times, unfinished } = state.slots;
 	const key = timeKey(slot, proofType);
-	const known = state.slots.times.get(key) ?? estimateOf(proofType, '', [ms]);
-	if (ms >= known.p95Ms) state.slots.times.set(key, { ...known, p95Ms: ms, p99Ms: ms });
+	const known = times.get(key) ?? estimateOf(proofType, '', [ms]);
+	if (ms < known.p95Ms) return;
+	const plannedMs = planningMs([known.p95Ms, unfinished.get(key) ?? known.p95Ms, ms]);
+	unfinished.set(key, ms);
+	times.set(key, { ...known, p95Ms: plannedMs, p99Ms: plannedMs });
+}
+
+export function forgetUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string): void {
+	state.slots.unfinished.delete(timeKey(slot, proofType));
 }
 
 export function onMeasured(state: Uses<'durations'>, { proofType, ms, engineChanged }: EventOf<'measured'>): void {

@@ -2,14 +2,15 @@
 
 export {
 	evenChanceMs,
+	forgetUnfinished,
 	isTimed,
 	learnDuration,
+	learnUnfinished,
 	measuredMs,
 	nodeProofMs,
 	onMeasured,
 	onSlotTime,
 	ownEstimates,
-	raiseSlotEstimate,
 	resetDurations,
 	slotProofMs,
 	supportsProofType,

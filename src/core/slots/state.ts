@@ -31,6 +31,8 @@ export interface Slots {
 	measureFailed: boolean;
 	/** Proof times by `slot/proof type`. */
 	readonly times: SortedMap<string, ProofEstimate>;
+	/** How long the latest proof had run, if it was overdue and never finished. It has the same keys. */
+	readonly unfinished: SortedMap<string, number>;
 }
 
 export interface SlotsState {
@@ -70,6 +72,7 @@ export function createSlotsState(config: CoreConfig): SlotsState {
 			states: new SortedMap(),
 			measureFailed: false,
 			times: new SortedMap(),
+			unfinished: new SortedMap(),
 		},
 		durations: new SortedMap(),
 	};

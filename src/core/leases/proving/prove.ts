@@ -8,7 +8,15 @@ import { publish } from '../../membership/index.ts';
 import { acceptResult, type BestResult, hasUnbackedSkip } from '../../proofs/index.ts';
 import { clearAlarm, emit, isReached, markRecordChanged, type Runtime } from '../../runtime/index.ts';
 import { refusalsToAttach } from '../../sectors/index.ts';
-import { eligibleSlots, freeSlot, isTimed, learnDuration, pastNoReturn, resetDurations } from '../../slots/index.ts';
+import {
+	eligibleSlots,
+	forgetUnfinished,
+	freeSlot,
+	isTimed,
+	learnDuration,
+	pastNoReturn,
+	resetDurations,
+} from '../../slots/index.ts';
 import { noteCrash } from '../claiming/quarantine.ts';
 import { CRASHED, INVALID_PROOF, noteUnfinishedProof, releaseJob, stopJob } from '../jobs.ts';
 import { allLeasesStalled } from '../peers/copies.ts';
@@ -42,6 +50,7 @@ export function onProved(
 	const job = state.jobs.get(id);
 	const partition = state.partitions.get(id);
 	if (job?.phase !== 'prove' || job.slot !== slot || partition === undefined) return;
+	forgetUnfinished(state, partition.item.proofType, slot);
 	job.phase = 'verify';
 	job.engineChanged = engineChanged === true;
 	job.timed &&= untimed !== true;

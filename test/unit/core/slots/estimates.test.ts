@@ -7,6 +7,8 @@ import type { SimNode } from '../../../sim/node.ts';
 import { drawPlan } from '../../../sim/plan.ts';
 import { World } from '../../../sim/world.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
+import { MINER } from '../../../support/core.ts';
+import { ProverWorld } from '../../../support/prover-world.ts';
 
 test('the latest durations of each proof type survive a restart', () => {
 	const [{ config }] = new World(drawPlan({ seed: 1, nodes: 1, kind: 'short', classes: [] })).nodes as [SimNode];
@@ -74,4 +76,26 @@ test('the time of a slot that has left service is not published beside that of a
 	assert.deepEqual(devices(), ['removed']);
 	bench.timeSlot('slot0', 100);
 	assert.deepEqual(devices(), ['slot0']);
+});
+
+test('a proof that hangs until the close costs the next deadline no sectors', () => {
+	const miners = [{ miner: MINER, due: { 160: 1, 260: 2 }, near: 600 }];
+	const far = (at: number): number => (at < 250 ? 0 : 200);
+	const world = new ProverWorld({ miners, far, proofMs: 600_000, slotMs: [600_000], hangs: 0 });
+	world.runTo(162);
+	const [{ work }] = world.bench.state.jobs.values();
+	world.give({ type: 'prove-progress', work, slot: 'slot0', phase: 'prove', permille: 10 });
+	world.runTo(310);
+	assert.deepEqual(world.leftOut(), [undefined, 0, 0]);
+});
+
+test('two unfinished proofs in a row raise the planning time', () => {
+	const miners = [{ miner: MINER, due: { 160: 1, 240: 1 }, near: 600 }];
+	const world = new ProverWorld({ miners, far: () => 0, proofMs: 3_600_000 });
+	world.bench.timeSlot('slot0', 600_000);
+	const minutesAt = (at: number): number => {
+		world.runTo(at);
+		return Math.floor(ownEstimates(world.bench.state)[0].p95Ms / 60_000);
+	};
+	assert.deepEqual([242, 322].map(minutesAt), [10, 39]);
 });
