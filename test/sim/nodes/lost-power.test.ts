@@ -5,7 +5,7 @@ import { LONG } from '../sweep.ts';
 import { type Layout, type MachineLayout, type Mode, range } from '../whole/layout.ts';
 import { ANNOUNCE_EPOCHS, recordLosses, unannounced } from '../whole/lost-power.ts';
 import { World } from '../whole/world.ts';
-import { fired, headlines, pages, START } from './old-trouble.ts';
+import { diskOf, fired, headlines, pages, START } from './old-trouble.ts';
 
 const SECTORS = range(20);
 const EVEN = SECTORS.filter((sector) => sector % 2 === 0);
@@ -99,3 +99,42 @@ test(
 		assert.equal(fired(world).length, 1, headlines(fired(world)).join('\n'));
 	},
 );
+
+test('a repair does not page, although one chain node sees the declared recovery late', LONG, async () => {
+	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
+	const disks = { '/mnt/d0': { 1000: [0] }, '/mnt/d1': { 1000: [1] }, '/mnt/d2': { 1000: [2] } };
+	const layout = layoutOf('active', [
+		{ name: 'main', roles, disks, receivers: ['ops'] },
+		{ name: 'second', roles: ['chain'], receivers: ['ops'] },
+	]);
+	const miners = [{ id: 1000, mode: 'active', deadlines: { 1: [0, 1, 2] } }] as const;
+	using world = await World.start({ ...layout, miners, epochMs: 10_000 });
+	await world.untilHealthy();
+	diskOf(world, 1).outage = 'unmounted';
+	diskOf(world, 2).outage = 'unmounted';
+	await world.runTo(START + 60);
+	await world.warpTo(closeOf(1) - 20);
+	await world.until('two sectors are faulty', () => world.chain.faults(1000).length === 2);
+	await world.epochs(2);
+	await world.machine('main').cli('alerts', 'ack', '--all');
+	await world.warpTo(closeOf(48) - 100);
+	await world.epochs(2);
+
+	const repairEpoch = world.chain.height;
+	diskOf(world, 1).outage = undefined;
+	diskOf(world, 2).outage = undefined;
+	diskOf(world, 2).delete(1000, [2]);
+	// This command makes a node read every deadline. `second` does that just before the declaration, and `main` after it.
+	while (world.chain.miner(1000).deadlines[1].partitions[0].recoveries.size === 0) {
+		assert.ok(world.chain.height < closeOf(48), 'no recovery was declared');
+		await world.machine('second').cli('deadlines');
+		await world.epochs(1);
+	}
+	await world.epochs(1);
+	await world.machine('main').cli('deadlines');
+	await world.epochs(ANNOUNCE_EPOCHS);
+
+	assert.deepEqual(headlines(pages(world, repairEpoch)), []);
+	const { incidents } = await world.machine('main').get('/alerts');
+	assert.partialDeepStrictEqual(incidents, [{ code: 'sectors-faulty', severity: 'warning', count: 2, recovering: 1 }]);
+});

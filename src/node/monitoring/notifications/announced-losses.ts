@@ -18,6 +18,7 @@ import type { SharedValues, ValueType } from '../../base/messaging/shared-values
 import { isFaulty, outlastsCause, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { FaultReadings } from './fault-readings.ts';
 import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
 import { hasCurrentFaultCount } from './loss-reminder.ts';
 
@@ -87,6 +88,7 @@ export class AnnouncedLosses {
 	readonly #receiver: () => string;
 	/** The newest record of each miner, from this node or another sender. */
 	readonly #records = new Map<string, LossRecord>();
+	readonly #readings = new FaultReadings();
 	/** By miner: since when the chain has shown fewer faulty sectors than its record. */
 	#lowerSinceMs = new Map<string, number>();
 	/**
@@ -109,7 +111,8 @@ export class AnnouncedLosses {
 		const harms = new Harms(mesh.incidents.filter((one) => !threats.includes(one)));
 		const unannounced: Incident[] = [];
 		const lowerSinceMs = new Map<string, number>();
-		for (const miner of miners) {
+		const lagging = this.#readings.update(faultsOf, this.#records, mesh.delays, nowWallMs);
+		for (const miner of miners.difference(lagging)) {
 			const faults = faultsOf.get(miner);
 			const lost = faults === undefined ? 0 : unrecoveredIn(faults);
 			const announced = this.#records.get(miner)?.sectors;

@@ -24,6 +24,7 @@ import type { SharedValues, ValueType } from '../../base/messaging/shared-values
 import { isFaulty } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { FaultReadings } from './fault-readings.ts';
 import { unrecoveredIn } from './harm.ts';
 import { hasCurrentFaultCount } from './loss-reminder.ts';
 
@@ -68,6 +69,7 @@ const OLD_FAULTS: ValueType<Bitfield> = {
 export class KnownLosses {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
+	readonly #readings = new FaultReadings();
 	/** The newest record of each miner. A miner without one counts as having lost nothing. */
 	#byMiner: ReadonlyMap<string, Loss> = new Map();
 	/** False from a change of `#byMiner` until the next `update` publishes it. */
@@ -109,6 +111,7 @@ export class KnownLosses {
 		const nowWallMs = this.#clock.wallMs();
 		const previousLowerSinceMs = this.#lowerSinceMs;
 		const faultsByMiner = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
+		const lagging = this.#readings.update(faultsByMiner, this.#byMiner, delays, nowWallMs);
 		this.#lowerSinceMs = new Map();
 		for (const miner of new Set([...faultsByMiner.keys(), ...this.#byMiner.keys()])) {
 			const faults = faultsByMiner.get(miner);
@@ -123,7 +126,7 @@ export class KnownLosses {
 				continue;
 			}
 			// A node without a current reading of the miner, as after a restart, must not change the record.
-			if (!hasCurrentFaultCount(miner, hasEnded)) continue;
+			if (lagging.has(miner) || !hasCurrentFaultCount(miner, hasEnded)) continue;
 			if (sectors > old.sectors) {
 				write({ sectors, grownWallMs: nowWallMs, isKnown: isAcked });
 				continue;

@@ -131,3 +131,37 @@ test('a mute does not hide power that is lost during the upgrade from release 0.
 	fixture.restart();
 	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 });
+
+const declared = (count, recovering) => alarm('sectors-faulty', 'f01000', { ...faulty(count).facts, recovering });
+
+/** A disk has cost 6 sectors and is repaired. Another sender has seen that 2 of them are declared recovered. */
+async function behindAnotherSender() {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [faulty(6)] };
+	await fixture.run(30);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.nextMessages(), ['resolved storage-unavailable', 'warning sectors-faulty']);
+	const value = [{ miner: 'f01000', sectors: 4, changedWallMs: fixture.clock.wallMs() }];
+	fixture.statements.set('of b', { ...fixture.statements.get('announced-losses/r'), author: 'id-b', value });
+	assert.deepEqual(await fixture.nextMessages(20), []);
+	return fixture;
+}
+
+test('a sender that sees a recovery late pages only if the recovery fails', async () => {
+	const fixture = await behindAnotherSender();
+	fixture.alarms.b = [declared(6, 2)];
+	assert.deepEqual(await fixture.nextMessages(10), []);
+	fixture.alarms.b = [faulty(6)];
+	assert.deepEqual(await fixture.nextMessages(10), ['critical sectors-faulty']);
+});
+
+test('a sender that sees a recovery together with a new loss of the same size pages at once', async () => {
+	const fixture = await behindAnotherSender();
+	fixture.alarms.b = [declared(8, 2)];
+	assert.deepEqual(await fixture.nextMessages(10), ['critical sectors-faulty']);
+});
+
+test('a sender that has missed both a recovery and its failure still pages', async () => {
+	const fixture = await behindAnotherSender();
+	assert.deepEqual(await fixture.nextMessages(50), ['critical sectors-faulty']);
+});
