@@ -18,23 +18,47 @@ import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isPeerPresent } from '../membership/index.ts';
 import { keys, markRecordChanged, put, SortedMap, writeNumbers } from '../runtime/index.ts';
+import { filterOf, isAllowed } from './filters.ts';
 import { estimateOf, planningMs, publishedTimes } from './planning-time.ts';
 import { isReserve, type Uses } from './state.ts';
+import { hasFailedRetry } from './status.ts';
 
 /** Defaults until a proof is timed: a full partition on a slow GPU or on six slow cores, and a test partition on a CPU. */
 const GUESS_LARGE_MS = 600_000;
 const GUESS_SMALL_MS = 10_000;
 const LARGE_SECTOR = 2 ** 34;
+/** A partition that waits for a busy slot ends after this many proof times, on average. */
+const QUEUED_PROOFS = 1.5;
 
 type Timings = Uses<'peers' | 'slots' | 'durations'>;
 
 /** How long the partition takes in a local slot. */
 export function slotProofMs(state: Timings, partition: Partition, slot: string): number {
-	return measuredMs(state, partition.item.proofType, slot) ?? nodeProofMs(state, partition);
+	return measuredMs(state, partition.item.proofType, slot) ?? slowestProofMs(state, partition);
 }
 
-/** How long the partition takes if its slot is untimed, or not known yet. */
-export function nodeProofMs(state: Timings, { item: { proofType } }: Partition): number {
+/**
+ * How long the partition takes if its slot is not known yet. When time is short, it gets the fastest working slot that
+ * accepts it, or one that is nearly as fast. So with slots of 3, 4 and 25 minutes, this is 4.
+ */
+export function nodeProofMs(state: Timings, partition: Partition): number {
+	const isUsable = (slot: string): boolean => {
+		const filter = filterOf(state, slot);
+		return !hasFailedRetry(state, slot) && (filter === undefined || isAllowed(filter, partition.item));
+	};
+	const times = state.slots.names.filter(isUsable).map((slot) => slotProofMs(state, partition, slot));
+	if (times.length === 0) return slowestProofMs(state, partition);
+	const fastestMs = Math.min(...times);
+	return Math.max(fastestMs, ...times.filter((ms) => isNearlyAsFast(ms, fastestMs)));
+}
+
+/** True if a slot that needs `ms` ends sooner than a wait for the fastest one. */
+export function isNearlyAsFast(ms: number, fastestMs: number): boolean {
+	return ms < QUEUED_PROOFS * fastestMs;
+}
+
+/** Stands in where the slot's speed is unknown: for an untimed slot, and for the one that runs a peer's lease. */
+export function slowestProofMs(state: Timings, { item: { proofType } }: Partition): number {
 	const timedMs = Math.max(0, ...state.slots.names.map((slot) => measuredMs(state, proofType, slot) ?? 0));
 	if (timedMs > 0) return timedMs;
 	const knownMs = state.durations.get(proofType)?.estimate.p95Ms ?? peersMedianMs(state, proofType);

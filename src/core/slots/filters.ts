@@ -48,6 +48,6 @@ export function whyFiltered(
 	return manifest !== null && held !== null && held.intersect(manifest).size === manifest.size ? null : 'not-held-here';
 }
 
-function isAllowed({ proofTypes, miners }: SlotFilter, { proofType, miner }: WorkItem): boolean {
+export function isAllowed({ proofTypes, miners }: SlotFilter, { proofType, miner }: WorkItem): boolean {
 	return (proofTypes === null || proofTypes.includes(proofType)) && (miners === null || miners.includes(miner));
 }

@@ -13,6 +13,7 @@ export {
 	ownEstimates,
 	resetDurations,
 	slotProofMs,
+	slowestProofMs,
 	supportsProofType,
 	watchdogMs,
 } from './estimates.ts';

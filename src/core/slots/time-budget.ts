@@ -6,14 +6,12 @@
 import { limits } from '../../domain/limits.ts';
 import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
-import { measuredMs, nodeProofMs } from './estimates.ts';
+import { isNearlyAsFast, measuredMs, nodeProofMs } from './estimates.ts';
 import { eligibleSlots } from './filters.ts';
 import type { Uses } from './state.ts';
 
 /** A single proof may have been slow for a passing reason. */
 const MIN_SAMPLES = 3;
-/** A partition that waits for a busy slot ends after this many proof times, on average. */
-const QUEUED_PROOFS = 1.5;
 
 /** True if less time is left than the fastest local proof took. */
 export function isTooLate(state: Uses<'durations'>, partition: Partition): boolean {
@@ -59,8 +57,8 @@ export function timelySlots(
 	const proofMs = (name: string): number => measuredMs(state, partition.item.proofType, name) ?? 0;
 	const timely = eligible.filter((name) => isInTime(state, partition, proofMs(name)));
 	if (timely.length === 0) return eligible;
-	const queuedMs = QUEUED_PROOFS * Math.min(...timely.map(proofMs));
-	const beatsWaiting = (ms: number): boolean => ms < queuedMs && !closesWithin(state, partition, ms);
+	const fastestMs = Math.min(...timely.map(proofMs));
+	const beatsWaiting = (ms: number): boolean => isNearlyAsFast(ms, fastestMs) && !closesWithin(state, partition, ms);
 	return eligible.filter((name) => timely.includes(name) || beatsWaiting(proofMs(name)));
 }
 

@@ -18,10 +18,11 @@ import { isPresent, isReachable, scaleByHealth } from '../../membership/index.ts
 import { awaitsOnlyArrivals, backedSkips, bestResult, isReopened, noteImproving } from '../../proofs/index.ts';
 import { isReached, longEpochMs } from '../../runtime/index.ts';
 import { givenUp, holdersOf, holdingsOf } from '../../sectors/index.ts';
-import { nodeProofMs, pastNoReturn } from '../../slots/index.ts';
+import { nodeProofMs, pastNoReturn, slotProofMs } from '../../slots/index.ts';
 import { hasIdleSlot } from '../claiming/capacity.ts';
 import { isLatestStart, type Load } from '../planning/load.ts';
 import { isBeingProven } from '../planning/unproven.ts';
+import { pickSlot } from '../proving/assign-slots.ts';
 import { claimOf, type LeasesContext, type Uses } from '../state.ts';
 import { isOffered } from './gather-sources.ts';
 
@@ -38,13 +39,14 @@ export type SkipReason = 'refused-by-all-holders' | 'given-up' | 'still-arriving
 /** Rank steps that the other provers add to the retry pause, for the claim to reach them. */
 const RETRY_STEPS = 2;
 
-/** Why the partition may be proven without the missing sectors now, or null. */
+/** Why the partition may be proven without the missing sectors now, or null. Other jobs keep the slots in `held`. */
 export function whySkip(
 	state: LeasesContext,
 	partition: Partition,
 	missing: Bitfield,
 	load: Load,
 	late: boolean = isLatestStart(state, partition, load),
+	held?: ReadonlySet<string>,
 ): SkipReason | null {
 	const unbacked = missing.subtract(backedSkips(state, partition, missing));
 	if (unbacked.size === 0) return 'refused-by-all-holders';
@@ -53,8 +55,10 @@ export function whySkip(
 	if (partition.item.kind !== 'post') return null;
 	// The submitters wait only briefly for arriving sectors, so this proof cannot wait for an idle slot.
 	if (awaitsOnlyArrivals(state, partition, missing) && isPatienceOver(state, partition)) return 'still-arriving';
+	const slot = pickSlot(state, partition, load, held);
+	const proofMs = slot === undefined ? nodeProofMs(state, partition) : slotProofMs(state, partition, slot);
 	// An early proof must end by the latest start of the full one. A better proof must arrive before the held one is sent.
-	if (isLatestStart(state, partition, load, undefined, nodeProofMs(state, partition)))
+	if (isLatestStart(state, partition, load, undefined, proofMs))
 		return bestResult(state, partition) === null ? null : 'latest-start-time';
 	return isPatienceOver(state, partition) ? 'prover-idle' : null;
 }

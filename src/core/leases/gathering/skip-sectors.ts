@@ -52,7 +52,7 @@ export function skipOrRelease(
 	}
 
 	noteMissing(state, job, partition, missing);
-	const reason = whySkip(state, partition, missing, load, lateness.late);
+	const reason = whySkip(state, partition, missing, load, lateness.late, held);
 	const early = reason === 'prover-idle';
 	const slot = areSlotsReserved(state, job, partition, load) ? undefined : pickSlot(state, partition, load, held);
 	const isIdle = slot !== undefined && countDueJobs(state) <= ownCapacity(state);

@@ -13,7 +13,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { hasRole, isSilentFor, leaseTimeoutMs, type Peer } from '../../membership/index.ts';
 import { isReached, type Runtime } from '../../runtime/index.ts';
-import { isInTime, nodeProofMs, pastNoReturn } from '../../slots/index.ts';
+import { isInTime, pastNoReturn, slowestProofMs } from '../../slots/index.ts';
 import type { LeasesContext, PeerLease, Uses } from '../state.ts';
 
 export type LiveLease = PeerLease & { readonly node: NodeId };
@@ -104,7 +104,7 @@ function exceedsEstimate(
 	partition: Partition,
 	{ lease, heldAt, phaseAt }: PeerLease,
 ): boolean {
-	const proofMs = nodeProofMs(state, partition);
+	const proofMs = slowestProofMs(state, partition);
 	const exceeds = (since: number, tenths: number): boolean =>
 		isReached(state, since + Math.floor((proofMs * tenths) / 10) + 1);
 	if (isReached(state, heldAt + limits.hedgeLeastMs) && exceeds(heldAt, HELD_TENTHS)) return true;

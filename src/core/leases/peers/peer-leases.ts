@@ -11,7 +11,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { type Peer, selfHasRole } from '../../membership/index.ts';
 import { hasExpiredTimer, isReached, SortedMap, type StatementOf } from '../../runtime/index.ts';
-import { nodeProofMs } from '../../slots/index.ts';
+import { slowestProofMs } from '../../slots/index.ts';
 import { claimOf, historyOf, type LeasesContext, type PeerLease, type Uses } from '../state.ts';
 
 /** An idle peer that claims none of a miner's partitions for this long is assumed not to serve it. */
@@ -56,7 +56,7 @@ function notePeerRelease(
 	const claim = claimOf(state, partition);
 	claim.heldMs.set(id, state.now - heldAt);
 	historyOf(state, id).miners.set(item.miner, true);
-	const isLong = lease.phase === 'prove' && isReached(state, phaseAt + nodeProofMs(state, partition));
+	const isLong = lease.phase === 'prove' && isReached(state, phaseAt + slowestProofMs(state, partition));
 	if (isLong && !claim.slowProvers.includes(id)) claim.slowProvers = [...claim.slowProvers, id];
 }
 

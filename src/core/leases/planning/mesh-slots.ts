@@ -17,10 +17,10 @@ import {
 	hasFailedLast,
 	hasFailedRetry,
 	mainSlotOf,
-	nodeProofMs,
 	ownCapacity,
 	publishedTimes,
 	slotProofMs,
+	slowestProofMs,
 	supportsProofType,
 	whyFiltered,
 } from '../../slots/index.ts';
@@ -105,7 +105,7 @@ function peerSlots(state: LeasesContext, id: NodeId, peer: Peer, outlook: Outloo
 		const proofMs = (partition: Partition): number => {
 			const times = publishedTimes(record.estimates, partition.item.proofType);
 			const ms = outlook === 'wary' ? times.at(-1) : times.slice(0, count).at(index - count);
-			return ms ?? times[0] ?? nodeProofMs(state, partition);
+			return ms ?? times[0] ?? slowestProofMs(state, partition);
 		};
 		return { holder: id, accepts, proofMs, running: running[index] };
 	});

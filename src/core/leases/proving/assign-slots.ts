@@ -9,7 +9,6 @@ import {
 	generality,
 	isFailing,
 	measuredMs,
-	nodeProofMs,
 	occupySlot,
 	slotProofMs,
 	spareMs,
@@ -47,7 +46,7 @@ export function assignSlot(
 		skipped: job.skipped,
 		attempts: attemptsBefore(state, partition),
 		spareMs: spareMs(state, partition, job.reserve === null ? undefined : slotProofMs(state, partition, slot)),
-		leftMs: allowedMs(state, partition, load),
+		leftMs: allowedMs(state, partition, load, slot),
 		fitMs: fitMs(state, partition, load),
 		usualMs: watchdogMs(state, partition, slot) ?? null,
 	});
@@ -58,9 +57,9 @@ export function assignSlot(
  * How long the proof may take, so that it and the waiting partitions can still land. A partition that keeps crashing
  * need not leave time for the others, because a slower engine may be its only chance.
  */
-function allowedMs(state: LeasesContext, partition: Partition, load: Load): number {
+function allowedMs(state: LeasesContext, partition: Partition, load: Load, slot: string): number {
 	const leftMs = untilLastChanceMs(state, partition);
-	const othersMs = neededMs(state, partition, load) - nodeProofMs(state, partition);
+	const othersMs = neededMs(state, partition, load) - slotProofMs(state, partition, slot);
 	return keepsCrashing(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
 }
 
