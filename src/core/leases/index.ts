@@ -7,7 +7,7 @@
  *
  *     peers/       what the others do      peer-leases, expiry, copies, conflicts
  *     planning/    how much time is left   unproven, running-proofs, mesh-slots, pools, load, late-partitions,
- *                                          better-proofs, overload, timely-proofs
+ *                                          better-proofs, overload, timely-slots, timely-proofs
  *     claiming/    what to take, and when  eligibility, quarantine, capacity, turns, claim, hedge, queued, reserve
  *     gathering/   which sectors to prove  gather, gather-*, missing-sectors, skip-sectors
  *     proving/     in which slot           assign-slots, preemption, prove

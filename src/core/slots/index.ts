@@ -3,6 +3,7 @@
 export {
 	evenChanceMs,
 	forgetUnfinished,
+	isNearlyAsFast,
 	isTimed,
 	learnDuration,
 	learnUnfinished,
@@ -35,4 +36,4 @@ export {
 	onSlots,
 	ownCapacity,
 } from './status.ts';
-export { isInTime, isTooLate, pastNoReturn, spareMs, timelySlots } from './time-budget.ts';
+export { isInTime, isTooLate, pastNoReturn, spareMs } from './time-budget.ts';

@@ -6,8 +6,7 @@
 import { limits } from '../../domain/limits.ts';
 import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
-import { isNearlyAsFast, measuredMs, nodeProofMs } from './estimates.ts';
-import { eligibleSlots } from './filters.ts';
+import { nodeProofMs } from './estimates.ts';
 import type { Uses } from './state.ts';
 
 /** A single proof may have been slow for a passing reason. */
@@ -42,24 +41,6 @@ export function spareMs(
 
 function noReturnMs(proofMs: number, tenths: number): number {
 	return Math.floor((proofMs * (16 - tenths)) / 10);
-}
-
-/**
- * The eligible slots that would finish in time, or all of them if none would. A slow CPU must not take a partition from
- * the GPU next to it. A slot that is nearly as fast counts too, because it ends sooner than a wait for the faster one.
- */
-export function timelySlots(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
-	partition: Partition,
-): readonly string[] {
-	const eligible = eligibleSlots(state, partition);
-	// An untimed slot counts as fast enough.
-	const proofMs = (name: string): number => measuredMs(state, partition.item.proofType, name) ?? 0;
-	const timely = eligible.filter((name) => isInTime(state, partition, proofMs(name)));
-	if (timely.length === 0) return eligible;
-	const fastestMs = Math.min(...timely.map(proofMs));
-	const beatsWaiting = (ms: number): boolean => isNearlyAsFast(ms, fastestMs) && !closesWithin(state, partition, ms);
-	return eligible.filter((name) => timely.includes(name) || beatsWaiting(proofMs(name)));
 }
 
 /** True if a proof that takes `ms` leaves enough epochs for its message to land. */

@@ -10,9 +10,8 @@
 
 import { limits } from '../../../domain/limits.ts';
 import { isClosed, type Partition, tierOf } from '../../deadlines/index.ts';
-import { bestResult, isReopened, longestHold } from '../../proofs/index.ts';
-import { isWithin, shortEpochMs } from '../../runtime/index.ts';
-import { isInTime, isTooLate } from '../../slots/index.ts';
+import { bestResult, isReopened } from '../../proofs/index.ts';
+import { isTooLate } from '../../slots/index.ts';
 import { hasNothingToProve } from '../gathering/gather-sources.ts';
 import { isQueued, releaseJob } from '../jobs.ts';
 import { isSlow, liveLeases } from '../peers/expiry.ts';
@@ -20,12 +19,6 @@ import type { LeasesContext } from '../state.ts';
 import { type Load, mustStart, neededMs } from './load.ts';
 import { slotAccepts } from './mesh-slots.ts';
 import { isBeingProven, needsProof } from './unproven.ts';
-
-/** True if a proof that takes `ms` would still be sent. A better proof must end before the held one is sent instead. */
-export function wouldBeSent(state: LeasesContext, partition: Partition, ms: number): boolean {
-	if (bestResult(state, partition) === null) return isInTime(state, partition, ms);
-	return isWithin(state, longestHold(state, partition), ms, shortEpochMs(state.clock)) !== true;
-}
 
 /** Other provers decide at the same moment, so this allows for every reopened partition that could get a slot. */
 export function fitsAfterBetterProofs(state: LeasesContext, partition: Partition, load: Load): boolean {

@@ -12,12 +12,12 @@ import {
 	occupySlot,
 	slotProofMs,
 	spareMs,
-	timelySlots,
 	watchdogMs,
 } from '../../slots/index.ts';
 import { hasPriority, jobsByUrgency } from '../claiming/capacity.ts';
 import { keepsCrashing } from '../claiming/quarantine.ts';
 import { isLatestStart, type Load, neededMs, needsEverySlot, ownRounds } from '../planning/load.ts';
+import { timelySlots } from '../planning/timely-slots.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from '../state.ts';
 import { preempt } from './preemption.ts';
 

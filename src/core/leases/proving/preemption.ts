@@ -10,13 +10,14 @@ import type { WorkId } from '../../../domain/ids.ts';
 import { isRejected, type Partition, tierOf } from '../../deadlines/index.ts';
 import { bestResult } from '../../proofs/index.ts';
 import { isReached } from '../../runtime/index.ts';
-import { isInTime, ownCapacity, pastNoReturn, slotProofMs, timelySlots } from '../../slots/index.ts';
+import { isInTime, ownCapacity, pastNoReturn, slotProofMs } from '../../slots/index.ts';
 import { activeJobs, competingJobs, hasPriority, roomFor } from '../claiming/capacity.ts';
 import { isQueued, ordinaryJobs, releaseJob } from '../jobs.ts';
 import { allLeasesStalled } from '../peers/copies.ts';
 import { isSlow, liveLeases } from '../peers/expiry.ts';
-import { fitsAfterBetterProofs, wouldBeSent } from '../planning/better-proofs.ts';
+import { fitsAfterBetterProofs } from '../planning/better-proofs.ts';
 import { isLatestStart, type Load } from '../planning/load.ts';
+import { timelySlots, wouldBeSent } from '../planning/timely-slots.ts';
 import type { Job, LeasesContext, Uses } from '../state.ts';
 
 /** One T, in the unit of `pastNoReturn`. */

@@ -24,3 +24,11 @@ test('early proofs run in the fast slot if the slow one would end after the late
 test('a slow slot does not keep a hung proof from being restarted', () => {
 	assert.deepEqual(withSlowSlot(35, 1, { hangs: 0 }).missed(), []);
 });
+
+test('a better proof waits for the fast slot if the slow one would end after the hold', () => {
+	const world = withSlowSlot(8, 2, { far: (at) => (at < 219 ? null : 0) });
+	world.runTo(219);
+	assert.deepEqual(world.leftOut(), [400, 400]);
+	world.runTo(234);
+	assert.deepEqual(world.leftOut(), [0, 0]);
+});
