@@ -16,7 +16,7 @@ import { ZERO_SECTOR_TYPE, zeroManifest } from '../../support/zero-sectors.ts';
 const range = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
 test('the time of a proof enters the estimates from 95% of a full partition on', () => {
-	const times = { isOwn: () => true, whole: () => ({ p95Ms: 1000 }) };
+	const times = { isOwn: () => true, planningMs: () => 1000 };
 	const counts = (sectors: number): boolean => {
 		const statement = { proofType: ZERO_SECTOR_TYPE, sectors: zeroManifest(sectors) };
 		return planPadding(times, 'slot0', statement).isRepresentative({ ms: 1, engine: 'own' });

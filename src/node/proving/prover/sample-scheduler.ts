@@ -310,7 +310,7 @@ export class SampleScheduler {
 		const inFlight = made.engine === 'own' ? 1 + workers.slots.filter(({ spareOf }) => spareOf === slot).length : 1;
 		enqueue({ type: 'measured', proofType, sectors, ms: ms * inFlight, ...(!isFirst && { engineChanged: true }) });
 		// Phase times include pauses, so they would be wrong.
-		if (!made.wasPaused) await proofTimes.learn(slot, proofType, { ...made, ms });
+		if (!made.wasPaused) await proofTimes.learn(slot, proofType, { ...made, ms: ms * inFlight });
 	}
 
 	#hasNewEngine({ supervisor, proofType }: Target, made: MadeProof): boolean {

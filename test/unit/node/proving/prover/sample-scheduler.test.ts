@@ -60,7 +60,7 @@ test('a sample never shares a process with a real proof', async () => {
 
 test('the first estimate excludes pauses, and allows for two jobs in flight on a GPU', async () => {
 	for (const [engine, pauseMs, expected] of [
-		['own', 0, [1400, 700]],
+		['own', 0, [1400, 1400]],
 		['stock', 0, [700, 700]],
 		['stock', 200, [500, undefined]],
 	]) {
@@ -72,7 +72,7 @@ test('the first estimate excludes pauses, and allows for two jobs in flight on a
 		pausedMs = pauseMs;
 		node.slots[0].release();
 		await round;
-		assert.deepEqual([measured(node)[0].ms, node.proofTimes.whole('a', 10)?.p95Ms], expected);
+		assert.deepEqual([measured(node)[0].ms, node.proofTimes.planningMs('a', 10)], expected);
 	}
 });
 
