@@ -10,7 +10,7 @@ import { hasRole } from '../../src/core/membership/index.ts';
 import type { State } from '../../src/core/poster.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';
 import { createEpochClock } from '../../src/core/runtime/epoch-clock.ts';
-import { eligibleSlots, isTooLate, pastNoReturn } from '../../src/core/slots/index.ts';
+import { closesBeforeAnyProof, eligibleSlots, pastNoReturn } from '../../src/core/slots/index.ts';
 import { buildDigest } from '../../src/core/sync/digest.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -155,7 +155,7 @@ export class Progress {
 		const manifest = state.manifests.get(item.sectorRoot)?.sectors;
 		const work = state.partitions.get(item.id);
 		if (manifest == null || work === undefined || claimOf(state, work).retryAt > state.now) return false;
-		if (!hasRole(state, node.id, 'prover', item.miner) || isTooLate(state, work)) return false;
+		if (!hasRole(state, node.id, 'prover', item.miner) || closesBeforeAnyProof(state, work)) return false;
 		if (eligibleSlots(state, work).every((name) => state.slots.busy.has(name))) return false;
 		return this.#world.lacking(node, manifest).size === 0;
 	}

@@ -36,4 +36,4 @@ export {
 	onSlots,
 	ownCapacity,
 } from './status.ts';
-export { isInTime, isTooLate, pastNoReturn, spareMs } from './time-budget.ts';
+export { closesBeforeAnyProof, isInTime, pastNoReturn, spareMs } from './time-budget.ts';

@@ -13,7 +13,7 @@ import type { Uses } from './state.ts';
 const MIN_SAMPLES = 3;
 
 /** True if less time is left than the fastest local proof took. */
-export function isTooLate(state: Uses<'durations'>, partition: Partition): boolean {
+export function closesBeforeAnyProof(state: Uses<'durations'>, partition: Partition): boolean {
 	const known = state.durations.get(partition.item.proofType)?.known ?? [];
 	if (known.length < MIN_SAMPLES) return false;
 	return closesWithin(state, partition, Math.min(...known));

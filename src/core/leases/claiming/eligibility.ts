@@ -6,7 +6,7 @@ import { isClosed, manifestOf, type Partition, whyNotDue } from '../../deadlines
 import { hasRole, isPresent, isSynced, type Peer, selfHasRole } from '../../membership/index.ts';
 import { bestResult, isReopened, isResultExpected, isVerifying } from '../../proofs/index.ts';
 import { isReached } from '../../runtime/index.ts';
-import { eligibleSlots, isTooLate, measuredMs, pastNoReturn, publishedTimes } from '../../slots/index.ts';
+import { closesBeforeAnyProof, eligibleSlots, measuredMs, pastNoReturn, publishedTimes } from '../../slots/index.ts';
 import { liveMessageOf } from '../../submission/index.ts';
 import { hasNothingToProve, isOffered } from '../gathering/gather-sources.ts';
 import { whySkip } from '../gathering/missing-sectors.ts';
@@ -25,7 +25,7 @@ export function whyNotClaim(state: LeasesContext, partition: Partition, load: Lo
 	const blocker = whyNotProve(state, partition, load) ?? whyNoSlot(state, partition);
 	if (blocker !== null) return blocker;
 	if (isQuarantined(state, partition, load)) return 'quarantined';
-	if (isTooLate(state, partition) || isLeftToFasterPeer(state, partition)) return 'too-late';
+	if (closesBeforeAnyProof(state, partition) || isLeftToFasterPeer(state, partition)) return 'too-late';
 	if (!isReached(state, claimOf(state, partition).retryAt)) return 'failed-recently';
 	return whyNotGather(state, partition, load);
 }

@@ -2,7 +2,8 @@
  * Asks holders again for the sectors that they have failed to deliver, because a disk can return without notice.
  *
  * Invariant: a skip rests on current answers. A job repeats its requests for as long as it waits for a slot or for other
- * sectors. When it could start its proof, it makes a last call to the holders whose answers are older than that.
+ * sectors. Just before it starts a proof with skips, it asks each failed holder once more, unless that holder has only
+ * just answered. This request is the last call.
  *
  * A holder that has failed may hang or flap, so it gets little time. Until a repeated request delivers a sector, only
  * the last call waits for it. From then on it is a stream like any other (gather-patience.ts).
@@ -43,7 +44,7 @@ export function makeLastCall(state: Context, gather: Gather, sectors: Bitfield):
 	const { job, lateness } = gather;
 	job.lastCallAt ??= state.now;
 	const { lastCallAt } = job;
-	if (lateness.lastChance || (lateness.tooLate && isReached(state, lastCallAt + LEAST_ANSWER_MS))) return false;
+	if (lateness.lastChance || (lateness.veryLate && isReached(state, lastCallAt + LEAST_ANSWER_MS))) return false;
 	let isWaiting = false;
 	for (const holder of failedHolders(state, gather, sectors)) {
 		const staleAt = holder.attempts.failedAt + GATHER_RETRY_MS;

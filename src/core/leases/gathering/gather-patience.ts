@@ -5,7 +5,7 @@
  *     stage         from when                                  the job waits for
  *     on time                                                  every stream
  *     late          the proofs would end at close - 8          streams that have not stalled
- *     too late      the proofs would end at close - 4          streams that are nearly done
+ *     very late     the proofs would end at close - 4          streams that are nearly done
  *     last chance   this proof alone would end at close - 3    no stream
  *
  * At every stage, a new job gets `limits.gatherShareMs` for streams that keep delivering. It would otherwise have
@@ -24,7 +24,7 @@ import { isLatestStart, type Load, mustStart, neededMs } from '../planning/load.
 import type { Job, LeasesContext, Share } from '../state.ts';
 import type { Lateness, QueuedJob } from './gather-sources.ts';
 
-/** The time that a storage member gets to answer the last request before a skip, even if the job is too late. */
+/** The time that a storage member gets to answer the last request before a skip, even if the job is very late. */
 export const LEAST_ANSWER_MS = 2_000;
 
 /** What a job's running streams will deliver. A slow stream's sectors are expected, but are not in flight. */
@@ -47,9 +47,9 @@ export function queuedJobs(state: LeasesContext, load: Load): readonly QueuedJob
 	return queue.map(({ job, partition }, i) => {
 		const affected = queue.slice(i).filter((other) => other.job === job || delays(state, partition, other.partition));
 		const late = affected.some((other) => other.late);
-		const tooLate = affected.some((other) => other.tooLate);
-		const lastChance = tooLate && mustStart(state, partition, nodeProofMs(state, partition), limits.lastEpochs);
-		return { job, partition, lateness: { late, tooLate, lastChance } };
+		const veryLate = affected.some((other) => other.veryLate);
+		const lastChance = veryLate && mustStart(state, partition, nodeProofMs(state, partition), limits.lastEpochs);
+		return { job, partition, lateness: { late, veryLate, lastChance } };
 	});
 }
 
@@ -64,7 +64,7 @@ function ownLateness(state: LeasesContext, job: Job, partition: Partition, load:
 	const late = isLatestStart(state, partition, load);
 	// Once this gather has had its normal time, also count the other partitions that need the slots.
 	const provingMs = isOvertime(state, job) ? neededMs(state, partition, load) : nodeProofMs(state, partition);
-	return { late, tooLate: late && mustStart(state, partition, provingMs, limits.marginEpochs / 2) };
+	return { late, veryLate: late && mustStart(state, partition, provingMs, limits.marginEpochs / 2) };
 }
 
 function isOvertime(state: Runtime, job: Job): boolean {
@@ -92,7 +92,7 @@ export function assessStreams(state: LeasesContext, queued: QueuedJob): Streams 
 }
 
 function hasTimeFor(state: LeasesContext, { partition, lateness }: QueuedJob, share: Share): boolean {
-	if (!lateness.tooLate) return true;
+	if (!lateness.veryLate) return true;
 	if (lateness.lastChance) return false;
 	const isJustAsked = share.kind === 'search' && !isReached(state, share.askedAt + LEAST_ANSWER_MS);
 	return isJustAsked || isNearlyDone(state, partition, share);

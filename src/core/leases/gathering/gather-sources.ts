@@ -29,7 +29,7 @@ import { pendingAt } from './gather-streams.ts';
 /** The stages of gather-patience.ts. Each implies those before it. */
 export interface Lateness {
 	readonly late: boolean;
-	readonly tooLate: boolean;
+	readonly veryLate: boolean;
 	readonly lastChance: boolean;
 }
 
@@ -142,7 +142,7 @@ export function searchSectors(
 		if (!canAsk(state, source, partition.item.miner)) continue;
 		const attempts = job.attempts.get(source.id);
 		// An inconclusive failure is retried once if there is time.
-		const isRetry = attempts?.inconclusive === true && !lateness.tooLate;
+		const isRetry = attempts?.inconclusive === true && !lateness.veryLate;
 		const pending = pendingAt(job, source.id);
 		const unasked = sectors.subtract((isRetry ? attempts.twice : attempts?.once) ?? Bitfield.empty).subtract(pending);
 		if (unasked.size === 0 || (pending.size > 0 && abandoned.has(source.id))) continue;

@@ -4,10 +4,10 @@
  *
  * Invariant: an early proof costs the missing sectors no time, because it ends by the latest start of the full proof.
  *
- * Example: a proof takes 20 epochs, and the deadline closes at 80. The latest start is therefore at 52.
+ * Example: a proof takes 20 epochs, and the deadline closes at 160. The latest start is therefore at 132.
  *
- *     a disk is missing from 0    an early proof runs from 6 to 26, and a full one follows if the disk returns
- *     the first try fails at 40   an early proof would end after 52, so the prover keeps asking until then
+ *     a disk is missing from 80    an early proof runs from 86 to 106, and a full one follows if the disk returns
+ *     the first try fails at 120   an early proof would end after 132, so the prover keeps asking until then
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';

@@ -110,7 +110,8 @@ export function yieldLeases(state: LeasesContext): void {
 }
 
 function yieldToWinner(state: LeasesContext, job: Job, partition: Partition): void {
-	// Past the point of no return every copy keeps running, except after a collision: another partition may need the slot.
+	// Past the point of no return a second copy is wanted, so a job does not yield. The exception is a job that has just
+	// been claimed: two provers then picked the same partition by accident, and another one may still have no prover.
 	const isJustClaimed = !job.backup && !isReached(state, job.startedAt + FRESH_SECONDS * 1_000);
 	if (job.phase === 'verify' || (pastNoReturn(state, partition, 0) && !isJustClaimed)) return;
 	const { self } = state.config;

@@ -11,7 +11,7 @@
 import { limits } from '../../../domain/limits.ts';
 import { isClosed, type Partition, tierOf } from '../../deadlines/index.ts';
 import { bestResult, isReopened } from '../../proofs/index.ts';
-import { isTooLate } from '../../slots/index.ts';
+import { closesBeforeAnyProof } from '../../slots/index.ts';
 import { hasNothingToProve } from '../gathering/gather-sources.ts';
 import { isQueued, releaseJob } from '../jobs.ts';
 import { isSlow, liveLeases } from '../peers/expiry.ts';
@@ -55,7 +55,7 @@ export function releaseImprovements(state: LeasesContext, load: Load): void {
 	for (const job of [...state.jobs.values()].filter(isQueued)) {
 		const partition = state.partitions.get(job.work);
 		if (partition === undefined || bestResult(state, partition) === null) continue;
-		if (isTooLate(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
+		if (closesBeforeAnyProof(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
 		else if (isTight(state, partition, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
 	}
 }

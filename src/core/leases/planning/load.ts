@@ -55,7 +55,11 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load,
 	return ms;
 }
 
-/** True from `aheadMs` before the latest start. Pass the short epoch estimate when the answer adds work. */
+/**
+ * True from `aheadMs` before the latest start. The length of an epoch is only estimated. With the default, the high
+ * estimate, the moment comes later, so no sector is skipped too soon. A rule that starts an extra proof passes the low
+ * estimate instead, so that it errs on the early side.
+ */
 export function isLatestStart(
 	state: LeasesContext,
 	partition: Partition,

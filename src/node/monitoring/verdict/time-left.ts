@@ -27,7 +27,10 @@ const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof
 /** A fault of these hides all sectors of a storage node. */
 const OF_HOLDER: Components = ['member', 'reader', 'read', 'link', 'connection'];
 const WITHOUT_DEADLINE: Components = [null, 'block', 'debt'];
-/** The second deadline may be so large that its proofs must start first. A third has a whole window more for them. */
+/**
+ * The next affected deadline does not always need the repair first. If it has 1 partition and the one after it has 20,
+ * those may have to start sooner. A third deadline is challenged only after the first has closed, so two are enough.
+ */
 const DEADLINES_COMPARED = 2;
 
 /** All miners and incidents of a judgment share one forecast for each epoch that they count from. */
@@ -106,7 +109,12 @@ function lastToRead(
 	return soonest(forecast, windows, readingStep(forecast, path, cause));
 }
 
-/** Returns a test of whether the causes hide sectors of a window. */
+/**
+ * Returns a test of whether the causes hide sectors of a window.
+ *
+ * Example: an alarm names corrupt sectors in deadline 7, and the coming deadlines 5, 7 and 9 have sectors at risk. The
+ * test holds for 7 and 9. For a dead storage node, it also holds wherever that node has the only copy of a sector.
+ */
 function sectorTest(path: MinerPath, causes: readonly Incident[]): (window: Window) => boolean {
 	const holders = [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];
 	// An alarm about sectors names the first deadline that it affects. Sectors at risk in earlier deadlines belong to
@@ -118,6 +126,12 @@ function sectorTest(path: MinerPath, causes: readonly Incident[]): (window: Wind
 	return ({ summary, close }) => (summary.atRisk > 0 && close >= from) || sectorsLostWith(summary, holders) > 0;
 }
 
+/**
+ * The last epoch for repairing a fault that stops whole proofs or their messages.
+ *
+ * Example: the only prover is down. The next deadline's safety margin begins at 1052, and its proofs take 20 epochs. So
+ * the prover must be back in time to start them by 1032.
+ */
 function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident): number {
 	const windows = stoppedWindows(forecast, path, cause);
 	// Storage that is too slow needs the whole window.
@@ -125,7 +139,8 @@ function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident): nu
 		return (windows[0]?.challenge ?? Infinity) - RESUME_EPOCHS;
 	const step = provingStep(path, cause);
 	const last = soonest(forecast, windows, () => step);
-	// If the slots seem to suffice, the alarm knows more than the forecast. We then count on none of them.
+	// The forecast finds no last epoch if the slots that it takes to be working can make all proofs. But the alarm says
+	// that proving has stopped. So we assume that no proof starts before the repair.
 	return last === Infinity && step === 'slots' ? soonest(forecast, windows, () => 'proving') : last;
 }
 
