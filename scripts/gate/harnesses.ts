@@ -56,15 +56,15 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	whole: {
 		stage: 'nodes',
 		command: 'npm run sim -- --whole',
-		usual: { minutes: 40, args: `--seeds ${FAULT_KINDS} --first-seed SEED --jobs 1` },
-		long: { minutes: 80, args: `--seeds ${2 * FAULT_KINDS} --first-seed SEED --jobs 1` },
+		usual: { minutes: 24, args: `--seeds ${FAULT_KINDS} --first-seed SEED --jobs 1` },
+		long: { minutes: 48, args: `--seeds ${2 * FAULT_KINDS} --first-seed SEED --jobs 1` },
 	},
 	drill: { stage: 'nodes', command: 'npm run drill --', usual: { minutes: 12, args: DRILL_REST.join(' ') } },
 	operator: {
 		stage: 'nodes',
 		command: 'node test/sim/operator/main.ts',
-		usual: { minutes: 15, args: `--first-seed SEED --count ${OPERATOR_TASKS.length}` },
-		long: { minutes: 75, args: '--first-seed SEED' },
+		usual: { minutes: 5, args: `--first-seed SEED --count ${OPERATOR_TASKS.length}` },
+		long: { minutes: 25, args: '--first-seed SEED' },
 	},
 	'short-faults': {
 		stage: 'nodes',
