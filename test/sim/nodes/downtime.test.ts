@@ -85,10 +85,10 @@ test('work on Curio that overruns pages in time, and the page starts its machine
 	const curio = world.callers[0] as Curio;
 	await muteAsPrinted(world, '--software', 1);
 	for (const machine of curio.machines) machine.kill();
-	await world.runTo(open - 2);
+	await world.epochs(MINUTE_EPOCHS - 1);
 	const { text } = await expectAmong(world, 'critical miner-software-down');
 	await world.runTo(open + 1);
-	for (const [host] of /repair the cause: .*/.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
+	for (const [host] of /^Fix: .*/m.exec(text)[0].matchAll(/[\w-]+\.invalid/g)) {
 		curio.machines.find((machine) => machine.host === host).start();
 		await world.epochs(4);
 	}
