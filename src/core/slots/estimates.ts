@@ -58,9 +58,14 @@ export function isNearlyAsFast(ms: number, fastestMs: number): boolean {
 }
 
 /** Stands in where the slot's speed is unknown: for an untimed slot, and for the one that runs a peer's lease. */
-export function slowestProofMs(state: Timings, { item: { proofType } }: Partition): number {
+export function slowestProofMs(state: Timings, partition: Partition): number {
+	const { proofType } = partition.item;
 	const timedMs = Math.max(0, ...state.slots.names.map((slot) => measuredMs(state, proofType, slot) ?? 0));
-	if (timedMs > 0) return timedMs;
+	return timedMs > 0 ? timedMs : recentProofMs(state, partition);
+}
+
+/** The time of this node's recent proofs in any slot. Without one, it is that of the peers, or a guess. */
+export function recentProofMs(state: Timings, { item: { proofType } }: Partition): number {
 	const knownMs = state.durations.get(proofType)?.estimate.p95Ms ?? peersMedianMs(state, proofType);
 	return knownMs ?? (proofShape(proofType).sectorSize > LARGE_SECTOR ? GUESS_LARGE_MS : GUESS_SMALL_MS);
 }

@@ -12,6 +12,7 @@ export {
 	onMeasured,
 	onSlotTime,
 	ownEstimates,
+	recentProofMs,
 	resetDurations,
 	slotProofMs,
 	slowestProofMs,

@@ -8,7 +8,7 @@
 import { closesWithin, type Partition } from '../../deadlines/index.ts';
 import { bestResult, longestHold } from '../../proofs/index.ts';
 import { isWithin, shortEpochMs } from '../../runtime/index.ts';
-import { eligibleSlots, isInTime, isNearlyAsFast, measuredMs } from '../../slots/index.ts';
+import { eligibleSlots, isInTime, isNearlyAsFast, measuredMs, recentProofMs } from '../../slots/index.ts';
 import type { LeasesContext } from '../state.ts';
 
 /** True if a proof that takes `ms` would still be sent. A better proof must end before the held one is sent instead. */
@@ -28,7 +28,9 @@ export function timelySlots(state: LeasesContext, partition: Partition): readonl
 	const timely = eligible.filter((name) => wouldBeSent(state, partition, proofMs(name)));
 	if (timely.length === 0) return eligible;
 	if (bestResult(state, partition) !== null) return timely;
-	const fastestMs = Math.min(...timely.map(proofMs));
+	// An untimed slot is taken to be as fast as the node's earlier proofs. At zero, no timed slot could work beside it.
+	const untimedMs = recentProofMs(state, partition);
+	const fastestMs = Math.min(...timely.map((name) => proofMs(name) || untimedMs));
 	const beatsWaiting = (ms: number): boolean => isNearlyAsFast(ms, fastestMs) && !closesWithin(state, partition, ms);
 	return eligible.filter((name) => timely.includes(name) || beatsWaiting(proofMs(name)));
 }
