@@ -9,10 +9,7 @@ import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/i
 import { KEYS_PER_CHECK } from '../../src/io/chain/health-check.ts';
 import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../src/io/chain/share-chain.ts';
-import {
-	HEALTH_DEADLINES_PER_EPOCH,
-	MinerReader,
-} from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
+import { MinerReader } from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
 import { FeeDebtWatch } from '../../src/node/operations/recovery/fee-debt.ts';
 import { DuePartitions } from '../../src/node/proving/chain/due-partitions.ts';
 import { ChainFollower } from '../../src/node/proving/chain/follower.ts';
@@ -102,7 +99,7 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 	};
 }
 
-test('40 idle miners stay within the budget, and a fault shows as soon as its deadline is read', async (t) => {
+test('40 idle miners stay within the budget, and a fault outside its deadline shows at once', async (t) => {
 	const { calls, pass, amend, senders, miners, follower } = await fleet(t, 40);
 	await pass(2);
 	calls.length = 0;
@@ -115,7 +112,7 @@ test('40 idle miners stay within the budget, and a fault shows as soon as its de
 
 	calls.length = 0;
 	amend(faultSectors('f01007', Bitfield.of([1])));
-	const states = await pass(1 + 48 / HEALTH_DEADLINES_PER_EPOCH);
+	const states = await pass(2);
 	assert.deepEqual([...states[7].deadlines[30].partitions[0].faulty], [1]);
 	assert.equal(calls.filter((method) => method === 'StateMinerPartitions').length, 1);
 });
@@ -160,6 +157,7 @@ for (const [what, readBlock] of Object.entries({
 			Promise.all([
 				...['provingDeadline', 'deadlines', 'minerInfo', 'availableBalance'].map((name) => chain[name](1000, key)),
 				...[0, 1, 30].map((deadline) => chain.partitions(1000, deadline, key)),
+				chain.qualityAdjustedPower(1000, key),
 				chain.postRandomness(1000, height - (height % 60), key),
 			]);
 		const heads = [];

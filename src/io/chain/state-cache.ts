@@ -21,7 +21,14 @@ export interface StateSource extends Chain {
 
 export type CachedReads = Pick<
 	Chain,
-	'provingDeadline' | 'deadlines' | 'partitions' | 'minerInfo' | 'availableBalance' | 'actor' | 'postRandomness'
+	| 'provingDeadline'
+	| 'deadlines'
+	| 'partitions'
+	| 'minerInfo'
+	| 'availableBalance'
+	| 'qualityAdjustedPower'
+	| 'actor'
+	| 'postRandomness'
 >;
 
 /** A prime, so that the challenges of neighbouring deadlines get different entries. */
@@ -128,6 +135,15 @@ export class StateCache {
 					'funds',
 					({ funds }) => funds,
 					() => source.availableBalance(miner, at),
+				),
+			// The power actor holds this sum, but it changes only together with one of the miner's partitions.
+			qualityAdjustedPower: (miner, at) =>
+				part(
+					miner,
+					at,
+					'power',
+					({ deadlines }) => deadlines,
+					() => source.qualityAdjustedPower(miner, at),
 				),
 			actor: (address, at) => {
 				const head = this.#heads.get(at.join());

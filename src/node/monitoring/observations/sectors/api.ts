@@ -37,6 +37,8 @@ export interface MinerState {
 	readonly head: TipSet;
 	readonly info: MinerInfo;
 	readonly current: DeadlineInfo;
+	/** Quality-adjusted, in bytes. Undefined until the full node has reported it. */
+	readonly power: bigint | undefined;
 	/** Every deadline of the proving period, in the order of its index. */
 	readonly deadlines: readonly DeadlineSectors[];
 }

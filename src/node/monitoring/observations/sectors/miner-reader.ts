@@ -3,13 +3,15 @@
  * deadline and the one that has just closed. The others change through rare messages, so they take turns.
  *
  * Invariant: the open deadline is read at every head, and a closed one until a reading includes the cron that marks
- * its faults. Any other deadline may be some epochs old.
+ * its faults. A dispute or a declared fault can take power from any deadline, so all are read when the power falls.
+ * Otherwise a deadline may be some epochs old.
  *
  * Example: a miner has one partition per deadline, and deadline 10 is half over. Each epoch reads deadline 10 and the
  * six that were read longest ago, so a recovery declared for deadline 30 shows within eight epochs.
  */
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { isSamePartitions, type PartitionState, type TipSet } from '../../../../domain/chain.ts';
+import { expected } from '../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex } from '../../../../domain/ids.ts';
 import { requireKnownProofType } from '../../../../domain/proof.ts';
 import type { Chain } from '../../../../ports/chain.ts';
@@ -17,7 +19,7 @@ import { deadlineAfter } from '../../../proving/chain/due-deadlines.ts';
 import type { DeadlineTimes, MinerState } from './api.ts';
 
 /** Deadlines and partitions that are read again per epoch, besides the open and just closed deadlines. */
-export const HEALTH_DEADLINES_PER_EPOCH = 6;
+const HEALTH_DEADLINES_PER_EPOCH = 6;
 const HEALTH_PARTITIONS_PER_EPOCH = 24;
 
 interface Reading {
@@ -62,6 +64,8 @@ export class MinerReader {
 			);
 			return { index, faultCutoff: open - current.faultDeclarationCutoff, challenge, open, close };
 		});
+		const power = await this.#readPower(head);
+		const hasLostPower = (power ?? 0n) < (this.#state?.power ?? 0n);
 		const oldest = this.#oldestDeadlines(head);
 		if (head.height !== this.#state?.head.height)
 			this.#cronEpoch = Math.min(head.height - 1, this.#state?.head.height ?? head.height);
@@ -69,7 +73,7 @@ export class MinerReader {
 			const known = this.#readings.get(index);
 			if (isHead(known?.at)) continue;
 			const predatesClose = known === undefined || known.cronEpoch <= close - provingPeriod;
-			const isDue = fresh || predatesClose || index === current.index || oldest.has(index);
+			const isDue = fresh || hasLostPower || predatesClose || index === current.index || oldest.has(index);
 			if (!isDue) continue;
 			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
 			this.#readings.delete(index);
@@ -86,8 +90,14 @@ export class MinerReader {
 			// A deadline that closed in a null round still lists its proofs, so only those of the open deadline count.
 			proven: (time.index === current.index ? posts[time.index]?.postSubmissions : undefined) ?? Bitfield.empty,
 		}));
-		this.#state = { miner, head, info, current, deadlines };
+		this.#state = { miner, head, info, current, power, deadlines };
 		return this.#state;
+	}
+
+	/** This costs a call only if a deadline has changed (io/chain/state-cache.ts). A failed read keeps the last value. */
+	async #readPower(head: TipSet): Promise<bigint | undefined> {
+		const read = await this.#chain.qualityAdjustedPower(this.#miner, head.key).catch(expected);
+		return read instanceof Error ? this.#state?.power : read;
 	}
 
 	/** The least recently read deadlines that fit the budget of the epochs since the last read. */

@@ -12,7 +12,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
-import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
@@ -136,7 +135,10 @@ export class MinerWatch {
 			const unchangedPaths = speeds || hasChanged ? undefined : this.report?.summary.paths;
 			const paths = unchangedPaths ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
-			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, sectorsChanged)) };
+			const extras = {
+				...(precheck && { precheck }),
+				...(state.power !== undefined && { qualityAdjustedBytes: Number(state.power) }),
+			};
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
 			const hasNewListing = this.#noteListings();
 			const hasLostMirror = redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary);
@@ -215,16 +217,6 @@ export class MinerWatch {
 		if (now - this.#speedsFetchedAt < (paths - TIMED_PATHS) * SPEED_MS_PER_PATH) return false;
 		this.#speedsFetchedAt = now;
 		return true;
-	}
-
-	/** The power is read again when the sectors change, and once per deadline. A failed read keeps the last value. */
-	async #power(state: MinerState, changed: boolean): Promise<Pick<MinerSummary, 'qualityAdjustedBytes'>> {
-		let bytes = this.report?.summary.qualityAdjustedBytes;
-		if (changed || state.current.open !== this.report?.state.current.open) {
-			const read = await this.#ports.chain.qualityAdjustedPower(state.miner, state.head.key).catch(expected);
-			if (typeof read === 'bigint') bytes = Number(read);
-		}
-		return bytes === undefined ? {} : { qualityAdjustedBytes: bytes };
 	}
 
 	#alarms(
