@@ -64,7 +64,7 @@ for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 		using world = await afterFirstSkip(mode);
 		const { text } = await expectNext(world, 'critical sectors-at-risk');
 		const [, command] = /`poster-node (mode [^`]+)`/.exec(text);
-		assert.doesNotMatch(text, /sectors forget/, 'that command would remove the protection');
+		assert.doesNotMatch(text, /^(?!Last resort: only if).*sectors forget/m, 'that command removes the protection');
 		const { stdout } = await world.machine('one').cli(...command.split(' '));
 		assert.match(stdout.replaceAll(/\s+/g, ' '), /sends every proof first.*only when you have repaired the cause/);
 		await landed(world, 2);

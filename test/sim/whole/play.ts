@@ -60,7 +60,6 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 
 	const losses = recordLosses(world);
 	await age(world, plan);
 	const harm = await watch(world, plan, await inject(world, plan));
-	if (plan.faults.some(({ kind }) => FAULTS[kind].showsAsLoss)) await endDoubt(world);
 	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
 	const left = await settle(world, plan, epochs, 'after the repair', harm.lostPower);
 	const findings = [...judgeHarm(plan, harm), ...left];
@@ -242,7 +241,11 @@ async function settle(
 ): Promise<Finding[]> {
 	let findings: Finding[] = [];
 	let read = world.notifications.length;
+	// One of two faults can hide the other. After a single fault that the mesh can see, a doubt is a defect.
+	const mayHideCause = plan.faults.length > 1 || FAULTS[plan.faults[0].kind].showsAsLoss;
+	let hasEndedDoubt = false;
 	await world.find(async () => {
+		if (mayHideCause && !hasEndedDoubt) hasEndedDoubt = await endDoubt(world);
 		sendAgain(world, world.notifications.slice(read));
 		read = world.notifications.length;
 		const faulty = plan.layout.miners.flatMap(({ id }) => (hasNewFaults(world, id) ? `f0${id}` : []));

@@ -9,6 +9,7 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Alarm } from '../../../../domain/alarms.ts';
+import { LAST_RESORT } from '../../../../text/fix.ts';
 import { countOf } from '../../../../text/format.ts';
 import { listText } from '../../../../text/lists.ts';
 import type { MinerSummary, PathSummary } from '../sectors/api.ts';
@@ -78,10 +79,11 @@ function placeSentences(
 }
 
 function adviceOf({ program, standby }: SkipSituation, { sector }: MinerSkip): string {
-	// `sectors forget` removes the protection, so it must not stand beside the command that sets standby mode.
+	// `sectors forget` removes the protection, so it must not stand beside the command that sets standby mode. A
+	// message prints a last resort apart from the fix.
 	const ending =
 		standby === undefined
-			? `This alarm ends when ${program} lands a proof of that store without a skip.`
+			? `This alarm ends when ${program} lands a proof of that store without a skip, which can take a day. ${LAST_RESORT} only if you are sure of the repair, end this alarm with \`poster-node sectors forget\`. The mesh then trusts ${program} again.`
 			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it.';
 	return `Look for sector ${sector} in the log of ${program}, and repair the cause. ${ending}`;
 }
