@@ -37,6 +37,19 @@ test('a dead Curio is not resolved when the next deadline opens', LONG, () =>
 	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }),
 );
 
+test('in watch mode, the page of a skip says how to end its alarm after the repair', () =>
+	assertPasses('caller-skips-sectors', 'f01000 caller', { caller: 'curio' }));
+
+for (const caller of sweep(1, ['ext-prover', 'damocles', 'lotus', 'curio'] as const)) {
+	test(`${caller} lands only one of two partitions, and the steps of the page save the other`, SWEPT, () => {
+		const epoch = CHALLENGE - 1;
+		const base = provider({ due: [DUE, LATER], per: 4, startEpoch: epoch - START_EPOCHS, caller, epochMs: 6_000 });
+		const layout = { ...base, miners: [{ ...base.miners[0], partitionSectors: 2 }] };
+		const faults = [{ kind: 'caller-loses-partition', place: 'f01000 caller', epoch }];
+		return assertNoFailure({ seed: 1, layout, faults, repair: 'before the printed time' });
+	});
+}
+
 for (const [kind, place, caller, leftEpochs] of sweep(1, [
 	['proofs-killed', 'prover-1', undefined, 9],
 	['proofs-killed', 'prover-1', 'curio', 9],

@@ -12,6 +12,7 @@
 import { filText, marketPrice, min, pricesText, priceText, roundUp } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import { parseFil } from '../../../input/values.ts';
+import { splitBatchesAdvice } from '../common/batches.ts';
 import {
 	anyPayer,
 	funding,
@@ -73,7 +74,7 @@ export const damocles: KnownProgram = {
 	// A job that has used up its tries outlives a restart, and returns its old error to the same request
 	// (impl/prover/worker/job_mgr_kv.go:118).
 	requestAgain: () =>
-		`${RESTART} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each failed job in \`wdpost list\`.`,
+		`${RESTART} ${splitBatchesAdvice('Miners.PoSt')} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each failed job in \`wdpost list\`.`,
 	sendAgain: () => RESTART,
 };
 

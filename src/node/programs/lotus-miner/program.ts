@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { filText, min } from '../../../domain/fees.ts';
 import { parseFil } from '../../../input/values.ts';
+import { splitBatchesAdvice } from '../common/batches.ts';
 import { funding, lowBalance, lowLimit, proofCost, warnIfSettingsUnknown } from '../common/payment.ts';
 import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-address.ts';
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
@@ -71,7 +72,8 @@ export const lotus: KnownProgram = {
 	noMessageAdvice:
 		'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`.',
 	// Lotus treats a partition without a readable sector as done, and does not retry it (wdpost_run.go:393,503).
-	requestAgain: () => 'If lotus-miner could read no sector of a partition, only its restart makes it try again.',
+	requestAgain: () =>
+		`If lotus-miner could read no sector of a partition, only its restart makes it try again. ${splitBatchesAdvice('Proving')}`,
 	// Before Lotus asks a worker for a proof, it checks each sector in the indexed store alone (wdpost_run.go:353,
 	// storage/paths/local.go:600). `redeclare` corrects the index, but only for the stores of its own process
 	// (cli/miner/storage.go:259, cli/worker/storage.go:167). It reads them under the lock that proofs need, so with

@@ -3,7 +3,7 @@
 import { type Layout, type MinerLayout, sectorsOf, submits } from '../layout.ts';
 import type { Curio } from '../programs/curio.ts';
 import { FIL } from '../programs/daemon.ts';
-import { Damocles } from '../programs/damocles.ts';
+import type { Damocles } from '../programs/damocles.ts';
 import { LotusMiner } from '../programs/lotus.ts';
 import type { Caller } from '../programs/program.ts';
 import type { World } from '../world.ts';
@@ -69,6 +69,13 @@ export async function setProving(caller: Caller, miner: number, isOn: boolean): 
 	await caller.restart();
 }
 
+/** lotus-miner and Damocles do not return to a partition by themselves. The operator does only what a message says. */
+async function restartAsAdvised(caller: Caller): Promise<void> {
+	const isAdvised = (step: RegExp): boolean => caller.world.notifications.some(({ text }) => step.test(text));
+	if (isAdvised(/MaxPartitionsPerPoStMessage = 1/)) caller.batchSize = 1;
+	if (isAdvised(/restart of damocles-manager|only its restart/)) await caller.restart();
+}
+
 /** The pairs of the miner's stores that have no sector in common. */
 function movesOf({ machines }: Layout, miner: number): string[] {
 	const stores = machines
@@ -129,9 +136,7 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		},
 	},
 	'caller-loses-partition': inDeadline(
-		// Damocles starts a deadline only once, so the page asks for a restart.
-		(caller) =>
-			allOf([set(caller, 'lostPartition', 1), ...(caller instanceof Damocles ? [() => caller.restart()] : [])]),
+		(caller) => allOf([set(caller, 'lostPartition', 1), () => restartAsAdvised(caller)]),
 		({ partitionSectors }) => partitionSectors !== undefined,
 	),
 	'caller-skips-sectors': {

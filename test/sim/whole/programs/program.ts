@@ -71,7 +71,10 @@ export abstract class Caller implements Process {
 	isIdle = false;
 	/** It proves, but hangs before it sends. */
 	isMute = false;
-	/** It never begins the partition with this index. */
+	/**
+	 * It never begins the partition with this index. lotus-miner and Damocles drop one from its batch if they can read none
+	 * of its sectors (wdpost_run.go:382, poster/runner.go:322).
+	 */
 	lostPartition: number | undefined;
 	/** Its own check fails for these sectors, although their files are whole. */
 	skipped: readonly number[] = [];

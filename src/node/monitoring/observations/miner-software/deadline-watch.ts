@@ -197,6 +197,7 @@ export class DeadlineWatch {
 			epoch,
 			baseFee,
 			unproven,
+			isPartlyLanded: unproven.length < due.length,
 			unreadable,
 			stepEpoch,
 			busyEpoch,

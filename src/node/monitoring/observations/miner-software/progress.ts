@@ -40,6 +40,8 @@ export interface Progress {
 	readonly epoch: number;
 	readonly baseFee: bigint;
 	readonly unproven: readonly Unproven[];
+	/** Another partition of the deadline has its proof on chain. */
+	readonly isPartlyLanded: boolean;
 	/** The deadline's sectors that have no usable copy, or that the program's index lacks. */
 	readonly unreadable: number;
 	/** The last epoch with a request, a message or a landed proof for this deadline. Undefined without any. */
@@ -218,11 +220,13 @@ function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding 
 	const timeLeft = coarseDuration((challenge.close - epoch) * epochMs);
 	const comparison = isUnusuallyLate ? ' Its recent proofs had landed well before this time.' : '';
 	const check = 'Check that it runs and that its full node is in sync, and fix any error in its log.';
+	const mayHaveDropped = progress.isPartlyLanded && program.partitionsPerMessage > 1;
+	const retry = mayHaveDropped ? 'requestAgain' : 'sendAgain';
 	return {
 		title: `${program.name} is late with a proof`,
 		reason: `${program.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
-		// A program that gives up must be made to try again after the repair.
-		advice: program.sendAgain ? withRetry(progress, all, check, 'sendAgain') : program.noMessageAdvice,
+		// A program that gives up, or has dropped a partition from its batch, must be made to try again after the repair.
+		advice: withRetry(progress, all, program.sendAgain ? check : program.noMessageAdvice, retry),
 		isStopped: false,
 	};
 }
