@@ -11,7 +11,9 @@ import { findControl } from '../../src/cli/control-client.ts';
 import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { loadConfig } from '../../src/node/base/config/config.ts';
+import { homePaths } from '../../src/node/base/home/home.ts';
 import { readGivenToken, weakenGivenToken } from '../../src/node/setup/tokens/local-tokens.ts';
+import { addWriteTokens } from '../../src/node/setup/tokens/write-tokens.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER, residentCliWith } from '../support/cli.ts';
 import { dispatch, jsonServer } from '../support/fakes/json-server.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
@@ -107,6 +109,19 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 	await write({ 'fallback-token': devnet.tokens.admin + address });
 	assert.match(await run({}, 'weak', ...senders, '--token-file', at('fallback-token')), /and reloaded it/);
 	assert.deepEqual(await held('weak'), ['write', 'write']);
+});
+
+test('a token with an unknown address is for the first full node, unless it can sign', async () => {
+	await run(VARIABLE, 'remote', ...INIT, '--miner', 'f01000', '--weak-tokens');
+	const paths = homePaths(at('remote'));
+	const give = async (token: string) => {
+		const given = { token, address: 'http://daemon.invalid:1234' };
+		await addWriteTokens(paths, await loadConfig(paths.config), 'lotus', { find: async () => [], given });
+		return held('remote');
+	};
+	assert.deepEqual(await give(devnet.tokens.admin), []);
+	assert.deepEqual(await give(devnet.tokens.sign), []);
+	assert.deepEqual(await give(devnet.tokens.write), ['write']);
 });
 
 test('a token file keeps its address in every form, and an admin token goes nowhere else', async () => {
