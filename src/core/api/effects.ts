@@ -9,13 +9,13 @@ import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Alarm, Decision } from './decisions.ts';
 
-/** The sectors to request from one holder. This node's own id means local storage. */
 /**
  * Why a member is asked for sectors: it is this node, the DHT names it, only its gossiped holdings do, it has the storage
  * role, or it supplies the vanilla proofs of its own request.
  */
 export type HowFound = 'local' | 'dht' | 'gossip' | 'roster' | 'request';
 
+/** The sectors to request from one holder. This node's own id means local storage. */
 export interface GatherShare {
 	readonly peer: NodeId;
 	readonly found: HowFound;

@@ -10,7 +10,7 @@ import { isWithin, SERVICE_HOME, SERVICE_USER, separatedAdvice } from './locatio
 
 const OTHERS = 0o077;
 
-type Content = Uint8Array | string | AsyncIterable<Uint8Array>;
+type Content = Uint8Array | string;
 
 /** Pass `mounts` for a file outside the home. */
 type Disk = Pick<Calls, 'stat' | 'readFile'>;
