@@ -30,10 +30,18 @@ export interface SlotRecord {
 	unverified?: { readonly proof: Uint8Array; readonly sinceMs: number } | undefined;
 }
 
+interface Slowness {
+	readonly alarm: SlotAlarm;
+	/** A sample has no deadline, so it has its own limit. */
+	readonly sampleLimitMs: number;
+	/** The slots whose proofs were too slow. */
+	readonly slots: Set<string>;
+}
+
 /** Shared by the CPU slots of a machine. They slow down together, so none can stand in for another. */
 export interface Processor {
-	/** Set from a proof that is too slow until one that is not. A sample has no deadline, so it has its own limit. */
-	slow?: { readonly alarm: SlotAlarm; readonly sampleLimitMs: number } | undefined;
+	/** Set from a proof that is too slow until one that is not. */
+	slow?: Slowness | undefined;
 	/** When the running sample becomes overdue. If real work cancels an overdue sample, this stays until a proof ends. */
 	overdueAtMs: number;
 }

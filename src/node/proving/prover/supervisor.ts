@@ -215,7 +215,9 @@ export class SlotSupervisor {
 		const sampleLimitMs = isRequest ? Math.max(limitMs, timelyRequestMs) : limitMs;
 		const tooSlow = (endMs: number): void => {
 			run.exceededMs = limitMs;
-			this.traits.processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), sampleLimitMs };
+			const { processor } = this.traits;
+			const slots = new Set(processor.slow?.slots).add(this.name);
+			processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), sampleLimitMs, slots };
 			this.#apply(run.proofType, { type: 'too-slow' });
 		};
 		if (limitMs < Infinity) run.watch.watchPace(usualMs, limitMs, tasks.guard('slot-pace', tooSlow));
@@ -287,9 +289,15 @@ export class SlotSupervisor {
 		}
 		if (blame === undefined || (blame === 'failed' && startedMs < (record.failedMs ?? -Infinity))) return;
 		record.failedMs = clock.now();
-		// The proof looked slow only because it hung. Drop that finding, which would also withdraw the other CPU slots.
-		if (error.code === HUNG && run.exceededMs !== undefined) this.traits.processor.slow = undefined;
+		if (error.code === HUNG && run.exceededMs !== undefined) this.#retractSlowness();
 		this.#apply(proofType, { type: blame }, purpose.kind === 'sample' && purpose.isRehearsed ? undefined : error);
+	}
+
+	/** The proof looked slow only because it hung. That must not withdraw the other CPU slots, unless one is slow itself. */
+	#retractSlowness(): void {
+		const { processor } = this.traits;
+		processor.slow?.slots.delete(this.name);
+		if (processor.slow?.slots.size === 0) processor.slow = undefined;
 	}
 
 	/** The one place where a slot's proofs are verified. An absent verifier says nothing about the proof, so we ask again. */
