@@ -98,6 +98,23 @@ test('a program that returns broken pages in time for a rescue', LONG, async () 
 	await assertLanded(world);
 });
 
+for (const [mode, isPaged] of [
+	['shadow', false],
+	['watch', true],
+] as const) {
+	test(
+		`in ${mode} mode, a proof that a crash of Curio delays ${isPaged ? 'pages' : 'does not page'}`,
+		LONG,
+		async () => {
+			using world = await startProvider([MAIN, GPU], { mode, caller: 'curio', moment: 25 });
+			await takeDown(world, '--software', 40);
+			await assertLanded(world);
+			const isLate = world.notifications.some(({ code }) => code === 'deadline-at-risk');
+			assert.equal(isLate, isPaged, sent(world).join('\n'));
+		},
+	);
+}
+
 for (const period of [4, 15]) {
 	test(`a program that crashes every ${period} epochs pages in time for a rescue`, LONG, async () => {
 		using world = await startProvider([MAIN, GPU], { moment: 0 });

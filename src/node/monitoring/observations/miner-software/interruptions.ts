@@ -28,6 +28,8 @@ export interface Interruption extends Outage {
 	readonly previousUntil: number;
 	readonly isOver: boolean;
 	readonly isAnnounced: boolean;
+	/** The program answered a probe while it could not work, for example without its full node. */
+	readonly wasRunning?: boolean;
 }
 
 export interface InterruptionSources extends Needs<'core' | 'values'> {
@@ -82,9 +84,11 @@ export class Interruptions {
 				waiting.has(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
 			const isInterrupted = isDown(values, miner) || lacksProver || (isAnnounced && !isSeen());
 			const restarts = isDown(values, miner) && !isSeen();
+			// A pass stays published until the second failed probe, so it shows nothing at the start of an interruption.
+			const wasRunning = last?.isOver === false && epoch > last.from + 1 && isSeen();
 			this.#last.set(
 				miner,
-				isInterrupted ? extended(last, epoch, { isAnnounced, restarts }) : last && ended(last, epoch),
+				isInterrupted ? extended(last, epoch, { isAnnounced, restarts, wasRunning }) : last && ended(last, epoch),
 			);
 		}
 	}
@@ -100,12 +104,13 @@ function beforeStart(announcement: Announcement, epoch: number): Interruption | 
 function extended(
 	last: Interruption | undefined,
 	epoch: number,
-	found: Pick<Interruption, 'isAnnounced' | 'restarts'>,
+	found: Pick<Interruption, 'isAnnounced' | 'restarts' | 'wasRunning'>,
 ): Interruption {
 	const isSame = last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
 	if (!isSame) return { ...found, from: epoch, until: epoch, previousUntil: last?.until ?? -Infinity, isOver: false };
 	const previousUntil = last.isOver ? last.until : last.previousUntil;
-	return { ...last, restarts: last.restarts || found.restarts, until: epoch, previousUntil, isOver: false };
+	const wasRunning = last.wasRunning === true || found.wasRunning === true;
+	return { ...last, restarts: last.restarts || found.restarts, wasRunning, until: epoch, previousUntil, isOver: false };
 }
 
 /** It ends with the next head, because our own epoch stalls too while a shared full node is down or syncs. */

@@ -105,7 +105,14 @@ export class LateProofs {
 	}
 }
 
-/** Some programs abandon a deadline if their full node fails while they work on it. `maintenance` avoids that time. */
-function mayHaveGivenUp(watched: Watched, { challenge }: ChallengeView, { from, isAnnounced }: Interruption): boolean {
+/**
+ * Some programs abandon a deadline if their full node fails while they work on it. `maintenance` avoids that time.
+ *
+ * A program that was dead throughout takes the deadline up again. But one that was only cut off looks the same. So we
+ * rely on that only if the mesh makes its own proofs, with which a later page still allows a rescue.
+ */
+function mayHaveGivenUp(watched: Watched, { challenge }: ChallengeView, interruption: Interruption): boolean {
+	const { from, isAnnounced, restarts, wasRunning } = interruption;
+	if (restarts && !wasRunning && watched.view.mode?.mode !== 'watch') return false;
 	return watched.program.givesUpOn.length > 0 && !isAnnounced && from >= challenge.challenge + startEpochsOf(watched);
 }
