@@ -2,11 +2,13 @@
  * The rule that lost power is always announced, stated from the chain's side: for each sector that becomes faulty, a
  * delivered critical page has counted that sector before, or does so within ten epochs.
  *
- * It reads only the chain, the layout and the webhook's requests. It knows nothing of acks and mutes, so they excuse nothing.
+ * It reads only the chain, the layout, the disks and the webhook's requests. It knows nothing of acks and mutes, so they
+ * excuse nothing.
  */
 import { ProcessClock } from './fakes/time.ts';
 import { partsOf, pathsBehind } from './faults/parts.ts';
 import type { Listed, Notification } from './receivers.ts';
+import { disksWith } from './sectors.ts';
 import type { World } from './world.ts';
 
 export const ANNOUNCE_EPOCHS = 10;
@@ -18,7 +20,7 @@ export interface Loss {
 	readonly sector: number;
 	readonly deadline: number;
 	readonly epoch: number;
-	/** The machines and paths that the layout gives it. */
+	/** The machines and paths that the layout gives it, and those to which its files were moved. */
 	readonly places: readonly string[];
 	/** The hosts of the miner software's parts without which it skips the sector. */
 	readonly hosts?: readonly string[];
@@ -38,10 +40,15 @@ function sectorsOf({ chain }: World, miner: number) {
 	);
 }
 
-function placesOf({ layout }: World, miner: number, sector: number): string[] {
-	return layout.machines.flatMap(({ name, disks = {} }) =>
+function placesOf(world: World, miner: number, sector: number): string[] {
+	const holders = disksWith(world, miner, sector);
+	const present = world.machines.flatMap(({ name, disks }) =>
+		disks.filter((disk) => holders.includes(disk)).flatMap(({ path }) => [name, path]),
+	);
+	const planned = world.layout.machines.flatMap(({ name, disks = {} }) =>
 		Object.keys(disks).flatMap((path) => (disks[path][miner]?.includes(sector) ? [name, path] : [])),
 	);
+	return [...new Set([...planned, ...present])];
 }
 
 function hostsOf({ layout }: World, places: readonly string[]): string[] {
