@@ -40,6 +40,10 @@ test('a dead Curio is not resolved when the next deadline opens', LONG, () =>
 test('in watch mode, the page of a skip says how to end its alarm after the repair', () =>
 	assertPasses('caller-skips-sectors', 'f01000 caller', { caller: 'curio' }));
 
+test('a page that names the new store of moved sectors announces their loss', LONG, () =>
+	assertPasses('lotus-sectors-moved', 'f01000 /mnt/d2 /mnt/d0 caller', { caller: 'lotus' }),
+);
+
 for (const caller of sweep(1, ['ext-prover', 'damocles', 'lotus', 'curio'] as const)) {
 	test(`${caller} lands only one of two partitions, and the steps of the page save the other`, SWEPT, () => {
 		const epoch = CHALLENGE - 1;

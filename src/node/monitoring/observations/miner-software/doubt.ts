@@ -51,7 +51,7 @@ export class Doubts {
 
 	/** By miner: the last epoch in which the probes found that its software can send no proof. */
 	readonly #outageEpochs = new Map<ActorId, number>();
-	/** By miner: the sectors that the probes last found it unable to read, and when. */
+	/** By miner: the sectors that the probes or its index last showed it unable to read, and when. */
 	readonly #partialOutages = new Map<ActorId, { readonly epoch: number; readonly sectors: Bitfield }>();
 
 	constructor(sources: DoubtSources) {
@@ -62,7 +62,7 @@ export class Doubts {
 	noteFailures(miner: ActorId): void {
 		const { core, health, values } = this.#sources;
 		if (isDown(values, miner)) this.#outageEpochs.set(miner, core.epoch());
-		const sectors = sharedSkips(values, miner).possible;
+		const sectors = sharedSkips(values, miner).possible.union(this.unreadable(miner));
 		if (sectors.size > 0) this.#partialOutages.set(miner, { epoch: core.epoch(), sectors });
 		const epochs = this.#pathFailures.get(miner) ?? new Map<string, number>();
 		for (const place of health.failedPaths(miner)) epochs.set(placeText(place), core.epoch());
