@@ -8,7 +8,7 @@ import { type Row, runDrill, summarize } from './run.ts';
 const program = new Command('npm run drill --')
 	.description('Breaks meshes in one way at a time, and checks what the operator is told.')
 	.addArgument(new Argument('[case...]', 'run only these cases').choices(Object.keys(CASES)))
-	.option('--jobs <count>', 'processes for the simulated cases', Number, availableParallelism())
+	.option('--jobs <count>', 'processes that run side by side', Number, availableParallelism())
 	.option('--messages', 'print every message in full, as its receiver shows it')
 	.option('--json', 'print one JSON line per case, then the totals')
 	.parse();

@@ -17,25 +17,19 @@ export interface Row extends Outcome {
 	readonly logs?: string;
 }
 
-/** The simulated cases share `jobs` processes. The real ones follow all at once, because they spend their time waiting. */
 export async function runDrill(names: readonly string[], jobs: number, report?: (row: Row) => void): Promise<Row[]> {
-	const simulated = names.filter((name) => !CASES[name].isReal);
-	const queue = simulated.values();
+	const queue = names.values();
 	const rows: Row[] = [];
-	const add = (row: Row): void => {
-		rows.push(row);
-		report?.(row);
+	const work = async (): Promise<void> => {
+		using simulator = forkSimulator(CHILD);
+		for (const name of queue) {
+			using real = CASES[name].isReal ? (await import('./namespaces.ts')).forkIsolated(CHILD) : undefined;
+			const row = await ask(real ?? simulator, name);
+			rows.push(row);
+			report?.(row);
+		}
 	};
-	const simulate = async (): Promise<void> => {
-		using child = forkSimulator(CHILD);
-		for (const name of queue) add(await ask(child, name));
-	};
-	const runReal = async (name: string): Promise<void> => {
-		using child = (await import('./namespaces.ts')).forkIsolated(CHILD);
-		add(await ask(child, name));
-	};
-	await Promise.all(simulated.slice(0, jobs).map(simulate));
-	await Promise.all(names.filter((name) => CASES[name].isReal).map(runReal));
+	await Promise.all(names.slice(0, jobs).map(work));
 	return rows;
 }
 
