@@ -99,7 +99,8 @@ test('a program that returns broken pages in time for a rescue', LONG, async () 
 });
 
 for (const [mode, isPaged] of [
-	['shadow', false],
+	['standby', false],
+	['shadow', true],
 	['watch', true],
 ] as const) {
 	test(

@@ -109,10 +109,10 @@ export class LateProofs {
  * Some programs abandon a deadline if their full node fails while they work on it. `maintenance` avoids that time.
  *
  * A program that was dead throughout takes the deadline up again. But one that was only cut off looks the same. So we
- * rely on that only if the mesh makes its own proofs, with which a later page still allows a rescue.
+ * rely on that only in standby mode, where the deadline does not depend on someone who answers the page in time.
  */
 function mayHaveGivenUp(watched: Watched, { challenge }: ChallengeView, interruption: Interruption): boolean {
 	const { from, isAnnounced, restarts, wasRunning } = interruption;
-	if (restarts && !wasRunning && watched.view.mode?.mode !== 'watch') return false;
+	if (restarts && !wasRunning && watched.view.mode?.mode === 'standby') return false;
 	return watched.program.givesUpOn.length > 0 && !isAnnounced && from >= challenge.challenge + startEpochsOf(watched);
 }
