@@ -56,9 +56,10 @@ export async function sendOperatorCommand<T>(
 }
 
 /** A command for the operator to paste, with the same home and key as this one. */
-export function signedCommand({ home, operatorKey }: SigningOptions, args: string): string {
+export function commandToPaste({ home, operatorKey }: SigningOptions, args: string, kind?: 'unsigned'): string {
 	const { root } = homePaths(home);
-	const key = operatorKey === undefined ? '' : ` ${shellCommand(['--operator-key', operatorKey])}`;
+	const needsKey = operatorKey !== undefined && kind !== 'unsigned';
+	const key = needsKey ? ` ${shellCommand(['--operator-key', operatorKey])}` : '';
 	return `${commandFor(root)} ${args}${key}${homeFlag(root)}`;
 }
 

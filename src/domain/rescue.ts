@@ -66,13 +66,16 @@ export interface EarlierSetting extends Pick<MinerMode, 'mode' | 'ownSender'> {
 	readonly hasSkipped?: boolean | undefined;
 }
 
+/** Turns arguments into a whole command. Only a command that the operator signs takes `--operator-key`. */
+export type Spell = (args: string, kind?: 'unsigned') => string;
+
 /**
  * The commands that return the miners to their earlier modes, in order. Standby mode comes first, because it covers the
- * deadline that is open when the miner software returns. `spell` turns arguments into a whole command.
+ * deadline that is open when the miner software returns.
  */
 export function wayBack(
 	earlier: readonly EarlierSetting[],
-	spell: (args: string) => string,
+	spell: Spell,
 ): { readonly commands: readonly string[]; readonly advice: string } {
 	const set = (group: readonly EarlierSetting[], mode: string): string =>
 		spell(`mode ${group.map(({ miner }) => miner).join()} ${mode}`);
@@ -86,7 +89,7 @@ export function wayBack(
 	);
 	const advice = [
 		earlier.some(({ hasSkipped }) => hasSkipped)
-			? `The way back: only when you have repaired the cause of the skips, run \`poster-node sectors forget\` and \`${first}\`. Your miner software then sends the proofs again.`
+			? `The way back: only when you have repaired the cause of the skips, run \`${spell('sectors forget', 'unsigned')}\` and \`${first}\`. Your miner software then sends the proofs again.`
 			: `The way back: when your miner software proves again, run \`${first}\`, or both may pay for a proof.`,
 		modes.length > 0 ? `Once its log shows that it sends them, run ${quoted(modes)}.` : [],
 		senders.length > 0 ? `Once the mesh's own sender is repaired, run ${quoted(senders)}.` : [],

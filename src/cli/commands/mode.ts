@@ -14,7 +14,7 @@ import { minersText } from '../../text/lists.ts';
 import { connectControl } from '../control-client.ts';
 import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { forecastWarnings } from '../forecast-warnings.ts';
-import { deliveryText, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
+import { commandToPaste, deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
 import { type Borrowing, borrowKeys } from './roster-borrow.ts';
@@ -112,7 +112,7 @@ async function change(
 		const earlier = changed[index]?.rescuedFrom ?? (isTakenOver ? row.mode : undefined);
 		return earlier === undefined ? [] : [{ ...row, mode: earlier }];
 	});
-	const back = taken.length > 0 ? wayBack(taken, (args) => signedCommand(options, args)) : undefined;
+	const back = taken.length > 0 ? wayBack(taken, (args, kind) => commandToPaste(options, args, kind)) : undefined;
 	for (const risk of risks) printRemark(`Warning: ${risk}`);
 	if (options.json) {
 		const warnings = risks.length > 0 ? risks : borrowing?.warnings;

@@ -4,7 +4,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { MinerMode } from '../../domain/mode.ts';
-import { wayBack } from '../../domain/rescue.ts';
+import { type Spell, wayBack } from '../../domain/rescue.ts';
 import type { Roster, RosterMiner } from '../../domain/roster.ts';
 import type { Offer } from '../../node/entry/reports.ts';
 import { inOneVersion, MODE, type ModeRow, withSender, withSubmitter } from '../../node/entry/roster.ts';
@@ -13,7 +13,7 @@ import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { connectControl, unlessOlder } from '../control-client.ts';
 import { chosenMiners } from '../for-miners.ts';
-import { requireOperator, type SigningOptions, sendOperatorCommand, signedCommand } from '../operator.ts';
+import { commandToPaste, requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printRemark, printResult, printText } from '../output.ts';
 import { type Edited, editRoster } from '../roster-edit.ts';
 
@@ -46,7 +46,7 @@ export interface Borrowing {
 export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	const { rows, lines, warnings, powers, edited, failure } = await borrowKeys(options);
 	const ready = rows.filter((row) => !needsKey(row) && row.mode !== 'active');
-	const spell = (args: string): string => signedCommand(options, args);
+	const spell: Spell = (args, kind) => commandToPaste(options, args, kind);
 	const next = [
 		`No mode has changed. To send the proofs, run \`${spell(`mode ${ready.map(({ miner }) => miner).join()} active`)}\`.`,
 		wayBack(ready, spell).advice,

@@ -66,7 +66,9 @@ for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 		const [, command] = /`poster-node (mode [^`]+)`/.exec(text);
 		assert.doesNotMatch(text, /^(?!Last resort: only if).*sectors forget/m, 'that command removes the protection');
 		const { stdout } = await world.machine('one').cli(...command.split(' '));
-		assert.match(stdout.replaceAll(/\s+/g, ' '), /sends every proof first.*only when you have repaired the cause/);
+		const answer = stdout.replaceAll(/\s+/g, ' ');
+		assert.match(answer, /sends every proof first.*only when you have repaired the cause/);
+		assert.match(answer, /sectors forget (--home [^`]+)` and `[^`]+ \1`/, 'both steps back name this home');
 		await landed(world, 2);
 		assert.deepEqual(world.chain.faults(1000), [2]);
 
