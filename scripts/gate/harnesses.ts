@@ -49,27 +49,27 @@ const FAULT_KINDS = Object.keys(FAULTS).length;
 const DRILL_REST = Object.keys(DRILL_CASES).filter((name) => !DRILL_SAMPLE.includes(name));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	service: { stage: 'package', command: 'node test/long/service/main.ts', needs: SYSTEMD, usual: { minutes: 40 } },
-	install: { stage: 'package', ...tests('test/long/install.check.ts'), usual: { minutes: 8 } },
+	service: { stage: 'package', command: 'node test/long/service/main.ts', needs: SYSTEMD, usual: { minutes: 44 } },
+	install: { stage: 'package', ...tests('test/long/install.check.ts'), usual: { minutes: 9 } },
 	workflows: { stage: 'package', command: 'actionlint', needs: ACTIONLINT, usual: { minutes: 1 } },
 
 	whole: {
 		stage: 'nodes',
 		command: 'npm run sim -- --whole',
-		usual: { minutes: 24, args: `--seeds ${FAULT_KINDS} --first-seed SEED --jobs 1` },
-		long: { minutes: 48, args: `--seeds ${2 * FAULT_KINDS} --first-seed SEED --jobs 1` },
+		usual: { minutes: 36, args: `--seeds ${FAULT_KINDS} --first-seed SEED --jobs 1` },
+		long: { minutes: 72, args: `--seeds ${2 * FAULT_KINDS} --first-seed SEED --jobs 1` },
 	},
 	drill: { stage: 'nodes', command: 'npm run drill --', usual: { minutes: 12, args: DRILL_REST.join(' ') } },
 	operator: {
 		stage: 'nodes',
 		command: 'node test/sim/operator/main.ts',
-		usual: { minutes: 5, args: `--first-seed SEED --count ${OPERATOR_TASKS.length}` },
+		usual: { minutes: 6, args: `--first-seed SEED --count ${OPERATOR_TASKS.length}` },
 		long: { minutes: 25, args: '--first-seed SEED' },
 	},
 	'short-faults': {
 		stage: 'nodes',
 		command: 'node test/sim/short-faults/main.ts',
-		usual: { minutes: 3, args: '--seed SEED' },
+		usual: { minutes: 1, args: '--seed SEED' },
 		long: { minutes: 15 },
 	},
 	'ordinary-month': {
@@ -78,43 +78,43 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		usual: { minutes: 5, args: '--test-name-pattern=needless' },
 		long: { minutes: 12 },
 	},
-	'bad-week': { stage: 'nodes', command: 'node test/long/bad-week.ts', usual: { minutes: 7 } },
+	'bad-week': { stage: 'nodes', command: 'node test/long/bad-week.ts', usual: { minutes: 6 } },
 	sweeps: { stage: 'nodes', ...restOf(simulations(['test/sim/**/*.test.ts'])), long: { minutes: 27 } },
 
-	native: { stage: 'prover', command: 'node scripts/test-native.ts --ignored', usual: { minutes: 27 } },
-	gpu: { stage: 'prover', command: 'node scripts/test-gpu.ts', needs: GPU_TOOLS, usual: { minutes: 23 } },
-	arm64: { stage: 'prover', ...tests('test/long/arm64.check.ts'), needs: ARM64, usual: { minutes: 5 } },
+	native: { stage: 'prover', command: 'node scripts/test-native.ts --ignored', usual: { minutes: 20 } },
+	gpu: { stage: 'prover', command: 'node scripts/test-gpu.ts', needs: GPU_TOOLS, usual: { minutes: 13 } },
+	arm64: { stage: 'prover', ...tests('test/long/arm64.check.ts'), needs: ARM64, usual: { minutes: 1 } },
 
-	sim: coreSeeds('--against 0.5', 4),
-	fees: coreSeeds('--fees --recoveries', 4),
+	sim: coreSeeds('--against 0.5', 1),
+	fees: coreSeeds('--fees --recoveries', 2),
 	attached: coreSeeds('--attached --recoveries', 4),
-	borrowed: coreSeeds('--borrowed --recoveries', 4),
+	borrowed: coreSeeds('--borrowed --recoveries', 2),
 	scenarios: {
 		stage: 'core',
 		command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts',
-		usual: { minutes: 4, args: '--first-seed SEED' },
+		usual: { minutes: 1, args: '--first-seed SEED' },
 	},
 	mutants: { stage: 'core', command: 'node test/long/mutants/run.ts', long: { minutes: 30 } },
 
 	conformance: {
 		stage: 'formats',
 		command: 'node test/conformance/main.ts',
-		usual: { minutes: 3, args: '--seed SEED' },
+		usual: { minutes: 1, args: '--seed SEED' },
 	},
 	'conformance-control': { stage: 'formats', ...tests('test/conformance/control.test.ts'), long: { minutes: 1 } },
 	prometheus: {
 		stage: 'formats',
 		...tests('test/long/{alert-rules,prometheus}.check.ts'),
 		needs: PROMETHEUS,
-		usual: { minutes: 5 },
+		usual: { minutes: 2 },
 	},
-	releases: { stage: 'formats', ...restOf(tests('test/e2e/**/*.test.ts')), isAlone: true, usual: { minutes: 12 } },
+	releases: { stage: 'formats', ...restOf(tests('test/e2e/**/*.test.ts')), isAlone: true, usual: { minutes: 10 } },
 
-	rehearsal: { stage: 'processes', ...tests('test/long/rehearsal.check.ts'), usual: { minutes: 15 } },
+	rehearsal: { stage: 'processes', ...tests('test/long/rehearsal.check.ts'), usual: { minutes: 9 } },
 	interop: {
 		stage: 'processes',
 		command: 'npm run interop --',
-		usual: { minutes: 10, args: '--faults kill empty-mount --epochs-left 8' },
+		usual: { minutes: 9, args: '--faults kill empty-mount --epochs-left 8' },
 	},
 	bench: { stage: 'processes', command: 'npm run bench -- --short', long: { minutes: 30 } },
 
