@@ -18,14 +18,14 @@ export const STAGES: Stages = {
 	worker: WORKER,
 	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
 	integration: { ...tests('test/integration/**/*.test.ts', 3), isAlone: true },
-	sim: simulations(['test/sim/**/*.test.ts']),
+	sim: simulations(['test/{sim,whole}/**/*.test.ts']),
 	native: { command: 'node scripts/test-native.ts' },
 	types,
 };
 
 const SLOW_UNIT_FILES = [
-	'test/unit/cli/fleet-reports.test.ts',
-	'test/unit/core/leases/slow-holders.test.ts',
+	'test/unit/cli/render/fleet.test.ts',
+	'test/unit/core/leases/gathering/slow-holders.test.ts',
 	'test/unit/core/sectors/holdings-pages.test.ts',
 	'test/unit/node/base/recorder/recorder.test.ts',
 	'test/unit/node/monitoring/notifications/announced-losses.test.ts',

@@ -1,10 +1,10 @@
 /** What the gate runs. A stage is named for what it protects, and consists of harnesses. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CASES as DRILL_CASES } from '../../test/sim/drill/cases/index.ts';
-import { SAMPLE as DRILL_SAMPLE } from '../../test/sim/drill/sample.ts';
-import { TASKS as OPERATOR_TASKS } from '../../test/sim/operator/draw.ts';
+import { CASES as DRILL_CASES } from '../../test/sim/whole/drill/cases/index.ts';
+import { SAMPLE as DRILL_SAMPLE } from '../../test/sim/whole/drill/sample.ts';
 import { FAULTS } from '../../test/sim/whole/faults/index.ts';
+import { TASKS as OPERATOR_TASKS } from '../../test/sim/whole/operator/draw.ts';
 import { REPOSITORY, type Stage, simulations, tests } from '../stages.ts';
 import { ACTIONLINT, ARM64, GPU_TOOLS, LOTUS, PROMETHEUS, SYSTEMD } from './needs.ts';
 
@@ -62,13 +62,13 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	drill: { stage: 'nodes', command: 'npm run drill --', usual: { minutes: 12, args: DRILL_REST.join(' ') } },
 	operator: {
 		stage: 'nodes',
-		command: 'node test/sim/operator/main.ts',
+		command: 'node test/sim/whole/operator/main.ts',
 		usual: { minutes: 6, args: `--first-seed SEED --count ${OPERATOR_TASKS.length}` },
 		long: { minutes: 25, args: '--first-seed SEED' },
 	},
 	'short-faults': {
 		stage: 'nodes',
-		command: 'node test/sim/short-faults/main.ts',
+		command: 'node test/sim/whole/short-faults/main.ts',
 		usual: { minutes: 1, args: '--seed SEED' },
 		long: { minutes: 15 },
 	},
@@ -79,7 +79,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		long: { minutes: 12 },
 	},
 	'bad-week': { stage: 'nodes', command: 'node test/long/bad-week.ts', usual: { minutes: 6 } },
-	sweeps: { stage: 'nodes', ...restOf(simulations(['test/sim/**/*.test.ts'])), long: { minutes: 27 } },
+	sweeps: { stage: 'nodes', ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), long: { minutes: 27 } },
 
 	native: { stage: 'prover', command: 'node scripts/test-native.ts --ignored', usual: { minutes: 20 } },
 	gpu: { stage: 'prover', command: 'node scripts/test-gpu.ts', needs: GPU_TOOLS, usual: { minutes: 13 } },
@@ -91,7 +91,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 	borrowed: coreSeeds('--borrowed --recoveries', 2),
 	scenarios: {
 		stage: 'core',
-		command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts',
+		command: 'node --max-semi-space-size=32 test/sim/core/scenario-main.ts',
 		usual: { minutes: 1, args: '--first-seed SEED' },
 	},
 	mutants: { stage: 'core', command: 'node test/long/mutants/run.ts', long: { minutes: 30 } },

@@ -4,7 +4,7 @@ import type { Devnet } from '../../src/devnet/devnet.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import type { Chain } from '../../src/ports/chain.ts';
 import type { Verifier } from '../../src/ports/verifier.ts';
-import type { Random } from '../sim/random.ts';
+import type { Random } from '../sim/common/random.ts';
 import type { Answer, Upstream } from './upstream.ts';
 
 export interface Tools {

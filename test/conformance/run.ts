@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
-import { Random } from '../sim/random.ts';
+import { Random } from '../sim/common/random.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { nativeChild } from '../support/native-fixtures.ts';

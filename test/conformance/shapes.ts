@@ -3,7 +3,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import type { MinerCall, SectorDeclaration } from '../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
-import type { Random } from '../sim/random.ts';
+import type { Random } from '../sim/common/random.ts';
 
 export const PARTITION_SECTORS = 2349;
 

@@ -6,11 +6,11 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { SWEPT, sweep } from '../sim/sweep.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
 import { assertReleasedJson } from '../support/release.ts';
+import { SWEPT, sweep } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const PARTITIONS = 4;

@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { openStore } from '../../src/io/level/store.ts';
-import { SWEPT, sweep } from '../sim/sweep.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { releasedSource } from '../support/released-source.ts';
+import { SWEPT, sweep } from '../support/sweep.ts';
 
 /**
  * Each mesh has two releases, because the nodes of all releases would overload two cores. The tests run the first mesh,

@@ -9,7 +9,6 @@ import { loadConfig } from '../../src/node/base/config/config.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
 import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
-import { SWEPT, sweep } from '../sim/sweep.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
 import { freePort } from '../support/free-port.ts';
@@ -24,6 +23,7 @@ import {
 } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
+import { SWEPT, sweep } from '../support/sweep.ts';
 
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];

@@ -1,9 +1,9 @@
 /** Starts the homes that have stored receipts, and reads what their webhook gets after the upgrade. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SWEPT, sweep } from '../sim/sweep.ts';
 import { RELEASES } from '../support/release.ts';
 import { eventually, unpackHome, useRecordedWebhook } from '../support/stored-home.ts';
+import { SWEPT, sweep } from '../support/sweep.ts';
 
 const LATEST_FIRST = RELEASES.filter((release) => 'receipts' in release.read('home')).reverse();
 

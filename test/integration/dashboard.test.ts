@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type TestContext, test } from 'node:test';
-import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/nodes/deadline-steps.ts';
 import { ProcessClock } from '../sim/whole/fakes/time.ts';
 import type { Machine } from '../sim/whole/machine.ts';
+import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/whole/steps/deadline-steps.ts';
 import { World } from '../sim/whole/world.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 

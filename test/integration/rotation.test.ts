@@ -1,4 +1,4 @@
-/** Rotated mesh keys in the libp2p handshake, in invitations and in a real home. test/sim/nodes has the protocol. */
+/** Rotated mesh keys in the libp2p handshake, in invitations and in a real home. test/whole has the protocol. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

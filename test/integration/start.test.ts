@@ -1,4 +1,4 @@
-/** Starts that the real adapters refuse. test/sim/nodes/bad-input.test.ts has the other mistakes. */
+/** Starts that the real adapters refuse. test/whole/cli/bad-input.test.ts has the other mistakes. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -5,7 +5,7 @@ import { view } from '../../src/core/poster.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { attoFil } from '../../src/domain/ids.ts';
-import { Random } from '../sim/random.ts';
+import { Random } from '../sim/common/random.ts';
 import { CLOSE, OPEN, SubmitWorld } from '../support/submit-world.ts';
 
 /** By this epoch the chain has recorded any missed partition. */

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { nothingToMiss } from '../../src/devnet/actor/partition.ts';
-import { diskOf, fired, pages, START } from '../sim/nodes/old-trouble.ts';
 import { allOf, type Repair, set } from '../sim/whole/faults/fault.ts';
 import { forkSimulator } from '../sim/whole/fork.ts';
 import { type Layout, type Mode, range } from '../sim/whole/layout.ts';
@@ -10,6 +9,7 @@ import { lossText, recordLosses, unannounced } from '../sim/whole/lost-power.ts'
 import { VERDICT_EPOCHS } from '../sim/whole/plan.ts';
 import type { Notification } from '../sim/whole/receivers.ts';
 import { commit, declareReadable, store } from '../sim/whole/sectors.ts';
+import { diskOf, fired, pages, START } from '../sim/whole/steps/old-trouble.ts';
 import { World } from '../sim/whole/world.ts';
 
 const MODES = ['active', 'watch'];

@@ -1,15 +1,15 @@
 /** Each event of a provider's month, once and without the idle days. The nodes have 30 s epochs and default settings. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { fired, headlines, pages, startProvider } from '../sim/nodes/old-trouble.ts';
-import { dailyEvents, type Event, PER_DEADLINE } from '../sim/operator/daily-events.ts';
-import { DEADLINE_EPOCHS, DEADLINES, EPOCH_MS, FIRST_CHALLENGE, WARM_UP_EPOCHS } from '../sim/operator/draw.ts';
-import { doPlannedWork } from '../sim/operator/maintenance.ts';
-import { needlessPages } from '../sim/operator/pages.ts';
-import { OUTLIER_FACTOR } from '../sim/operator/proof-times.ts';
-import { Provider } from '../sim/operator/provider.ts';
 import { type Layout, range } from '../sim/whole/layout.ts';
+import { dailyEvents, type Event, PER_DEADLINE } from '../sim/whole/operator/daily-events.ts';
+import { DEADLINE_EPOCHS, DEADLINES, EPOCH_MS, FIRST_CHALLENGE, WARM_UP_EPOCHS } from '../sim/whole/operator/draw.ts';
+import { doPlannedWork } from '../sim/whole/operator/maintenance.ts';
+import { needlessPages } from '../sim/whole/operator/pages.ts';
+import { OUTLIER_FACTOR } from '../sim/whole/operator/proof-times.ts';
+import { Provider } from '../sim/whole/operator/provider.ts';
 import { loseForGood } from '../sim/whole/sectors.ts';
+import { fired, headlines, pages, startProvider } from '../sim/whole/steps/old-trouble.ts';
 import type { World } from '../sim/whole/world.ts';
 
 const MINERS = [1000, 1001];

@@ -1,7 +1,7 @@
 /** The story commands that change the files of sectors. */
 import { ARRIVING } from '../../src/codec/mesh/vanilla.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
-import type { World } from '../sim/world.ts';
+import type { World } from '../sim/core/world.ts';
 
 type Change = 'lose' | 'copying' | 'corrupt' | 'unlist' | 'restore' | 'new';
 

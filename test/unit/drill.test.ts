@@ -1,9 +1,9 @@
 /** The drill's judgement must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCommands, Operator } from '../sim/drill/operator.ts';
-import { summarize } from '../sim/drill/run.ts';
-import { namesCause } from '../sim/drill/trial.ts';
+import { checkCommands, Operator } from '../sim/whole/drill/operator.ts';
+import { summarize } from '../sim/whole/drill/run.ts';
+import { namesCause } from '../sim/whole/drill/trial.ts';
 
 test('a notification names a cause only with its code and all its names', () => {
 	const sent = { status: 'firing', code: 'spool-unusable', text: '/spool on prover-1 is full' };

@@ -148,7 +148,7 @@ test('the tests and the gate divide the cases of a file between them', (t) => {
 	writeFileSync(
 		file,
 		`import { test } from 'node:test';
-		import { LONG, SWEPT, sweep } from '${import.meta.resolve('../sim/sweep.ts')}';
+		import { LONG, SWEPT, sweep } from '${import.meta.resolve('../support/sweep.ts')}';
 		const print = (word) => () => console.log('ran ' + word);
 		test('plain', print('plain'));
 		test('long', LONG, print('long'));

@@ -27,7 +27,7 @@ import { type PartitionState, sectorsToProve } from '../../../src/domain/chain.t
 import { epoch, hex32 } from '../../../src/domain/ids.ts';
 import type { Message } from '../../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../../src/domain/proof.ts';
-import type { Random } from '../../sim/random.ts';
+import type { Random } from '../../sim/common/random.ts';
 import type { Kind, Tools } from '../kind.ts';
 import { PARTITION_SECTORS, someEpoch, someLoss, someMiner, someSectors, times, unhex } from '../shapes.ts';
 import type { RunLengths, UpstreamCall } from '../upstream.ts';

@@ -25,7 +25,7 @@ import {
 import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { attoFil, hex32 } from '../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../src/domain/message.ts';
-import type { Random } from '../../sim/random.ts';
+import type { Random } from '../../sim/common/random.ts';
 import { assertAsStrict, type Kind } from '../kind.ts';
 import {
 	damaged,

@@ -12,7 +12,7 @@ import {
 import { bitfieldToJson } from '../../../src/codec/chain/rle-plus.ts';
 import { deadlineIndex } from '../../../src/domain/ids.ts';
 import type { MinerCall } from '../../../src/domain/message.ts';
-import type { Random } from '../../sim/random.ts';
+import type { Random } from '../../sim/common/random.ts';
 import { assertAsStrict, type Kind, type Tools } from '../kind.ts';
 import { damaged, hex, someCall, someInteger, unhex } from '../shapes.ts';
 import type { UpstreamCall } from '../upstream.ts';

@@ -8,7 +8,7 @@ import { holdersOf } from '../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { epoch, nodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { Random } from '../../sim/random.ts';
+import { Random } from '../../sim/common/random.ts';
 import { CoreBench, MINER, published, seal } from '../../support/core.ts';
 
 const [sectors = 1_300_000, nodes = 4] = process.argv.slice(2).map(Number);

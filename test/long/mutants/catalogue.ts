@@ -34,6 +34,6 @@ export function testOf(catcher: string): { readonly file: string; readonly optio
 	const named = (name: string): string => `--test-name-pattern=${name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&') || '.'}`;
 	if (kind === 'story') return { file: 'test/stories/stories.test.ts', option: named(`${first}.story:`) };
 	if (kind === 'unit') return { file: first, option: named(rest.join(' ')) };
-	if (kind === 'sim') return { file: 'test/sim/mutant-seeds.test.ts', option: named(`${catcher} passes`) };
+	if (kind === 'sim') return { file: 'test/sim/core/mutant-seeds.test.ts', option: named(`${catcher} passes`) };
 	throw new Error(`no catcher is called ${kind}`);
 }

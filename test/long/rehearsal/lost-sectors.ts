@@ -1,7 +1,7 @@
 /** Chooses the sectors that `--lose-disk` loses. */
 import { encodeMeshBitfield } from '../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { Random } from '../../sim/random.ts';
+import { Random } from '../../sim/common/random.ts';
 
 /** Long enough for all three block types of RLE+: 1, 2 to 15, and 16 or more. */
 const LONGEST_RUN = 24;

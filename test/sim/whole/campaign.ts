@@ -1,6 +1,6 @@
 /** `npm run sim -- --whole`: plays many seeds in child processes, and prints what the oracle finds. */
 import { once } from 'node:events';
-import type { Arguments } from '../arguments.ts';
+import type { Arguments } from '../core/arguments.ts';
 import { forkSimulator } from './fork.ts';
 import { range } from './layout.ts';
 import { eventsOf, isFailure, RULES } from './oracle.ts';

@@ -27,7 +27,7 @@ import type { VanillaSource } from '../../../src/ports/vanilla.ts';
 import type { CliResult } from '../../support/cli.ts';
 import type { MemoryNode } from '../../support/fakes/memory-mesh.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
-import { Random } from '../random.ts';
+import { Random } from '../common/random.ts';
 import { runCommand } from './command.ts';
 import { Disk } from './fakes/disk.ts';
 import { ProcessClock } from './fakes/time.ts';

@@ -1,7 +1,7 @@
 /** Draws a provider and its faults from a seed. */
 import type { Role } from '../../../src/domain/roster.ts';
-import { drawNullRounds, drawSectorNumbers, FULL_PARTITION } from '../mainnet.ts';
-import { Random } from '../random.ts';
+import { drawNullRounds, drawSectorNumbers, FULL_PARTITION } from '../common/mainnet.ts';
+import { Random } from '../common/random.ts';
 import { ENGINE_FAULTS } from './faults/engines.ts';
 import { FAULTS, STANDBY_KIND } from './faults/index.ts';
 import { WORKER_FAULTS } from './faults/workers.ts';

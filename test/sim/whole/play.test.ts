@@ -1,12 +1,12 @@
 /** Small fixed plans, which the oracle judges like seeds. The mutants of monitoring name them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { provider } from '../nodes/old-trouble.ts';
-import { LONG, SWEPT, sweep } from '../sweep.ts';
+import { LONG, SWEPT, sweep } from '../../support/sweep.ts';
 import { LATER } from './old-trouble.ts';
 import { isFailure } from './oracle.ts';
 import { CHALLENGE, CLOSE, DUE, OLD_EPOCHS, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
 import { play } from './play.ts';
+import { provider } from './steps/old-trouble.ts';
 
 const EPOCH = CHALLENGE - 1 - VERDICT_EPOCHS;
 

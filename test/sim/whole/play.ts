@@ -1,6 +1,6 @@
 /** Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it. */
 import { hash } from 'node:crypto';
-import { Random } from '../random.ts';
+import { Random } from '../common/random.ts';
 import { endDoubt } from './end-doubt.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS, STANDBY_KIND } from './faults/index.ts';

@@ -1,5 +1,5 @@
 /** Draws the machines of a layout's miner software. */
-import type { Random } from '../random.ts';
+import type { Random } from '../common/random.ts';
 import type { Layout, SoftwareMachine } from './layout.ts';
 
 /**

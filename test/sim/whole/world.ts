@@ -15,7 +15,7 @@ import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
 import { MODE } from '../../../src/node/proving/modes/miner-modes.ts';
 import { MemoryNetwork } from '../../support/fakes/memory-mesh.ts';
 import type { LogEntry } from '../../support/memory-log.ts';
-import { Random } from '../random.ts';
+import { Random } from '../common/random.ts';
 import { NETWORK, SimChain } from './chain.ts';
 import { writeConfig } from './config.ts';
 import { ProcessClock, VirtualTime } from './fakes/time.ts';

@@ -4,8 +4,8 @@ import { step } from '../../../src/core/poster.ts';
 import { SortedMap } from '../../../src/core/runtime/index.ts';
 import { epoch } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { drawPlan } from '../../sim/plan.ts';
-import { World } from '../../sim/world.ts';
+import { drawPlan } from '../../sim/core/plan.ts';
+import { World } from '../../sim/core/world.ts';
 
 test('retiring a partition removes it from the tables of every module', () => {
 	const world = new World(drawPlan({ seed: 1, nodes: 2, kind: 'short', classes: [] }));

@@ -6,7 +6,7 @@ import { access } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { monoMs } from '../../../../src/domain/ids.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
-import { Heap } from '../../heap.ts';
+import { Heap } from '../../common/heap.ts';
 
 /** The wall time at which every simulation starts. */
 export const START_WALL_MS = Date.UTC(2026, 0, 1);

@@ -1,5 +1,5 @@
 /** Draws a site in standby mode whose miner software loses parts, over several consecutive deadlines. */
-import { Random } from '../../random.ts';
+import { Random } from '../../common/random.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { WAYS } from '../faults/parts.ts';
 import { type Layout, type MachineLayout, type MinerLayout, range } from '../layout.ts';

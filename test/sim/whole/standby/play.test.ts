@@ -1,7 +1,7 @@
 /** Small fixed plans for standby, which the oracle judges like seeds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SWEPT, sweep } from '../../sweep.ts';
+import { SWEPT, sweep } from '../../../support/sweep.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { type CallerKind, type Layout, range, type SoftwareMachine } from '../layout.ts';
 import { play } from '../play.ts';

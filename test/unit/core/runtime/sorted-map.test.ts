@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { grouped, SortedMap } from '../../../../src/core/runtime/index.ts';
-import { Random } from '../../../sim/random.ts';
+import { Random } from '../../../sim/common/random.ts';
 
 test('the order and the groups follow every insertion, replacement and deletion', () => {
 	const random = Random.of(1, 'sorted map');

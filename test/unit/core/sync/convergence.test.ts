@@ -6,10 +6,10 @@ import type { Event } from '../../../../src/core/api.ts';
 import { contenders } from '../../../../src/core/leases/index.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
-import type { SimNode } from '../../../sim/node.ts';
-import { drawPlan } from '../../../sim/plan.ts';
-import { Random } from '../../../sim/random.ts';
-import { World } from '../../../sim/world.ts';
+import { Random } from '../../../sim/common/random.ts';
+import type { SimNode } from '../../../sim/core/node.ts';
+import { drawPlan } from '../../../sim/core/plan.ts';
+import { World } from '../../../sim/core/world.ts';
 
 /** All statements of a short run, and a member that received none of them. */
 function saidIn(seed: number) {

@@ -1,5 +1,5 @@
 /**
- * Tests the payment rules for setups that test/sim/nodes/programs.test.ts does not cover. f01 is the owner, f02 the
+ * Tests the payment rules for setups that test/whole/node/programs/programs.test.ts does not cover. f01 is the owner, f02 the
  * worker, and f03 and f04 are control addresses.
  */
 import assert from 'node:assert/strict';

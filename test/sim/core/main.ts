@@ -1,0 +1,98 @@
+/**
+ * `npm run sim -- --help`: runs the production core through deadlines in virtual time and prints a JSON summary. A
+ * failing seed is reported with its command line and a minimal set of faults.
+ */
+import { type Arguments, readArguments, USAGE } from './arguments.ts';
+import { runSeeds } from './campaign.ts';
+import { describeFees } from './fee-plan.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { Report } from './report.ts';
+import { shrink, withFaults } from './shrink.ts';
+import { hasFailed, type Outcome, simulate } from './simulate.ts';
+
+/** Failing seeds that are shrunk and traced. Further ones get only a command line. */
+const EXPLAINED_MOST = 5;
+const TRACE_LINES = 80;
+
+async function main(argv: readonly string[]): Promise<void> {
+	if (argv.includes('--help')) {
+		console.log(USAGE);
+		return;
+	}
+	const given = readArguments(argv);
+	const say = given.json ? console.error : console.log;
+	if (given.whole) {
+		const { runCampaign } = await import('../whole/campaign.ts');
+		process.exitCode = (await runCampaign(given, say)) ? 0 : 1;
+		return;
+	}
+	const report = new Report();
+	const begun = performance.now();
+	const used = process.cpuUsage();
+	let explained = 0;
+	const seeds = await runSeeds(given, (outcome) => {
+		report.add(outcome);
+		if (hasFailed(outcome)) explain(given, outcome, explained++ < EXPLAINED_MOST, say);
+		else
+			for (const what of remarks(outcome))
+				say(`seed ${outcome.seed}: ${what}, ${command(given, outcome.seed, given.only)}`);
+	});
+	if (given.trace) for (const line of seeds) console.log(line);
+	const { user, system } = process.cpuUsage(used);
+	// The CPU time of worker processes is unknown here.
+	const cpuMs = given.jobs === 1 ? (user + system) / 1_000 : null;
+	console.log(
+		JSON.stringify(
+			report.json(given.kind, given.nodes ?? (given.fees ? '2-8' : '2-20'), performance.now() - begun, cpuMs),
+		),
+	);
+	if (report.failed) process.exitCode = 1;
+}
+
+/** Allowed outcomes worth reviewing, because a lenient check could hide a protocol bug. */
+function remarks({ paidTwiceBy, excusedBy }: Outcome): readonly string[] {
+	const named = (what: string, by: object): readonly string[] =>
+		Object.keys(by).length > 0 ? [`${what} (${Object.keys(by).join(', ')})`] : [];
+	return [...named('paid twice', paidTwiceBy), ...named('missed with an excuse', excusedBy)];
+}
+
+/** Prints the seed's command line, its minimal faults and the end of its trace. */
+function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (line: string) => void): void {
+	const { seed, missed, violations, fees } = outcome;
+	const lost = fees.avoidable.map((what) => `F1 avoidable loss of ${what}`);
+	for (const problem of [...missed.map((item) => `missed ${item}`), ...lost, ...violations])
+		say(`seed ${seed}: ${problem}`);
+	say(`  repeat: ${command(given, seed, given.only)}`);
+	// Shrinking does not run the release.
+	if (!atLength || given.trace || given.only !== null || given.against !== null) return;
+	const plan = drawPlan({ ...given, seed });
+	const kept = shrink(plan);
+	const small: Plan = withFaults(plan, kept);
+	say(`  shrunk to ${kept.length} of ${plan.faults.length} faults: ${command(given, seed, kept)}`);
+	if (plan.fees !== undefined) say(`    ${describeFees(plan)}`);
+	for (const fault of small.faults) say(`    ${JSON.stringify(fault)}`);
+	const { trace } = simulate(small, true);
+	for (const line of trace.filter((entry) => !entry.includes(' <- ')).slice(-TRACE_LINES)) say(`    ${line}`);
+}
+
+function command(
+	{ nodes, kind, faults, recoveries, attached, borrowed, fees, against }: Arguments,
+	seed: number,
+	only: readonly number[] | null,
+): string {
+	const size = nodes === null ? '' : ` --nodes ${nodes}`;
+	const release = against === null ? '' : ` --against ${against}`;
+	const part = only === null ? '' : ` --only ${only.join(',') || '""'}`;
+	const flags = Object.entries({ recoveries, attached, borrowed, fees }).map(([name, isSet]) =>
+		isSet ? ` --${name}` : '',
+	);
+	return `npm run sim -- --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${flags.join('')}${release} --trace`;
+}
+
+try {
+	await main(process.argv.slice(2));
+} catch (error) {
+	console.error(error instanceof Error ? error.message : error);
+	console.error(USAGE);
+	process.exitCode = 2;
+}

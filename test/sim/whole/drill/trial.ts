@@ -1,0 +1,157 @@
+/** Runs one case on a healthy mesh, and judges what the operator was told. */
+import type { Notification } from '../receivers.ts';
+import type { World } from '../world.ts';
+import type { Case, Fault, Name, Naming } from './case.ts';
+import { MINER } from './layouts.ts';
+import { checkCommands, Operator } from './operator.ts';
+
+/** A notification must name the cause this soon. The fault lasts as long, so that its consequences have time to be sent. */
+export const NAMING_EPOCHS = 20;
+/** Each wait gives up after this long. */
+const WAIT_EPOCHS = 30;
+
+export interface Outcome {
+	/** From the fault to the notification that names it. */
+	namedEpochs: number | null;
+	namedInTime: boolean;
+	cleared: boolean;
+	/** From the repair to the `resolved` event. */
+	clearedEpochs: number | null;
+	/** The text of each `firing` event. */
+	notifications: string[];
+	/** Every message as its receiver shows it, including the `resolved` ones. */
+	messages: string[];
+	falseAlarms: number;
+	problems: string[];
+}
+
+export function namesCause(codes: readonly string[], names: readonly Name[], sent: Notification): boolean {
+	const mentions = (name: Name) => (typeof name === 'string' ? sent.text.includes(name) : name.test(sent.text));
+	return sent.status === 'firing' && codes.includes(sent.code) && names.every(mentions);
+}
+
+export class Trial {
+	readonly #world: World;
+	readonly #outcome: Outcome = {
+		namedEpochs: null,
+		namedInTime: false,
+		cleared: false,
+		clearedEpochs: null,
+		notifications: [],
+		messages: [],
+		falseAlarms: 0,
+		problems: [],
+	};
+	/** The notifications that the case calls for. */
+	readonly #expected: Notification[] = [];
+
+	constructor(world: World) {
+		this.#world = world;
+	}
+
+	/** Judges every notification since the mesh started. */
+	async run(each: Case): Promise<Outcome> {
+		const outcome = this.#outcome;
+		try {
+			await this.#untilHealthy('before the case');
+			if ('inject' in each) await this.#breakAndRepair(each);
+			else await each.perform(this.#world);
+			if ('loss' in each) await this.#awaitLoss(each.loss);
+			else await this.#untilHealthy('after the case');
+			outcome.cleared = outcome.clearedEpochs !== null;
+		} catch (error) {
+			outcome.problems.push((error as Error).message);
+		}
+		const firing = this.#world.notifications.filter(({ status }) => status === 'firing');
+		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
+		outcome.messages = this.#world.notifications.map(({ text }) => text);
+		outcome.falseAlarms = firing.filter((sent) => !this.#expected.includes(sent)).length;
+		// The extra messages of a fault count against the budget of the whole run.
+		if (outcome.falseAlarms > 0 && !('inject' in each)) outcome.problems.push('ordinary operation was notified');
+		return outcome;
+	}
+
+	async #breakAndRepair(fault: Fault): Promise<void> {
+		const world = this.#world;
+		const outcome = this.#outcome;
+		await fault.prepare?.(world);
+		const earlier = world.notifications.length;
+		const repair = await fault.inject(world);
+		const brokenMs = world.time.now;
+		const cause = await this.#untilNamed(fault, earlier);
+		// The slower of two faults counts.
+		outcome.namedEpochs = Math.max(outcome.namedEpochs ?? 0, this.#epochsSince(brokenMs));
+		outcome.namedInTime = outcome.namedEpochs <= NAMING_EPOCHS;
+		if (!outcome.namedInTime) outcome.problems.push(`the cause was named only after ${outcome.namedEpochs} epochs`);
+
+		await this.#checkVerdicts(fault, 'at the notification');
+		if (fault.meanwhile) await this.#breakAndRepair(fault.meanwhile);
+		await world.epochs(Math.max(0, NAMING_EPOCHS - this.#epochsSince(brokenMs)));
+		await this.#checkVerdicts(fault, 'before the repair');
+		if (this.#isResolved(cause)) outcome.problems.push('the alarm was resolved before the repair');
+		if (fault.foreign?.test(cause.fix)) outcome.problems.push(`the fix says ${fault.foreign}`);
+		try {
+			checkCommands(cause.fix);
+		} catch (error) {
+			outcome.problems.push((error as Error).message);
+		}
+
+		this.#expected.push(...this.#naming(fault, earlier).slice(1, fault.sides ?? 1));
+		outcome.clearedEpochs = null;
+		await repair(new Operator(world, cause.fix));
+		const repairedMs = world.time.now;
+		await world.until('the alarm clears after the printed fix', () => this.#isResolved(cause), WAIT_EPOCHS);
+		outcome.clearedEpochs = this.#epochsSince(repairedMs);
+	}
+
+	/** It then waits, so that the consequences of the loss have time to be sent. */
+	async #awaitLoss(loss: NonNullable<Fault['loss']>): Promise<void> {
+		const sent = await this.#untilNamed(loss, 0);
+		await this.#world.epochs(NAMING_EPOCHS / 2);
+		if (this.#isResolved(sent)) this.#outcome.problems.push('the loss was reported as resolved');
+		await loss.check(this.#world);
+	}
+
+	async #checkVerdicts({ isHarmless, miner = MINER }: Fault, when: string): Promise<void> {
+		if (isHarmless) return;
+		const safe = (await this.#world.verdicts()).filter((one) => one.miner === miner && one.state === 'safe');
+		const members = safe.map(({ member }) => member).join(', ');
+		if (safe.length > 0) this.#outcome.problems.push(`the verdict was safe ${when} on ${members}`);
+	}
+
+	/** `earlier` is the number of notifications to pass over. */
+	async #untilNamed(naming: Naming, earlier: number): Promise<Notification> {
+		const what = `${naming.codes.join(' or ')} names ${this.#namesOf(naming).join(' and ')}`;
+		const sent = await this.#world.until(what, () => this.#naming(naming, earlier)[0], WAIT_EPOCHS);
+		this.#expected.push(sent);
+		return sent;
+	}
+
+	#naming(naming: Naming, earlier: number): Notification[] {
+		return this.#world.notifications
+			.slice(earlier)
+			.filter((sent) => namesCause(naming.codes, this.#namesOf(naming), sent));
+	}
+
+	#namesOf({ names }: Naming): readonly Name[] {
+		return typeof names === 'function' ? names(this.#world) : names;
+	}
+
+	#isResolved(sent: Notification): boolean {
+		return this.#world.notifications.some(({ id, status }) => id === sent.id && status === 'resolved');
+	}
+
+	/** A member without any verdict is not healthy. */
+	async #untilHealthy(when: string): Promise<void> {
+		const world = this.#world;
+		const isHealthy = async (): Promise<boolean> =>
+			(await world.troubles()).length === 0 &&
+			new Set((await world.verdicts()).map(({ member }) => member)).size === world.running.length;
+		await world.until(`the mesh is healthy ${when}`, isHealthy, WAIT_EPOCHS);
+	}
+
+	#epochsSince(startMs: number): number {
+		const { time, layout } = this.#world;
+		return Math.ceil((10 * (time.now - startMs)) / layout.epochMs) / 10;
+	}
+}

@@ -1,0 +1,220 @@
+/** What a seed stands for: a provider, and one task of its operator. */
+import { MODES } from '../../../../src/domain/mode.ts';
+import { ROLES } from '../../../../src/domain/roster.ts';
+import { Random } from '../../common/random.ts';
+import { type CallerKind, type Layout, type MachineLayout, type MinerLayout, range, sectorsOf } from '../layout.ts';
+
+export const EPOCH_MS = 30_000;
+export const DEADLINE_EPOCHS = 60;
+/** The challenge of the first miner's first deadline. */
+export const FIRST_CHALLENGE = 5_800;
+/** The nodes start in deadline 47 or 0, too late to prove it. All others can have sectors. */
+export const DEADLINES = range(46, 1);
+/** A rescue repeats some requests, which must not use up its time left. */
+const POLL_MS = 1_000;
+const PARTITION_SECTORS = 2;
+/** The epochs from a challenge until each program starts to prove, and until all of them may send. */
+export const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
+export const SEND_EPOCHS = 24;
+/** A proof has landed and is confirmed this long after it was sent. */
+const CONFIRM_EPOCHS = 8;
+/** The nodes have found each other and checked their sectors after this time. */
+export const WARM_UP_EPOCHS = 10;
+
+/** `attached` is watch mode, with miner software that has the mesh make its proofs. */
+const SETUPS = ['active', 'watch', 'standby', 'attached', 'shadow'] as const;
+type Setup = (typeof SETUPS)[number];
+
+const PROGRAMS = ['lotus', 'curio', 'damocles', 'lotus', 'curio', 'lotus', 'curio'] as const;
+
+/** The seeds take the tasks, setups and programs in turn. Their counts have no common factor, so all combinations occur. */
+export const TASKS = ['reboot', 'repair', 'restart', 'rescue', 'edit', 'reboot', 'repair', 'plan', 'guides'] as const;
+export type Task = (typeof TASKS)[number];
+
+const SETUPS_OF: Partial<Record<Task, readonly Setup[]>> = {
+	rescue: ['watch', 'shadow'],
+	plan: ['active', 'attached'],
+	// The operator begins without a prover in shadow mode, but the miner already has its sender.
+	guides: ['standby'],
+};
+
+export interface Case {
+	readonly seed: number;
+	readonly task: Task;
+	readonly setup: Setup;
+	readonly layout: Layout;
+	/** The epoch in which the task begins. */
+	readonly begin: number;
+	/** The nodes remember a day of the miner software's own proofs. */
+	readonly hasLandings: boolean;
+	/** By then, the mesh has seen how long the proofs take on which the power depends. */
+	readonly areTimesKnown: boolean;
+	/** How long the miner software's proofs are ready before it may send them. The mesh sees only when they land. */
+	readonly hiddenEpochs: number;
+	/** What the operator takes down, or what fails: a member's name, `software`, `full-node` or `disk`. */
+	readonly part: string | undefined;
+	/** The command lines of the task `edit`. */
+	readonly edits: readonly string[];
+}
+
+export function drawCase(seed: number): Case {
+	const random = Random.of(seed, 'operator');
+	const task = TASKS[(seed - 1) % TASKS.length];
+	const setups = SETUPS_OF[task] ?? SETUPS;
+	const setup = setups[(seed - 1) % setups.length];
+	const caller = PROGRAMS[(seed - 1) % PROGRAMS.length];
+	const proofEpochs = random.between(10, 30);
+	const miners = drawMiners(random, setup, task);
+	const machines = drawMachines(random, { task, setup, caller, miners, proofEpochs });
+	// Attached software has given its card to the mesh, so its own prover is too slow.
+	const ownEpochs = setup === 'attached' ? 90 : random.between(10, 30);
+	const provesAlone = setup !== 'active' && setup !== 'attached';
+	const startsEarly = task === 'edit' || task === 'guides';
+	// A quarter of the other meshes are new to their miner software.
+	const hasLandings = provesAlone && (startsEarly || random.chance(750));
+	const landing = Math.max(SEND_EPOCHS, START_EPOCHS[caller] + ownEpochs) + CONFIRM_EPOCHS;
+	const pastEpochs = hasLandings && !startsEarly ? landing + miners.at(-1).periodOffset : 0;
+	// The mesh reads the sectors at the challenge, so some of its faults must come before that.
+	const offset = task === 'plan' || task === 'guides' ? -2 : random.between(provesAlone ? 0 : -15, 30);
+	const begin = FIRST_CHALLENGE + pastEpochs + offset;
+	const startEpoch = Math.min(begin, FIRST_CHALLENGE) - WARM_UP_EPOCHS;
+	return {
+		seed,
+		task,
+		setup,
+		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, pollMs: POLL_MS, proveMs: ownEpochs * EPOCH_MS },
+		begin,
+		hasLandings,
+		areTimesKnown: hasLandings || !provesAlone,
+		hiddenEpochs: provesAlone ? Math.max(0, SEND_EPOCHS - START_EPOCHS[caller] - ownEpochs) : 0,
+		part: random.pick(partsFor(task, setup, machines)),
+		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
+	};
+}
+
+function drawMiners(random: Random, setup: Setup, task: Task): MinerLayout[] {
+	const count = random.pick(task === 'guides' ? [1] : [1, 1, 2, 2, 3]);
+	const stagger = random.between(5, 20);
+	return range(count).map((index) => {
+		const size = PARTITION_SECTORS * random.between(1, task === 'plan' ? 5 : 2);
+		return {
+			id: 1000 + index,
+			mode: setup === 'attached' ? 'watch' : setup,
+			periodOffset: index * stagger,
+			partitionSectors: PARTITION_SECTORS,
+			deadlines: Object.fromEntries(DEADLINES.map((deadline, at) => [deadline, range(size, at * size)])),
+		};
+	});
+}
+
+const partitionsOf = ({ deadlines }: MinerLayout): number => deadlines[1].length / PARTITION_SECTORS;
+
+interface Provider extends Pick<Case, 'task' | 'setup'> {
+	readonly caller: CallerKind;
+	readonly miners: readonly MinerLayout[];
+	readonly proofEpochs: number;
+}
+
+/**
+ * `main` follows the chain, `store` has half of each partition, and `gpu` only proves. The cost of a seed grows with its
+ * nodes, so only the tasks that concern a member get `store`.
+ */
+function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs }: Provider): MachineLayout[] {
+	const half = (parity: number) =>
+		Object.fromEntries(miners.map((miner) => [miner.id, sectorsOf(miner).filter((sector) => sector % 2 === parity)]));
+	const hasStore = task === 'reboot' || task === 'repair' || task === 'edit';
+	const choices = hasStore ? [['main'], ['main'], ['store'], ['main', 'store'], ['gpu']] : [['main']];
+	const provers = task === 'guides' ? ['gpu'] : random.pick(choices);
+	const rounds = Math.floor(drawBusyEpochs(random, task, setup) / proofEpochs);
+	const proofs = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
+	const slots = Math.ceil(proofs / rounds / provers.length);
+	const followers = random.pick([['main'], ['main'], ['main', 'store']]);
+	const sends = setup === 'active' || setup === 'standby';
+	const host = random.pick(['main', 'main', 'store', undefined]);
+	const fullNodes = random.pick([[-1], [-1], [-1, 0]]);
+	const mount = { mounts: ['/mnt/store'] };
+	// Of the model programs, only lotus-miner serves its sectors.
+	const view = random.pick(caller === 'lotus' ? [{}, mount, { hasProxy: true }, { hasProxy: true }] : [{}, mount]);
+	const [own, other] = [{ '/mnt/main': half(0) }, { '/mnt/store': half(1) }];
+	const storage = hasStore ? { disks: own, ...view } : { disks: { ...own, ...other } };
+	const machine = (name: string, rest: Partial<MachineLayout> = {}): MachineLayout => {
+		const has = {
+			chain: followers.includes(name),
+			submitter: followers.includes(name) && sends,
+			storage: rest.disks !== undefined,
+			prover: provers.includes(name),
+		};
+		return {
+			name,
+			roles: ROLES.filter((role) => has[role]),
+			slots,
+			proveMs: proofEpochs * EPOCH_MS,
+			fullNodes,
+			hasKeyFiles: true,
+			receivers: ['ops'],
+			...(name === host && { runs: ['miner-software', 'full-node'] }),
+			...rest,
+		};
+	};
+	return [
+		machine('main', { ...storage, hasRecord: true, hasAdapter: setup === 'attached' }),
+		...(hasStore ? [machine('store', { disks: other })] : []),
+		...(provers.includes('gpu') ? [machine('gpu')] : []),
+	];
+}
+
+/** The slots are busy for at most this many of a deadline's 60 epochs. */
+function drawBusyEpochs(random: Random, task: Task, setup: Setup): number {
+	// The work may or may not fit.
+	if (task === 'plan') return random.between(50, 75);
+	// There is no time to prove everything twice, so a prover that stops waiting too soon loses sectors.
+	if (task === 'repair' && setup === 'active') return 48;
+	return 36;
+}
+
+function partsFor(task: Task, setup: Setup, machines: readonly MachineLayout[]): readonly (string | undefined)[] {
+	const names = machines.map(({ name }) => name);
+	switch (task) {
+		case 'reboot':
+			return names;
+		case 'restart':
+			return ['software', 'full-node'];
+		case 'repair':
+			return [...names.slice(1), 'disk', 'full-node', ...(setup === 'active' ? [] : ['software'])];
+		case 'rescue':
+			return ['software'];
+		case 'edit':
+			// Standby covers dead miner software, until an edit takes that away.
+			return [setup === 'standby' ? 'software' : undefined];
+		default:
+			return [undefined];
+	}
+}
+
+function editsFor(setup: Setup, machines: readonly MachineLayout[]): string[] {
+	const modes = setup === 'active' || setup === 'standby' ? MODES : ['watch', 'shadow'];
+	const provers = machines.filter(({ roles, slots }) => roles.includes('prover') && slots > 1);
+	const withoutOneRole = ({ name, roles }: MachineLayout): string[] =>
+		roles
+			.filter((role) => role !== 'chain' && roles.length > 1)
+			.map((role) => `roster set ${name} --roles ${roles.filter((kept) => kept !== role).join()}`);
+	return [
+		...provers.map(({ name }) => `roster set ${name} --slots 1`),
+		...machines.flatMap(withoutOneRole),
+		`roster remove ${machines.at(-1).name}`,
+		...modes.filter((mode) => mode !== setup).map((mode) => `mode all ${mode}`),
+	];
+}
+
+export function describeProvider({ layout: { machines, miners, proveMs } }: Case): string {
+	const describeMachine = ({ name, roles, slots, runs = [], mounts, hasProxy }: MachineLayout): string => {
+		const jobs = roles.map((role) => (role === 'prover' ? `${slots} slots` : role));
+		return `${name} (${[...jobs, ...runs, mounts && 'mount', hasProxy && 'proxy'].filter(Boolean).join(', ')})`;
+	};
+	return [
+		machines.map(describeMachine).join(', '),
+		`full nodes: ${machines[0].fullNodes.length}`,
+		`partitions: ${miners.map((miner) => `${partitionsOf(miner)} at +${miner.periodOffset}`).join(', ')}`,
+		`most epochs per ordinary proof: ${machines[0].proveMs / EPOCH_MS} in the mesh, ${proveMs / EPOCH_MS} in the miner software`,
+	].join('; ');
+}

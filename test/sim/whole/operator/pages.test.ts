@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Notification } from '../receivers.ts';
+import { needlessPages } from './pages.ts';
+
+const FAULT = { from: 100, until: 150 };
+
+/** By default, its time left ends at 160. */
+const page = (epoch: number, rest: Partial<Notification> = {}) =>
+	({
+		status: 'firing',
+		severity: 'critical',
+		miners: ['f01000'],
+		epoch,
+		epochsLeft: 160 - epoch,
+		...rest,
+	}) as Notification;
+
+test('without a fault, every page is needless, but a warning or a resolve is no page', () => {
+	const messages = [page(1), page(2, { severity: 'warning' }), page(3, { status: 'resolved' })];
+	assert.deepEqual(needlessPages(messages), [page(1)]);
+});
+
+test('a fault may page once while it lasts', () => {
+	assert.deepEqual(needlessPages([page(99), page(110), page(120)], FAULT), [page(99), page(120)]);
+	assert.deepEqual(needlessPages([page(151)], FAULT), [page(151)]);
+});
+
+test('a further page is needed for another miner, or for less time', () => {
+	const messages = [page(110), page(120, { miners: ['f01001'] }), page(130, { epochsLeft: 5 })];
+	assert.deepEqual(needlessPages(messages, FAULT), []);
+});

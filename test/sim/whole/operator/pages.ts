@@ -1,0 +1,40 @@
+/**
+ * Finds the pages about which the operator had nothing to do, from the webhooks and the operator's own actions.
+ *
+ * Without a fault every page is needless, also during approved work. A fault needs one page. A further page is needed
+ * only if it changes the operator's task, because it names another miner or leaves less time.
+ */
+import type { Notification } from '../receivers.ts';
+
+/** The epochs in which something was broken without notice. */
+export interface Fault {
+	readonly from: number;
+	readonly until: number;
+}
+
+export const isPage = ({ status, severity }: Notification): boolean => status === 'firing' && severity === 'critical';
+
+/** The earliest epoch in which the time left of one of these messages ends. */
+export const endOf = (messages: readonly Notification[]): number =>
+	Math.min(...messages.map(({ epoch, epochsLeft }) => epoch + (epochsLeft ?? Infinity)));
+
+const minersOf = ({ miners = [], verdicts = [] }: Notification): string[] => [
+	...miners,
+	...verdicts.map(({ miner }) => miner),
+];
+
+export function needlessPages(notifications: readonly Notification[], fault?: Fault): Notification[] {
+	const pages = notifications.filter(isPage);
+	const needed: Notification[] = [];
+	for (const page of pages) {
+		const isBroken = fault !== undefined && page.epoch >= fault.from && page.epoch <= fault.until;
+		if (isBroken && isNews(page, needed)) needed.push(page);
+	}
+	return pages.filter((page) => !needed.includes(page));
+}
+
+function isNews(page: Notification, earlier: readonly Notification[]): boolean {
+	if (earlier.length === 0 || endOf([page]) < endOf(earlier)) return true;
+	const named = earlier.flatMap(minersOf);
+	return minersOf(page).some((miner) => !named.includes(miner));
+}

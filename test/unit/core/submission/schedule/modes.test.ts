@@ -1,0 +1,160 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { longEpochMs } from '../../../../../src/core/runtime/index.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { DUE_CHALLENGE, idleRecord, MINER } from '../../../../support/core.ts';
+import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce } from '../../../../support/submit-bench.ts';
+
+const { close } = DUE_CHALLENGE;
+const shadow = { mode: { mode: 'shadow' } };
+const standby = (pending) => ({
+	mode: { mode: 'standby', beforeCloseEpochs: 15 },
+	pendingPosts: pending && Bitfield.of(pending),
+});
+
+function see(bench, epoch, change) {
+	const view = { ...bench.state.chain.views.get(MINER), epoch, ...change };
+	return [...bench.give({ type: 'chain-view', view }), ...bench.give({ type: 'head', epoch })];
+}
+
+/** Returns a function that shows a view to a submitter with proofs, and lists the partitions that it prepares. */
+function submitter(proven = [0, 1]) {
+	const bench = new SubmitBench();
+	for (const partition of proven) bench.prove(partition);
+	return (epoch, change) => of(see(bench, epoch, change), 'prepare').map(({ work }) => work.partition);
+}
+
+test('shadow mode sends nothing even at the close, and active mode sends at once', () => {
+	const prepared = submitter();
+	for (let epoch = NOW; epoch <= close - 2; epoch++) assert.deepEqual(prepared(epoch, shadow), []);
+	assert.deepEqual(prepared(close - 2, { mode: { mode: 'active' } }), [0]);
+});
+
+test('shadow mode neither pushes nor replaces a message that was signed before', () => {
+	const { bench, submission } = signedOnce();
+	bench.give({ type: 'pushed', cid: submission.cid, code: null });
+	const sends = (effects) => effects.some(({ type }) => type === 'push' || type === 'sign');
+	assert.equal(sends(see(bench, NOW + 10, shadow)), false);
+	assert.equal(sends(see(bench, NOW + 10, { mode: { mode: 'active' } })), true);
+});
+
+test("a proof whose nonce the other system took does not replace a borrowed sender's message", () => {
+	const { bench, submission } = signedOnce();
+	bench.give({ type: 'pushed', cid: submission.cid, code: 'chain-outbid' });
+	const sealing = { ...messageOf(bench, paramsOf(1), { to: bench.sender }), call: null };
+	const sender = { ...bench.state.chain.views.get(MINER).sender, pool: [sealing] };
+	const sends = (mode) =>
+		see(bench, close - 5, { sender, mode }).some(({ type }) => type === 'push' || type === 'sign');
+	assert.equal(sends({ mode: 'active', borrowed: bench.sender }), false);
+	assert.equal(sends({ mode: 'active' }), true);
+});
+
+test("a proof does not take the nonce of a borrowed sender's message that this mpool lacks", () => {
+	const takesIt = (isBorrowed: boolean): boolean => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		const { submission } = bench.sign(of(bench.see(NOW), 'prepare')[0]);
+		bench.give({ type: 'pushed', cid: submission.cid, code: null });
+		const nonce = submission.signed.message.nonce - 1;
+		const sender = { ...bench.state.chain.views.get(MINER).sender, nonce, pool: [submission] };
+		const mode = { mode: 'active', ...(isBorrowed && { borrowed: bench.sender }) };
+		const effects = [close - 8, close - 3].flatMap((epoch) => see(bench, epoch, { sender, mode }));
+		return of(effects, 'sign').some((effect) => effect.nonce === nonce);
+	};
+	assert.deepEqual([takesIt(true), takesIt(false)], [false, true]);
+});
+
+test("a borrowed sender's submitter starts no message just before the epoch of another", () => {
+	/** Whether a proof that arrives `share` of an epoch after the view is prepared, in each of two successive epochs. */
+	const starts = (share: number, { isAlone = false, viewShare = 0 } = {}): number =>
+		[NOW, NOW + 1].filter((epoch) => {
+			const bench = new SubmitBench();
+			const wait = (part: number) => {
+				for (const end = bench.now + part * longEpochMs(bench.state.clock); bench.now < end; bench.second())
+					bench.receive('other', { kind: 'rec', body: idleRecord({ chain: !isAlone }) }, epoch);
+			};
+			const mode = { mode: 'active', borrowed: bench.sender };
+			const view = { ...bench.state.chain.views.get(MINER), epoch, mode };
+			bench.give({ type: 'head', epoch });
+			wait(viewShare);
+			bench.give({ type: 'chain-view', view });
+			wait(share);
+			// A further block of the same epoch does not extend the time.
+			bench.give({ type: 'chain-view', view });
+			return of(bench.prove(0), 'prepare').length > 0;
+		}).length;
+	assert.equal(starts(0.5), 1);
+	assert.equal(starts(0.9), 0);
+	assert.equal(starts(0.9, { isAlone: true }), 2);
+	assert.equal(starts(0.05, { viewShare: 0.9 }), 1, 'a slow full node does not cost the turn');
+});
+
+test('standby mode starts at its epoch, and leaves pending partitions alone', () => {
+	const prepared = submitter();
+	assert.deepEqual(prepared(close - 16, standby([])), []);
+	assert.deepEqual(prepared(close - 15, standby([0, 1])), []);
+	assert.deepEqual(prepared(close - 15, standby([0])), [1]);
+});
+
+test('standby mode with an unreadable mpool sends only near the close', () => {
+	const prepared = submitter();
+	assert.deepEqual(prepared(close - limits.hurryEpochs - 1, standby()), []);
+	assert.deepEqual(prepared(close - limits.hurryEpochs, standby()), [0]);
+});
+
+test('a node that does not know the mode neither signs nor pushes, even at the close', () => {
+	const unknown = { mode: { mode: 'unknown' } };
+	const prepared = submitter();
+	for (let epoch = NOW; epoch <= close - 2; epoch++) assert.deepEqual(prepared(epoch, unknown), []);
+	const { bench, submission } = signedOnce();
+	bench.give({ type: 'pushed', cid: submission.cid, code: null });
+	assert.deepEqual(of(see(bench, NOW + 10, unknown), 'push'), []);
+});
+
+test('standby mode overtakes a stuck message while there is time to land', () => {
+	const prepared = submitter();
+	assert.deepEqual(prepared(close - limits.hurryEpochs - 1, standby([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.hurryEpochs, standby([0, 1])), [0]);
+});
+
+test('standby mode spares a stuck message with a partition that it cannot send, until the last chance', () => {
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.lastEpochs - 1, standby([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.lastEpochs, standby([0, 1])), [0]);
+});
+
+const software = (partitionsPerMessage: number, unreadable = Bitfield.empty) => ({
+	...standby([]),
+	software: { partitionsPerMessage, unreadable },
+});
+
+test('a missing proof delays its neighbour only beside software that sends batches', () => {
+	assert.deepEqual(submitter([0])(close - 15, software(1)), [0]);
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.lastEpochs - 1, software(3)), []);
+	assert.deepEqual(prepared(close - limits.lastEpochs, software(3)), [0]);
+});
+
+test('a dead program shortens the wait for its batch, unless its message is in the mpool', () => {
+	const dead = (pending) => ({ ...standby(pending), software: { ...software(3).software, isDown: true } });
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.marginEpochs - 1, dead([])), []);
+	assert.deepEqual(prepared(close - limits.marginEpochs, dead([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.marginEpochs, dead([])), [0]);
+});
+
+test('standby mode sends first only if that saves sectors and voids no proof that it lacks', () => {
+	const one = Bitfield.of([1]);
+	assert.deepEqual(submitter()(NOW, software(3, one)), [0]);
+	assert.deepEqual(submitter()(NOW, software(3, Bitfield.of([10_000]))), []);
+	assert.deepEqual(submitter([0])(NOW, software(3, one)), []);
+});
+
+test('a doubt about the software does not let a proof go first that may lack healthy sectors', () => {
+	const view = { ...standby([]), software: { ...software(1).software, suspected: Bitfield.of([1, 2, 3]) } };
+	assert.deepEqual(submitter([0])(NOW, view), [0]);
+	const bench = new SubmitBench();
+	bench.prove(0, Bitfield.of([1]));
+	assert.deepEqual(of(see(bench, close - limits.lastEpochs - 1, view), 'prepare'), []);
+});

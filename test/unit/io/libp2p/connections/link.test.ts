@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { Link, TICK_MS } from '../../../../../src/io/libp2p/connections/link.ts';
+
+/** The peer answers one ping after `roundTripMs`, works for `healthyMs`, and hangs. Returns the time until the reset. */
+async function resetAfterMs(isMeshLarge: boolean, roundTripMs: number, healthyMs = 0) {
+	const answers = [roundTripMs];
+	const maConn = new EventTarget();
+	const reset = new AbortController();
+	const muxer = Object.assign(new EventTarget(), { maConn, ping: async () => answers.pop() ?? 0 });
+	const timeline = { open: Number.POSITIVE_INFINITY };
+	const remotePeer = '12D3KooWDrvVVrpjr2RSa2qichGfL7w8fofMzdfNonhEv5BqsVBx';
+	const link = new Link({ remotePeer, muxer, timeline, streams: [], abort: () => reset.abort() });
+	while (answers.length > 0) link.tick(false, isMeshLarge);
+	await setImmediate();
+	for (let ms = 0; ms <= healthyMs; ms += TICK_MS) {
+		link.tick(false, isMeshLarge);
+		maConn.dispatchEvent(new Event('message'));
+	}
+	let silentMs = 0;
+	for (; !reset.signal.aborted; silentMs += TICK_MS) link.tick(false, isMeshLarge);
+	return silentMs;
+}
+
+test('a hung peer is reset after 8 s, unless it has just been slow in a large mesh', async () => {
+	assert.equal(await resetAfterMs(true, 20), 8_000);
+	assert.equal(await resetAfterMs(false, 5_000), 8_000);
+	assert.equal(await resetAfterMs(true, 5_000, 300_000), 8_000);
+	assert.ok((await resetAfterMs(true, 5_000)) > 15_000);
+	assert.ok((await resetAfterMs(true, 3_600_000)) <= 38_000);
+});

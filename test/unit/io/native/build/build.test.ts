@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { ensureNative } from '../../../../../src/io/native/build/build.ts';
+import { runNative } from '../../../../../src/io/native/worker/one-shot.ts';
+import { alive } from '../../../../support/descendants.ts';
+import { type EndlessProgram, endlessProgram } from '../../../../support/endless-program.ts';
+import { until } from '../../../../support/until.ts';
+
+async function endless(t: TestContext, name: string): Promise<EndlessProgram & { root: string }> {
+	const root = await mkdtemp(join(tmpdir(), 'poster-build-test-'));
+	const program = await endlessProgram(root, name);
+	t.after(async () => {
+		for (const pid of await alive(await program.pids())) process.kill(pid, 'SIGKILL');
+		await rm(root, { recursive: true });
+	});
+	return { ...program, root };
+}
+
+test('a silent build reports progress, and aborting it kills cargo and its compilers', async (t) => {
+	const { root, bin, pids } = await endless(t, 'cargo');
+	await writeFile(join(root, 'Cargo.lock'), '');
+	const path = process.env['PATH'];
+	process.env['PATH'] = `${bin}:${path}`;
+	t.after(() => {
+		process.env['PATH'] = path;
+	});
+	const ending = new AbortController();
+	const reason = new Error('told');
+	t.mock.timers.enable({ apis: ['setInterval'] });
+	const onProgress = t.mock.fn();
+	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), signal: ending.signal, onProgress });
+	const ended = assert.rejects(build, reason);
+	await until('cargo and its compiler run', async () => (await pids()).length === 2);
+	t.mock.timers.tick(5000);
+	ending.abort(reason);
+	await ended;
+	t.mock.timers.tick(5000);
+	assert.equal(onProgress.mock.callCount(), 1);
+	await until('nothing is left', async () => (await alive(await pids())).length === 0);
+});
+
+test('a build for GPUs without nvcc is refused before anything is compiled', async (t) => {
+	const { root, bin, pids } = await endless(t, 'cargo');
+	await writeFile(join(root, 'Cargo.lock'), '');
+	const path = process.env['PATH'];
+	process.env['PATH'] = bin;
+	t.after(() => {
+		process.env['PATH'] = path;
+	});
+	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), gpu: 'cuda' });
+	await assert.rejects(build, { code: 'native-no-nvcc', advice: /POSTER_NATIVE_CUDA/ });
+	assert.deepEqual(await pids(), []);
+
+	// The service of a package cannot build, so it asks for another package.
+	const sources = join(root, 'native');
+	await mkdir(sources);
+	await mkdir(join(root, 'bin'), { recursive: true });
+	await writeFile(join(root, 'bin/poster-native'), '', { mode: 0o755 });
+	const advice = /^Install a package .*`npm run release -- --gpu cuda`/;
+	await assert.rejects(ensureNative({ sources, cacheDir: root, gpu: 'cuda' }), { code: 'native-no-nvcc', advice });
+});
+
+test('aborting a one-shot command kills it', async (t) => {
+	const { path, pids } = await endless(t, 'poster-native');
+	const ending = new AbortController();
+	const reason = new Error('told');
+	const ended = assert.rejects(
+		runNative(path, ['seal'], () => undefined, ending.signal),
+		reason,
+	);
+	await until('it runs', async () => (await pids()).length === 2);
+	const [program, started] = await pids();
+	ending.abort(reason);
+	await until('it is gone', async () => (await alive([program ?? 0])).length === 0);
+	// The worker starts nothing that could hold its pipes open; this one did.
+	process.kill(started ?? 0, 'SIGKILL');
+	await ended;
+});

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { test } from 'node:test';
+import { nvccFlags } from '../../../../../src/io/native/build/cuda-flags.ts';
+import { page } from '../../../../support/pages.ts';
+
+const SOURCES = resolve(import.meta.dirname, '../../../../../native');
+/** What `nvcc --list-gpu-code` prints. */
+const CUDA_12 = [50, 52, 53, 60, 61, 62, 70, 72, 75, 80, 86, 87, 89, 90];
+const CUDA_12_9 = [...CUDA_12, 100, 101, 103, 120, 121];
+const CUDA_13 = [75, 80, 86, 87, 88, 89, 90, 100, 103, 110, 120, 121];
+
+async function compiled(t, known: readonly number[]): Promise<string[]> {
+	const bin = await mkdtemp(join(tmpdir(), 'poster-nvcc-'));
+	t.after(() => rm(bin, { recursive: true }));
+	await writeFile(join(bin, 'nvcc'), `#!/bin/sh\nprintf 'sm_%s\\n' ${known.join(' ')}\n`, { mode: 0o755 });
+	const flags = await nvccFlags(SOURCES, { PATH: bin });
+	assert.match(flags, /--fatbin --gpu-architecture=sm_90 /);
+	return [...flags.matchAll(/code=(sm_\d+)/g)].map(([, code]) => String(code)).sort();
+}
+
+test('the build compiles exactly the architectures that the docs promise for each CUDA version', async (t) => {
+	const rows = [...page('gpus').matchAll(/^\|[^|]+\| `(sm_\d+)` \| ([^|]+) \|$/gm)];
+	const codes = (selected) => selected.map(([, code]) => code).sort();
+	assert.deepEqual(await compiled(t, CUDA_12), codes(rows.filter(([, , toolkit]) => toolkit.startsWith('11.8'))));
+	assert.deepEqual(await compiled(t, CUDA_12_9), codes(rows));
+	assert.deepEqual(await compiled(t, CUDA_13), codes(rows.filter(([, , toolkit]) => toolkit.endsWith('or newer'))));
+	assert.ok(codes(rows).includes('sm_70') && codes(rows).includes('sm_120'));
+});
+
+test('flags in the environment are used as they are', async () => {
+	assert.equal(await nvccFlags(SOURCES, { EC_GPU_CUDA_NVCC_ARGS: '--fatbin -arch=sm_61' }), '--fatbin -arch=sm_61');
+});

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ADAPTER_REQUEST_MS } from '../../../../../../src/compat/adapter-list.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import {
+	EXT_PROVER_FORGET_MS,
+	ExtProverWatch,
+} from '../../../../../../src/node/programs/damocles/adapter/ext-prover-watch.ts';
+import { compatPorts } from '../../../../../support/compat-ports.ts';
+
+test('an ext-prover that stops announcing itself stays listed, with a critical alarm until it returns', () => {
+	const ports = compatPorts();
+	const watch = new ExtProverWatch(ports);
+	const after = (ms) => {
+		ports.clock.advance(ms);
+		watch.check();
+		return [...ports.alarms].map(([name, { severity }]) => `${name} ${severity}`);
+	};
+	watch.announced('window');
+	watch.requested('winning');
+	assert.deepEqual(after(limits.extProverSilenceMs - 1), []);
+	assert.deepEqual(after(1), ['damocles-window/ext-prover critical'], 'an older ext-prover never announces itself');
+	assert.equal(ports.adapters.list().length, 2);
+	watch.announced('window');
+	assert.deepEqual(after(0), []);
+	after(EXT_PROVER_FORGET_MS);
+	assert.deepEqual(
+		ports.adapters.list().map(({ name }) => name),
+		['damocles-window/ext-prover'],
+	);
+});
+
+test('a burst of requests changes the list once', () => {
+	const ports = compatPorts();
+	const watch = new ExtProverWatch(ports);
+	const times = [5, ADAPTER_REQUEST_MS - 1, 1].map((ms) => {
+		ports.clock.advance(ms);
+		watch.requested('window');
+		return ports.adapters.list()[0].lastRequestWallMs;
+	});
+	assert.deepEqual(times, [5, 5, 5 + ADAPTER_REQUEST_MS]);
+});

@@ -1,0 +1,148 @@
+/** A mesh that is too large to be fully connected. `npm run bench -- machines` runs a much larger one. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SharedValues } from '../../../../src/node/base/messaging/shared-values.ts';
+import { allOf } from '../../../sim/whole/faults/fault.ts';
+import {
+	connectionsOf,
+	DUE,
+	largeLayout,
+	named,
+	proveBlock,
+	proveDeadline,
+	rackOf,
+} from '../../../sim/whole/large-mesh.ts';
+import type { Machine } from '../../../sim/whole/machine.ts';
+import { claimsOf, decisions, epochsOf } from '../../../sim/whole/steps/deadline-steps.ts';
+import { inject, statesOf } from '../../../sim/whole/steps/monitored.ts';
+import { World } from '../../../sim/whole/world.ts';
+import { MemoryNode } from '../../../support/fakes/memory-mesh.ts';
+
+const SECOND_MS = 1000;
+
+test('a partly connected mesh', async (t) => {
+	using world = await World.start(largeLayout(32, 1));
+	const seconds = (count: number) => world.time.run(count * SECOND_MS);
+	const untilQuiet = () => seconds(65);
+	const namesOf = (machines: readonly { name: string }[]) => machines.map(({ name }) => name).sort();
+	const assertDown = async (down: readonly Machine[], observers = world.running) => {
+		for (const observer of observers) {
+			const { nodes } = await observer.get('/nodes');
+			assert.deepEqual(namesOf(nodes.filter(({ state }) => state === 'down')), namesOf(down), observer.name);
+		}
+	};
+	await untilQuiet();
+	await world.untilHealthy();
+
+	await t.test('proves a block from a holder that is not connected, and keeps its connection limit', async () => {
+		assert.ok((await proveBlock(world)) < 5 * SECOND_MS);
+		for (const machine of world.machines) assert.ok(connectionsOf(world, machine).size <= 30, machine.name);
+	});
+
+	await t.test('shows the block in the history of a quiet member', async () => {
+		await seconds(15);
+		assert.equal((await world.machine('storage-9').get('/blocks')).rows.length, 1);
+	});
+
+	await t.test('tells every member of sectors that have lost both copies, and of their return', async () => {
+		const repair = allOf([await inject(world, 'disk-emptied /mnt/3'), await inject(world, 'disk-emptied /mnt/4')]);
+		await world.until('the risk', async () => (await statesOf(world)).join() === 'at-risk', 7);
+		await repair();
+		await world.untilHealthy(4);
+	});
+
+	await t.test('knows everywhere within five seconds that a member has stopped or was killed', async () => {
+		const [stopped, , killed] = named(world, 'storage');
+		await stopped.stop();
+		killed.kill();
+		await seconds(5);
+		await assertDown([stopped, killed]);
+		for (const machine of [stopped, killed]) await machine.start();
+		await seconds(10);
+		await assertDown([]);
+	});
+
+	await t.test('sees a split between its sites from both sides, and heals it', async () => {
+		await untilQuiet();
+		const { east, west } = Object.groupBy(world.machines, ({ layout }) => layout.site);
+		const repair = await inject(world, `sites-split ${namesOf(west).join(' ')}`);
+		await seconds(55);
+		await assertDown(west, east);
+		await assertDown(east, west);
+		await repair();
+		await seconds(40);
+		await assertDown([]);
+	});
+
+	await t.test('knows everywhere within 15 seconds that a rack has lost power', async () => {
+		const lost = [world.machines[0], ...rackOf(world)];
+		for (const machine of lost) machine.freeze();
+		await seconds(15);
+		await assertDown(lost);
+	});
+
+	await t.test('takes over from a killed and from a silent prover, and proves without the rack', async () => {
+		const takeovers = () => decisions(world, 'takeover').map(({ source }) => source);
+		await world.skipTo(epochsOf(DUE).challenge - 2);
+		await world.runTo(epochsOf(DUE).challenge);
+		const holderOf = async () => (await claimsOf(world.machine('chain-1')))[0]?.holders[0]?.name;
+		for (let waited = 0; waited < 90 && !(await holderOf()); waited++) await seconds(1);
+		const first = world.machine(await holderOf());
+		const second = named(world, 'prover').find((one) => one !== first);
+		first.kill();
+		await seconds(1);
+		assert.deepEqual(takeovers(), [second.name]);
+		await first.start();
+		await seconds(8);
+		const thaw = second.freeze();
+		await seconds(10);
+		assert.deepEqual(takeovers(), [second.name, first.name]);
+		thaw();
+		assert.deepEqual(await proveDeadline(world), []);
+	});
+
+	await t.test('proves a block from a holder that is back before its heartbeat is', async () => {
+		const asker = world.machine('storage-2');
+		const holder = named(world, 'storage').find(
+			(one) => one !== asker && one.layout.site === 'west' && !connectionsOf(world, asker).has(one.id),
+		);
+		const repair = await inject(world, `sites-split ${holder.name}`);
+		await seconds(15);
+		await repair();
+		await assertDown([world.machines[0], ...rackOf(world), holder], [asker]);
+		assert.ok((await proveBlock(world)) < 5 * SECOND_MS);
+	});
+
+	await t.test('does not connect every member to one whose handshakes time out', async ({ mock }) => {
+		const slow = world.machine('storage-4');
+		await slow.stop();
+		const dials = mock.method(MemoryNode.prototype, 'canDial', function () {
+			return this.clock.sleep(10 * SECOND_MS).then(() => false);
+		});
+		await slow.start();
+		await seconds(30);
+		assert.ok(dials.mock.calls.some((call) => call.arguments[0] === slow.id));
+		assert.ok(connectionsOf(world, slow).size < world.running.length - 1);
+	});
+
+	await t.test('connects every member to one that can only dial out, and to one of release 0.6', async ({ mock }) => {
+		const hidden = world.machine('storage-4');
+		const older = world.machine('storage-6');
+		for (const machine of [hidden, older]) await machine.stop();
+		world.network.behindNat.add(hidden.id);
+		await hidden.start();
+		await seconds(1);
+		const { publish } = SharedValues.prototype;
+		const startMs = world.network.get(hidden.id).clock.wallMs();
+		mock.method(SharedValues.prototype, 'publish', function (type, subject, value) {
+			const { pathLists: _, ...profile06 } = value;
+			publish.call(this, type, subject, value.startedWallMs >= startMs ? profile06 : value);
+		});
+		await older.start();
+		await seconds(15);
+		for (const machine of [hidden, older]) {
+			const others = world.running.filter(({ id }) => !connectionsOf(world, machine).has(id));
+			assert.deepEqual(namesOf(others), [machine.name]);
+		}
+	});
+});

@@ -1,0 +1,123 @@
+/** Standby beside miner software with its default settings. The chain's faults show what was lost. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Layout, range } from '../../../../sim/whole/layout.ts';
+import { epochsOf, incidentsOf, metricOf, TIMING } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { complete } from '../../../../sim/whole/steps/monitored.ts';
+import { World } from '../../../../sim/whole/world.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
+
+const MINER = 1000;
+const { challenge, close } = epochsOf(1);
+
+/** Partition n has the sectors 2n and 2n + 1. Only the miner software can read `unread`, whose node never starts. */
+async function standBy(
+	caller: Layout['caller'],
+	partitions: number,
+	unread: number[],
+	softwareEpochs: number,
+): Promise<World> {
+	const sectors = range(2 * partitions);
+	const read = sectors.filter((sector) => !unread.includes(sector));
+	const world = await World.create({
+		...TIMING,
+		caller,
+		proveMs: softwareEpochs * TIMING.epochMs,
+		miners: [{ id: MINER, mode: 'standby', partitionSectors: 2, deadlines: { 1: sectors } }],
+		machines: [
+			{ ...complete('one'), disks: { '/a': { [MINER]: read } }, hasRecord: true },
+			{ name: 'two', roles: ['storage'], disks: { '/b': { [MINER]: unread } } },
+		],
+	});
+	world.machine('one').hardware.proveMs = TIMING.epochMs;
+	await world.machine('one').start();
+	return world;
+}
+
+const postedOf = ({ chain }: World): number[] => [...chain.miner(MINER).deadlines[1].posted];
+
+// Each program sends its three partitions in one message, 6 epochs before the close.
+for (const [caller, epochs, what, unread] of sweep(1, [
+	['lotus', 73, 'one partition', [4, 5]],
+	['lotus', 73, 'half of a partition', [5]],
+	['damocles', 63, 'one partition', [0, 1]],
+] as const)) {
+	test(`a slow ${caller} lands its whole batch although the mesh cannot read ${what}`, SWEPT, async () => {
+		using world = await standBy(caller, 3, [...unread], epochs);
+		await world.runTo(close + 1);
+		assert.deepEqual(world.chain.faults(MINER), []);
+		assert.equal(await metricOf(world.machine('one'), 'poster_decisions_total', /decision="sign"/), 0);
+	});
+}
+
+test('the mesh overtakes a slow batch if it can prove all of it, and leaves the next batch intact', LONG, async () => {
+	using world = await standBy('lotus', 6, [10, 11], 36);
+	await world.runTo(close - 14);
+	assert.deepEqual(postedOf(world), [0, 1, 2]);
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), []);
+});
+
+test('beside a program that answers but sends nothing, the mesh lands all that it can prove', LONG, async () => {
+	// One partition is unreadable and every fourth is half readable, so all 19 messages wait until the end.
+	const unread = [2, 3, 10, 18, 26, 34];
+	using world = await standBy('lotus', 20, unread, 10);
+	await world.runTo(challenge);
+	world.callers[0].isMute = true;
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), unread);
+});
+
+test('beside a dead program, waiting proofs land before the last epochs', async () => {
+	using world = await standBy('lotus', 3, [4, 5], 10);
+	await world.runTo(challenge);
+	world.callers[0].kill();
+	await world.runTo(close - 4);
+	assert.deepEqual(postedOf(world), [0, 1]);
+});
+
+test('a dead program that is restarted late still lands its whole batch', LONG, async () => {
+	using world = await standBy('lotus', 3, [4, 5], 6);
+	await world.runTo(challenge);
+	world.callers[0].kill();
+	await world.runTo(close - 13);
+	await world.callers[0].start();
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), []);
+});
+
+test('beside a dead program, `maintenance` keeps the submitter until the epoch of `--before-close`', LONG, async () => {
+	using world = await standBy('lotus', 1, [], 10);
+	const node = world.machine('one');
+	await world.runTo(challenge);
+	assert.equal((await node.cli('mode', 'f01000', 'standby', '--before-close', '10')).code, 0);
+	world.callers[0].kill();
+	await world.runTo(challenge + 25);
+	const { interval } = await node.get('/maintenance?node=one&minutes=10');
+	await world.epochs(Math.ceil(interval.startInMs / TIMING.epochMs));
+	assert.deepEqual(postedOf(world), [0]);
+});
+
+test('a held proof is sent at the epoch that its alarm and its claim name', LONG, async () => {
+	using world = await standBy('lotus', 2, [3], 99);
+	const node = world.machine('one');
+	await world.runTo(close - 22);
+	const { claims } = await node.get('/claims');
+	const { heldUntil } = claims.find(({ partition }) => partition === 1).result;
+	await world.runTo(heldUntil - 1);
+	assert.match((await incidentsOf(node, 'proof-held'))[0].detail, new RegExp(`held until epoch ${heldUntil},`));
+	assert.deepEqual(await incidentsOf(node, 'deadline-at-risk'), []);
+	assert.deepEqual(postedOf(world), []);
+	await world.runTo(heldUntil + 2);
+	assert.equal(await metricOf(node, 'poster_decisions_total', /decision="sign"/), 2);
+});
+
+test('giving up the sectors that the mesh cannot read ends the wait of their neighbours', LONG, async () => {
+	using world = await standBy('lotus', 3, [3, 4, 5], 99);
+	await world.runTo(close - 17);
+	assert.deepEqual(postedOf(world), []);
+	const { code, stderr } = await world.machine('one').cli('sectors', 'give-up', '--miner', 'f01000', '3-5');
+	assert.equal(code, 0, stderr);
+	await world.runTo(close - 6);
+	assert.deepEqual(postedOf(world), [0, 1]);
+});

@@ -1,0 +1,176 @@
+/**
+ * A faulty mesh must not cost lotus-miner a proof that it would have landed alone. If Lotus cannot prove alone, the
+ * mesh keeps trying and pages.
+ */
+import assert from 'node:assert/strict';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Layout } from '../../../../../sim/whole/layout.ts';
+import { CHALLENGE, DUE } from '../../../../../sim/whole/plan.ts';
+import type { LotusMiner } from '../../../../../sim/whole/programs/lotus.ts';
+import { complete, expectAmong, inject, layoutOf, SECTORS } from '../../../../../sim/whole/steps/monitored.ts';
+import { World } from '../../../../../sim/whole/world.ts';
+import { LONG, SWEPT, sweep } from '../../../../../support/sweep.ts';
+
+const DISKS = { '/a': { 1000: [1, 2] }, '/b': { 1000: [3, 4] } };
+const NO_REHEARSAL = { rehearsal: { enabled: false } };
+
+function create(more: Partial<Layout> = {}, config = {}): Promise<World> {
+	const one = { ...complete('one'), roles: ['chain', 'storage', 'prover'], disks: DISKS, hasAdapter: true, config };
+	const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
+	return World.create(layoutOf([one], { caller: 'lotus', miners, startEpoch: CHALLENGE - 10, epochMs: 5000, ...more }));
+}
+
+const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
+const isWorker = (world: World, kind = 'window'): boolean => lotusOf(world).server.worker(kind) !== undefined;
+const untilLanded = (world: World, epochs = 80) =>
+	world.until('it lands', () => world.chain.hasLanded(1000, DUE), epochs);
+
+async function attach(world: World, kind = 'window'): Promise<void> {
+	await world.machine('one').start();
+	await world.until('the worker registers', () => isWorker(world, kind), 8);
+}
+
+test('the worker registers after its first proof without an alarm, and needs no new proof after a restart', async () => {
+	using world = await create({ proveMs: 100_000, startEpoch: 2800 });
+	const node = world.machine('one');
+	await node.start();
+	await world.until('the worker registers', () => isWorker(world), 25);
+	assert.deepEqual([node.hardware.proven.length, world.notifications], [1, []]);
+	node.kill();
+	await world.until('the worker is gone', () => !isWorker(world), 4);
+	await attach(world);
+});
+
+test('damaged parameters fail the call after some retries, and a self-test brings the worker back', LONG, async () => {
+	using world = await create({}, NO_REHEARSAL);
+	await attach(world);
+	const repair = await inject(world, 'params-damaged one');
+	await world.runTo(CHALLENGE + 12);
+	assert.ok(world.logs.some(({ message }) => message === 'a lotus-miner request failed'));
+	await untilLanded(world);
+	await world.machine('one').restart();
+	assert.equal(await world.find(() => isWorker(world), 6), undefined);
+	await repair();
+	await world.until('the worker returns', () => isWorker(world), 10);
+});
+
+for (const kind of sweep(1, [
+	'proofs-invalid',
+	'prover-hangs',
+	'spool-full',
+	'verifier-out-of-memory',
+	'prover-too-slow',
+])) {
+	test(`Lotus has time for its own proofs, and the pages name its prover, if ${kind} lasts`, SWEPT, async () => {
+		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { [DUE]: SECTORS } }];
+		// A slot's pace is judged against the time that a request has on mainnet.
+		const epochMs = kind === 'prover-too-slow' ? 30_000 : 2000;
+		using world = await create({ miners, epochMs, proveMs: 44 * epochMs, startEpoch: CHALLENGE - 22 });
+		const node = world.machine('one');
+		node.hardware.proveMs = 12 * epochMs;
+		await node.start();
+		await world.runTo(CHALLENGE);
+		assert.ok(isWorker(world));
+		if (kind === 'prover-too-slow') node.hardware.proveMs *= 5;
+		else await inject(world, `${kind} one`);
+		await world.runTo(CHALLENGE + 40);
+		const [{ fallback, reason }] = await world.verdicts();
+		assert.equal(fallback, 'in-use');
+		assert.match(reason, /miner software now proves without the mesh/);
+		await untilLanded(world, 39);
+		// A full spool is no fault of a slot, so the worker returns after its pause.
+		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');
+		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
+		assert.notEqual(pages.length, 0);
+		for (const { text } of pages) assert.match(text, /your miner software.*its own prover/i);
+	});
+}
+
+test(
+	'a slow prover leaves the deadline to Lotus, and its page blames no disk and advises detaching',
+	LONG,
+	async () => {
+		using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
+		world.machine('one').hardware.proveMs = 218_000;
+		await world.machine('one').start();
+		await untilLanded(world, 205);
+		const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+		assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
+		assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
+	},
+);
+
+test('after one invalid WinningPoSt, Lotus proves its blocks until a self-test passes', async () => {
+	using world = await create({ hasWinning: true, startEpoch: 2800 }, NO_REHEARSAL);
+	await attach(world, 'winning');
+	const repair = await inject(world, 'proofs-invalid one');
+	await world.time.during(lotusOf(world).mine(1000, 1));
+	await world.runTo(world.chain.height + 4);
+	assert.ok(await world.time.during(lotusOf(world).mine(1000, 1)));
+	await repair();
+	await world.until('the worker returns', () => isWorker(world, 'winning'), 20);
+});
+
+test('a prover that is too slow for a block registers only if Lotus has no other prover', async () => {
+	using world = await create({ hasWinning: true, startEpoch: 2800 }, { winning: { max_proof_ms: 1000 } });
+	await attach(world);
+	assert.equal(await world.find(() => isWorker(world, 'winning'), 6), undefined);
+	writeFileSync(join(lotusOf(world).repo, 'config.toml'), '[Proving]\nDisableBuiltinWinningPoSt = true');
+	await world.until('the worker registers', () => isWorker(world, 'winning'), 6);
+});
+
+for (const hasNoBuiltin of [true, false]) {
+	test(
+		`the mesh pages and keeps trying for a Lotus ${hasNoBuiltin ? 'without a prover' : 'with remote sectors'}`,
+		LONG,
+		async () => {
+			using world = await create({ hasNoBuiltin });
+			if (!hasNoBuiltin) lotusOf(world).moveToWorkers(['/b']);
+			await attach(world);
+			const repair = await inject(world, 'params-damaged one');
+			assert.equal(await world.find(() => !isWorker(world), 35), undefined);
+			assert.ok(world.notifications.some(({ severity }) => severity === 'critical'));
+			await repair();
+			await untilLanded(world, 10);
+			assert.equal(world.chain.miner(1000).deadlines[DUE].partitions[0].faults.size, 0);
+		},
+	);
+}
+
+for (const [store, info, severity] of [
+	['a read-only store', { CanSeal: false, CanStore: false }, 'critical'],
+	['a sealing store', { CanSeal: true, CanStore: false }, 'warning'],
+] as const) {
+	test(`a lost adapter is ${severity} if a lotus-worker has sectors in ${store}`, async () => {
+		using world = await create({ startEpoch: 2800 });
+		lotusOf(world).moveToWorkers(['/b'], info);
+		await attach(world);
+		await world.untilHealthy();
+		await inject(world, 'lotus-token-changed f01000');
+		const { text } = await expectAmong(world, `${severity} adapter-disconnected`);
+		const texts = text + (await world.troubles()).join();
+		assert.deepEqual([/falls back/.test(texts), /only local paths/.test(texts)], [info.CanSeal, !info.CanSeal]);
+	});
+}
+
+test('the verdict names the error in the config of lotus-miner, and does not quote the file', async () => {
+	using world = await create({ startEpoch: 2800 });
+	writeFileSync(join(lotusOf(world).repo, 'config.toml'), '[Subsystems]\nSealerApiInfo = "SECRET');
+	await attach(world);
+	await world.untilHealthy();
+	const [{ reason }] = await world.verdicts();
+	assert.match(reason, /config\.toml on one is not a valid config\.toml \(syntax error in line 2\)/);
+	const logged = world.logs.filter(({ message }) => message.includes('config of the miner software'));
+	assert.equal(logged.length, 1);
+	assert.doesNotMatch(JSON.stringify([reason, logged]), /SECRET/);
+});
+
+test('the verdict names the error in the config of Damocles', async () => {
+	using world = await create({ caller: 'damocles', startEpoch: 2800 });
+	appendFileSync(join(world.folder, 'sector-manager.cfg'), '\n[[Miners]]\nActor = "one"');
+	await world.machine('one').start();
+	await world.untilHealthy();
+	assert.match((await world.verdicts())[0].reason, /sector-manager\.cfg on one .*miners\.1\.actor/);
+});
