@@ -1,5 +1,11 @@
 /** Reads and shows what the stages of a run print. */
-import type { Outcome } from './stages.ts';
+
+export interface Outcome {
+	readonly ok: boolean;
+	readonly seconds: number;
+	/** Why the stage could not run. */
+	readonly reason?: string;
+}
 
 export interface Output {
 	started(stage: string): void;

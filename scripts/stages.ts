@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { withoutHost } from '../test/support/host.ts';
-import { FULL_OUTPUT, failedTests, type Output, slowTests, testCounts } from './stage-output.ts';
+import { FULL_OUTPUT, failedTests, type Outcome, type Output, slowTests, testCounts } from './stage-output.ts';
 
 export interface Stage {
 	/** A shell command. The user's arguments follow it. */
@@ -25,13 +25,6 @@ export interface Need {
 	readonly probe: string;
 	/** Completes the sentence "It needs …". */
 	readonly what: string;
-}
-
-export interface Outcome {
-	readonly ok: boolean;
-	readonly seconds: number;
-	/** Why the stage could not run. */
-	readonly reason?: string;
 }
 
 export type Stages = Readonly<Record<string, Stage>>;

@@ -2,10 +2,12 @@
  * Runs the Rust tests on the crates of the worker's own build. It first checks the release binary for
  * intrinsics that were not inlined. It also checks that tests and the binary enable the same crate features, because a
  * difference makes cargo build all dependent crates twice. Arguments go to the tests: `--ignored` runs the long ones.
+ * A first argument such as native/frames selects the tests of one crate, or one file in its folder `tests`.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { IN_WORKSPACE, releaseWorker, run, WORKSPACE } from './cargo.ts';
 
 /** Lists each registry crate with its features. Workspace members may differ and are omitted. */
@@ -36,5 +38,17 @@ const others = [...features(['--package', 'poster-native', '--edges', 'normal,bu
 );
 assert.deepEqual(others, [], 'tests build these with other features than the binary: name them in native/Cargo.toml');
 
+const args = process.argv.slice(2);
+const path = /^native(\/|$)/.test(args[0] ?? '') ? String(args.shift()) : '';
+const crate = path.split('/')[1] ?? '';
+const testFile = /^native\/[^/]+\/tests\/(\w+)\.rs$/.exec(path)?.[1];
 // `--tests` leaves out the examples, which Clippy checks.
-run('cargo', 'test', '--release', '--locked', '--tests', '--', ...process.argv.slice(2));
+const selection = testFile === undefined ? ['--tests'] : ['--test', testFile];
+if (crate === 'sppark-kernels') throw new Error('This crate needs CUDA. Test it with `npm run gate -- gpu`.');
+if (crate !== '' && existsSync(join(WORKSPACE, crate, 'Cargo.toml'))) {
+	// `--package` would change the features, and so rebuild the libraries. A runner skips the other crates instead.
+	const runner = ['sh', '-c', `[ "$CARGO_PKG_NAME" != ${crate} ] || exec "$@"`, 'sh'];
+	selection.push('--config', `target."cfg(all())".runner=${JSON.stringify(runner)}`);
+	console.log(`${path}: only tests of the crate ${crate} run, although cargo may list others`);
+}
+run('cargo', 'test', '--release', '--locked', ...selection, '--', ...args);

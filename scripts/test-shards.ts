@@ -4,10 +4,13 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { globSync } from 'node:fs';
 import { TEST_PROCESSES } from './stages.ts';
 
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 1_800_000;
+const files = globSync(process.argv.slice(2).filter((word) => !word.startsWith('-')));
+const shards = Math.max(1, Math.min(TEST_PROCESSES, files.length));
 
 async function run(shard: number): Promise<boolean> {
 	const options = [
@@ -18,7 +21,7 @@ async function run(shard: number): Promise<boolean> {
 	];
 	const child = spawn(
 		process.execPath,
-		['--test', ...options, `--test-shard=${shard}/${TEST_PROCESSES}`, ...process.argv.slice(2)],
+		['--test', ...options, `--test-shard=${shard}/${shards}`, ...process.argv.slice(2)],
 		{
 			stdio: 'inherit',
 		},
@@ -27,5 +30,5 @@ async function run(shard: number): Promise<boolean> {
 	return code === 0;
 }
 
-const passed = await Promise.all(Array.from({ length: TEST_PROCESSES }, (_, index) => run(index + 1)));
+const passed = await Promise.all(Array.from({ length: shards }, (_, index) => run(index + 1)));
 process.exitCode = passed.every(Boolean) ? 0 : 1;

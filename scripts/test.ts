@@ -1,8 +1,9 @@
-/** `npm test [-- --all | -- NAME [OPTION…]]`. scripts/gate.ts has the longer harnesses. */
+/** `npm test`. scripts/gate.ts has the longer harnesses. */
 import { globSync } from 'node:fs';
 import { CATCHERS, testOf } from '../test/long/mutants/catalogue.ts';
 import { QuietOutput } from './stage-output.ts';
 import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, WORKER } from './stages.ts';
+import { stagesFor } from './test-paths.ts';
 
 /** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
 const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-shards.ts';
@@ -50,12 +51,27 @@ const SHORT: Stages = {
 };
 
 const LEFT_OUT = `Left out: the integration and Rust tests, most e2e and simulator tests, and ${SLOW_UNIT_FILES.length} slow files of unit tests.
-\`npm test -- --all\` runs everything.`;
+\`npm test -- --all\` runs what CI does, and \`npm run gate\` the rest.`;
 
-if (import.meta.main) {
-	const args = process.argv.slice(2);
-	const isShort = args.length === 0;
+const USAGE = `npm test                        the short suite
+npm test -- PATH… [OPTION…]     the tests of files or folders, with their long cases
+npm test -- --all               what CI runs
+npm test -- STAGE [OPTION…]     one stage of that: ${Object.keys(STAGES).join(', ')}
+
+Options go to Node's test runner, for example --test-name-pattern=TEXT.`;
+
+async function main(args: readonly string[]): Promise<void> {
 	const selection = args.filter((word) => word !== '--all');
-	await runStages(isShort ? SHORT : STAGES, selection, LANES, new QuietOutput());
-	if (isShort) console.log(`\n${LEFT_OUT}`);
+	if (args[0] === '--help') {
+		console.log(USAGE);
+	} else if (args.length === 0) {
+		await runStages(SHORT, [], LANES, new QuietOutput());
+		console.log(`\n${LEFT_OUT}`);
+	} else if (selection.length === 0 || selection[0] in STAGES) {
+		await runStages(STAGES, selection, LANES, new QuietOutput());
+	} else {
+		await runStages(stagesFor(selection, STAGES), []);
+	}
 }
+
+if (import.meta.main) await main(process.argv.slice(2));

@@ -1,8 +1,8 @@
 /** Shows the gate's progress and its time left, and writes each harness's log to a file. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuietOutput } from '../stage-output.ts';
-import { LANES, type Outcome } from '../stages.ts';
+import { type Outcome, QuietOutput } from '../stage-output.ts';
+import { LANES } from '../stages.ts';
 import type { Plan, Step } from './plan.ts';
 
 /** A harness that has not ended, with the minutes for which it has run. */

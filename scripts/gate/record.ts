@@ -1,6 +1,6 @@
 /** Remembers which harnesses have passed, so that a stopped gate goes on where it was. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import type { Outcome } from '../stages.ts';
+import type { Outcome } from '../stage-output.ts';
 import type { Step } from './plan.ts';
 
 interface Saved {

@@ -1,5 +1,6 @@
 /** Runs the harnesses of a plan that have not passed yet, and reports each stage. */
-import { LANES, type Outcome, type Outcomes, runStages } from '../stages.ts';
+import type { Outcome } from '../stage-output.ts';
+import { LANES, type Outcomes, runStages } from '../stages.ts';
 import { GateOutput } from './output.ts';
 import type { Plan } from './plan.ts';
 import type { PassRecord } from './record.ts';

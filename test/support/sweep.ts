@@ -1,19 +1,36 @@
 /**
- * Divides costly tests between `npm test` and the gate. A case or test that a mutant names must stay in `npm test`.
+ * Divides costly tests between CI and the gate, so that each case runs in exactly one of them. `npm test -- PATH` runs
+ * both parts. A case or test that a mutant names must stay in CI's part.
  * The gate runs these files with `--test-only`, so that it repeats none of their other tests.
  */
+import { getCallSites } from 'node:util';
+
 const IS_GATE = process.env['GATE_SWEEPS'] === '1';
+const RUNS_ALL = process.env['GATE_SWEEPS'] === 'all';
 
 /**
- * A sweep tests one rule with many cases, and each case costs seconds. `npm test` runs the first `sampleSize` cases, and
- * the gate the others. The tests of a sweep need the option `SWEPT`.
+ * A sweep tests one rule with many cases, and each case costs seconds. CI runs the first `sampleSize` cases, and the gate
+ * the others. The tests of a sweep need the option `SWEPT`.
  */
 export function sweep<Case>(sampleSize: number, cases: readonly Case[]): readonly Case[] {
+	if (RUNS_ALL) return cases;
 	return IS_GATE ? cases.slice(sampleSize) : cases.slice(0, sampleSize);
 }
 
 /** Where files share a process, Node silently drops a test that has `only: false`. */
 export const SWEPT = IS_GATE ? { only: true } : {};
 
-/** The options of a long test whose file keeps other tests of its subject. `npm test` reports it as skipped. */
-export const LONG = IS_GATE ? { only: true } : { skip: 'runs in the gate' };
+/** The message of a skipped test. It ends with the command that runs the calling test file. */
+export function skipped(reason: string): string {
+	const caller = getCallSites(30).find(({ scriptName }) => scriptName.endsWith('.test.ts'));
+	return `${reason}: npm test -- ${caller?.scriptName.replace(/.*\/test\//, 'test/') ?? 'FILE'}`;
+}
+
+const SKIPPED_AS_LONG = {
+	get skip(): string {
+		return skipped('long');
+	},
+};
+
+/** The options of a long test. CI reports it as skipped, and the gate runs it. */
+export const LONG = IS_GATE || RUNS_ALL ? SWEPT : SKIPPED_AS_LONG;
