@@ -85,7 +85,7 @@ export class CurioMachine implements Part {
 
 	#listen(): void {
 		this.isUp = true;
-		this.#startedMs = this.clock.now();
+		this.#startedMs = this.#cluster.world.time.now;
 		this.#unlistedAtStart = new Set(this.#cluster.unlisted);
 		this.#cluster.world.web.bind(this, `0.0.0.0:${PORT}`, {
 			answer: async ({ url, body }) => {
@@ -99,7 +99,7 @@ export class CurioMachine implements Part {
 
 	/** A store appears with its first report, 10 s after the start (lib/paths/local.go:677, db_index.go:365). */
 	#metrics(): string {
-		if (this.clock.now() - this.#startedMs < 10_000) return '';
+		if (this.#cluster.world.time.now - this.#startedMs < 10_000) return '';
 		return this.#cluster.world.machines
 			.flatMap(({ disks }) => disks.filter(({ path }) => this.serves(path) && !this.#unlistedAtStart.has(path)))
 			.map(({ path }) => storeMetric(path))
@@ -111,6 +111,8 @@ export class CurioMachine implements Part {
 		const post = this.enablesWindowPost ? [...WINDOW_POST_TASKS] : [];
 		if (this.enablesWinningPost) post.push('WinPost');
 		const tasks = ['SendMessage', ...post, 'AlertManager'];
-		return workInfo({ hostPort: `${this.host}:${PORT}`, isCordoned: this.isCordoned, tasks, miners: this.miners });
+		const { host, isCordoned, miners } = this;
+		// Its clock is decades behind, which must not matter.
+		return workInfo({ hostPort: `${host}:${PORT}`, isCordoned, tasks, miners, startedAt: new Date(this.#startedMs) });
 	}
 }

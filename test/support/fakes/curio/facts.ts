@@ -10,16 +10,19 @@ interface Machine {
 	readonly isCordoned: boolean;
 	readonly tasks: readonly string[];
 	readonly miners: readonly number[];
+	/** By its own clock (cmd/curio/tasks/tasks.go:746). */
+	readonly startedAt: Date;
 }
 
 /** Go's `sql.NullString`. */
 export const nullable = (text: string): object => ({ String: text, Valid: true });
 
-/** The fields of `Info` (cmd/curio/rpc/rpc.go:392) that say which work a machine takes. */
-export function workInfo({ hostPort, isCordoned, tasks, miners }: Machine): object {
+/** The fields of `Info` (cmd/curio/rpc/rpc.go:392) that say which work a machine takes, and since when. */
+export function workInfo({ hostPort, isCordoned, tasks, miners, startedAt }: Machine): object {
 	return {
 		HostPort: hostPort,
 		Unschedulable: isCordoned,
+		StartupTime: { Time: startedAt.toISOString(), Valid: true },
 		Tasks: nullable(tasks.join()),
 		Miners: nullable(miners.map((miner) => `t0${miner}`).join()),
 	};

@@ -204,15 +204,15 @@ export class CurioMachine {
 	#info(): object {
 		const { id, database, miners } = this.#place;
 		database.connect();
+		const { hostPort, isCordoned, tasks } = this;
 		return {
-			...workInfo({ hostPort: this.hostPort, isCordoned: this.isCordoned, tasks: this.tasks, miners }),
+			...workInfo({ hostPort, isCordoned, tasks, miners, startedAt: this.#startedAt }),
 			ID: id,
 			CPU: 8,
 			RAM: 22_390_124_544,
 			GPU: 0,
 			LastContact: new Date().toISOString(),
 			Name: nullable(`curio-${id}`),
-			StartupTime: { Time: this.#startedAt.toISOString(), Valid: true },
 			Layers: nullable(this.#layers),
 		};
 	}
