@@ -22,7 +22,7 @@ import { PROFILE } from '../monitoring/observations/members/profile.ts';
 import { publishRescueMeans } from '../monitoring/observations/members/rescue-means.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
 import { findSoftware } from '../monitoring/observations/miner-software/find-software.ts';
-import { watchSoftware } from '../monitoring/observations/miner-software/software-watch.ts';
+import { watchSoftware } from '../monitoring/observations/miner-software/probes/software-watch.ts';
 import { watchStandbyFacts } from '../monitoring/observations/miner-software/standby-facts.ts';
 import { watchMinerSoftware } from '../monitoring/observations/miner-software/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';

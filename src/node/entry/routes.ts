@@ -6,7 +6,7 @@ import type { membershipRoutes } from '../base/membership/routes.ts';
 import type { alertRoutes } from '../monitoring/notifications/routes.ts';
 import type { historyRoutes } from '../monitoring/observations/history/start.ts';
 import type { startInventory } from '../monitoring/observations/members/start.ts';
-import type { takeWorkerLists } from '../monitoring/observations/miner-software/worker-lists.ts';
+import type { takeWorkerLists } from '../monitoring/observations/miner-software/probes/worker-lists.ts';
 import type { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import type { healthRoutes } from '../monitoring/observations/sectors/routes.ts';
 import type { startPlanning } from '../monitoring/verdict/planning/start.ts';

@@ -2,7 +2,7 @@
 import { NodeAlarms } from '../../../src/node/base/runtime/alarms.ts';
 import { delaysFor } from '../../../src/node/monitoring/alarms/delays.ts';
 import { incidentsOf } from '../../../src/node/monitoring/alarms/describe.ts';
-import { usualMargin } from '../../../src/node/monitoring/observations/miner-software/usual-time.ts';
+import { usualMargin } from '../../../src/node/monitoring/observations/miner-software/deadlines/usual-time.ts';
 import { Judge } from '../../../src/node/monitoring/verdict/judge.ts';
 import { maintenance } from '../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../src/node/monitoring/verdict/planning/plan.ts';

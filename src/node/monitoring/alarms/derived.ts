@@ -13,7 +13,7 @@ import type { ItemFilter, ItemView } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Explanation } from '../observations/miner-software/deadline-watch.ts';
+import type { Explanation } from '../observations/miner-software/deadlines/deadline-watch.ts';
 import { UNREADABLE_PARTITION } from './miss-cost.ts';
 
 /** Selects the partitions that should have a proof on chain by now. */

@@ -1,7 +1,7 @@
 /** Reads from the operator's mutes whether work on the miner software was announced. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Announcement } from '../observations/miner-software/interruptions.ts';
+import type { Announcement } from '../observations/miner-software/deadlines/interruptions.ts';
 import { SILENCES } from './silence-record.ts';
 
 /** This node's own statement has the newest version of each silence, and is in its store after a restart. */

@@ -12,7 +12,7 @@ import { countOf } from '../../../text/format.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { findSoftware, type ProvingSoftware } from '../observations/miner-software/find-software.ts';
-import type { Part } from '../observations/miner-software/software-faults.ts';
+import type { Part } from '../observations/miner-software/probes/software-faults.ts';
 import type { Check } from './path/checks.ts';
 import { unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';

@@ -11,9 +11,9 @@ import {
 	sectorsByStore,
 	unwatchedMachines,
 	withProbedWorkers,
-} from '../observations/miner-software/machine-workers.ts';
-import { type SoftwareMachine, unservedStores } from '../observations/miner-software/machines.ts';
-import { firstProver } from '../observations/miner-software/start-order.ts';
+} from '../observations/miner-software/probes/machine-workers.ts';
+import { type SoftwareMachine, unservedStores } from '../observations/miner-software/probes/machines.ts';
+import { firstProver } from '../observations/miner-software/probes/start-order.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { Situation } from './path/situation.ts';
 

@@ -14,7 +14,7 @@ import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
 import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
-import { skipsConcerning } from '../../monitoring/observations/miner-software/skipped-stores.ts';
+import { skipsConcerning } from '../../monitoring/observations/miner-software/skips/skipped-stores.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import { setupsIn } from '../../programs/common/setup.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';

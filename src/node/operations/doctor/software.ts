@@ -8,14 +8,14 @@ import { listText, minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
 import { programIn } from '../../base/config/resolve/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
-import { probeWorkers } from '../../monitoring/observations/miner-software/machine-workers.ts';
-import { probeProgram } from '../../monitoring/observations/miner-software/probe.ts';
+import { probeWorkers } from '../../monitoring/observations/miner-software/probes/machine-workers.ts';
+import { probeProgram } from '../../monitoring/observations/miner-software/probes/probe.ts';
 import {
 	fullNodeState,
 	type PartState,
 	processState,
 	withDeadWorkers,
-} from '../../monitoring/observations/miner-software/software-faults.ts';
+} from '../../monitoring/observations/miner-software/probes/software-faults.ts';
 import type { Worker } from '../../programs/common/workers.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';

@@ -5,7 +5,7 @@ import type { Log } from '../../../ports/log.ts';
 import type { MinerSoftware } from '../../base/config/resolve/miner-software.ts';
 import { serve } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { workersOf } from '../../monitoring/observations/miner-software/machine-workers.ts';
+import { workersOf } from '../../monitoring/observations/miner-software/probes/machine-workers.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { ChainChecks } from './chain.ts';
 import { checkSettings } from './checks.ts';

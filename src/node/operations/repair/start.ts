@@ -13,7 +13,7 @@ import { chooseMiner } from '../../base/config/served-miners.ts';
 import { type Added, serve, withBody } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
-import { forgetSkips } from '../../monitoring/observations/miner-software/skipped-stores.ts';
+import { forgetSkips } from '../../monitoring/observations/miner-software/skips/skipped-stores.ts';
 import type { StepSource } from '../../monitoring/observations/rehearsal/step.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import type { Storage } from '../../proving/storage/start.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { encodeMeshBitfield } from '../../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { skipsOf } from '../../../../src/node/monitoring/observations/miner-software/outages.ts';
+import { skipsOf } from '../../../../src/node/monitoring/observations/miner-software/probes/outages.ts';
 
 test('standby learns of every sector of a large machine whose sector numbers are scattered', () => {
 	const sectors = Bitfield.of(Array.from({ length: 50_000 }, (_, i) => 200 * i));

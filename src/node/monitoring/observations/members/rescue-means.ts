@@ -24,7 +24,7 @@ import type { SharedValues, ValueType } from '../../../base/messaging/shared-val
 import type { Needs } from '../../../base/node-base.ts';
 import { IN_FULL_NODE } from '../../../proving/chain/wallets.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
-import { targetsOf } from '../miner-software/probe.ts';
+import { targetsOf } from '../miner-software/probes/probe.ts';
 
 /** The wallets are asked this often, and after a change of the config or the roster. */
 const WALLET_CHECK_MS = 600_000;

@@ -18,7 +18,7 @@ import type { Needs } from '../../../base/node-base.ts';
 import { type Setups, setupsIn } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import { impliedClaims, programOf } from '../miner-software/find-software.ts';
-import type { Part } from '../miner-software/software-faults.ts';
+import type { Part } from '../miner-software/probes/software-faults.ts';
 import { PROFILE, type Profile } from './profile.ts';
 
 /**

@@ -21,10 +21,10 @@ import type { MemberDirectory } from '../members/members.ts';
 import type { DeadlineSectors, FailedPaths, Health, PathSummary, Stores } from '../sectors/api.ts';
 import { placeText } from '../sectors/text.ts';
 import { findSoftware } from './find-software.ts';
-import { probedMachines, type SharedMachine, type SoftwareMachine, storeKey } from './machines.ts';
-import { hasFailedProbe, sharedSkips } from './outages.ts';
-import { keyOfStore, machineKey, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
-import { unservedSectors } from './unserved-sectors.ts';
+import { probedMachines, type SharedMachine, type SoftwareMachine, storeKey } from './probes/machines.ts';
+import { hasFailedProbe, sharedSkips } from './probes/outages.ts';
+import { unservedSectors } from './probes/unserved-sectors.ts';
+import { keyOfStore, machineKey, skipsConcerning, UNKNOWN_STORE } from './skips/skipped-stores.ts';
 
 export interface DoubtSources extends Needs<'core' | 'clock' | 'values'> {
 	readonly members: Pick<MemberDirectory, 'list'>;

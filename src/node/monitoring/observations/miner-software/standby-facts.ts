@@ -14,10 +14,10 @@ import type { Health } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 import { type DoubtSources, Doubts, isDown } from './doubt.ts';
 import { findSoftware } from './find-software.ts';
-import { probedMachines } from './machines.ts';
-import { skipAlarm } from './skip-alarm.ts';
-import { SkipWatch } from './skip-watch.ts';
-import { skipsConcerning } from './skipped-stores.ts';
+import { probedMachines } from './probes/machines.ts';
+import { skipAlarm } from './skips/skip-alarm.ts';
+import { SkipWatch } from './skips/skip-watch.ts';
+import { skipsConcerning } from './skips/skipped-stores.ts';
 
 /** The core gets the facts with each head, so a few updates per epoch are enough. */
 const UPDATES_PER_EPOCH = 6;

@@ -13,9 +13,9 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { SetupPorts } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
-import { DeadlineWatch, type SoftwareSources } from './deadline-watch.ts';
+import { DeadlineWatch, type SoftwareSources } from './deadlines/deadline-watch.ts';
+import { SoftwareFunds } from './funds/software-funds.ts';
 import { RecoveryWatch } from './recovery-watch.ts';
-import { SoftwareFunds } from './software-funds.ts';
 
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(

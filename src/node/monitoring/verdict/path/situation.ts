@@ -9,9 +9,9 @@ import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { RescueMeansOf } from '../../observations/members/rescue-means.ts';
-import type { SoftwareMachine } from '../../observations/miner-software/machines.ts';
-import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
-import type { Pace } from '../../observations/miner-software/usual-time.ts';
+import type { Pace } from '../../observations/miner-software/deadlines/usual-time.ts';
+import type { SoftwareMachine } from '../../observations/miner-software/probes/machines.ts';
+import type { HasPassed } from '../../observations/miner-software/probes/probe-results.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 

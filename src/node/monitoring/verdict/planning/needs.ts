@@ -8,7 +8,7 @@
 import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
 import { standbySendEpoch } from '../../../../domain/standby.ts';
-import { LANDING_EPOCHS } from '../../observations/miner-software/expectation.ts';
+import { LANDING_EPOCHS } from '../../observations/miner-software/deadlines/expectation.ts';
 import { isSubmitting } from '../path/situation.ts';
 import type { Absence } from './absence.ts';
 import type { Forecast, Step } from './forecast.ts';

@@ -9,7 +9,7 @@ import { SOCKETS } from '../../../../../src/io/chain/lotus-chain.ts';
 import { loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { openHome } from '../../../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../../../src/node/base/membership/roster-file.ts';
-import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probe.ts';
+import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
 import { checkSoftware } from '../../../../../src/node/operations/doctor/software.ts';
 import { residentCliWith } from '../../../../support/cli.ts';
 import { startCurio } from '../../../../support/fakes/curio/cluster.ts';

@@ -1,0 +1,46 @@
+/**
+ * Finds the signs that the miner software is at work: its requests, and its proofs on chain.
+ *
+ * Invariant: a proof that a standby mesh may have sent is no sign of the software.
+ *
+ * Example: a deadline closes at epoch 1060, and the mesh stands by from 1040. A proof that is on chain at 1010 shows
+ * that the software works. From 1040 on, only a request shows that.
+ */
+import type { ChainView, ChallengeView } from '../../../../../core/api.ts';
+import type { CoreReader } from '../../../../../core/reader.ts';
+import { standbySendEpoch } from '../../../../../domain/standby.ts';
+import type { ProvingSoftware } from '../find-software.ts';
+import type { Interruption } from './interruptions.ts';
+import type { RequestLog } from './request-log.ts';
+
+/** A miner's state on chain, and the software that proves it. */
+export interface Watched extends ProvingSoftware {
+	readonly view: ChainView;
+	readonly interruption: Interruption | undefined;
+}
+
+/** The close of the latest deadline in the view that the software has requested or landed, or -Infinity. */
+export function lastActiveClose(
+	core: CoreReader,
+	requests: RequestLog,
+	{ challenges, mode, epoch }: ChainView,
+): number {
+	const standbyEpochs = mode?.mode === 'standby' ? mode.beforeCloseEpochs : 0;
+	const showsActivity = ({ challenge, posted }: ChallengeView): boolean => {
+		const turn = core.sendsFirst(challenge) ? 'first' : 'usual';
+		const hasLandedItself = (posted?.size ?? 0) > 0 && epoch < standbySendEpoch(challenge, standbyEpochs, turn);
+		return hasLandedItself || requests.of(challenge).length > 0;
+	};
+	return challenges.findLast(showsActivity)?.challenge.close ?? -Infinity;
+}
+
+/** The last epoch with an open request, or 0. For software that serves many miners, any miner's request counts. */
+export function lastBusyEpoch(requests: RequestLog, { view, program }: Watched): number {
+	const own = requests.list().filter(({ item }) => program.servesMany || item.miner === view.miner);
+	return Math.max(0, ...own.map(({ epoch }) => epoch));
+}
+
+/** The open deadline, if one of its partitions lacks a proof. */
+export function unprovenIn({ challenges }: ChainView): ChallengeView | undefined {
+	return challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
+}

@@ -1,0 +1,279 @@
+/**
+ * Follows the open deadline of each miner that is not active, through the steps of its miner software:
+ * request, proof, message in the mpool, proof on chain. `deadline-at-risk` uses the result to say which step is
+ * missing.
+ *
+ * Invariant: a missing request counts against the program only if it had no other prover since the challenge.
+ * Otherwise only the lateness of its proof can raise an alarm.
+ *
+ * Example: a deadline opens at epoch 1000, and the mesh answers Curio's only request at 1008. No message follows.
+ * From 1018, `explain` says that Curio has stopped and has not sent the proof, 42 epochs before the close.
+ */
+
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { ChainView, ChallengeView } from '../../../../../core/api.ts';
+import { sectorsToProve, type TipSet } from '../../../../../domain/chain.ts';
+import { expected } from '../../../../../domain/errors.ts';
+import type { ActorId, WorkId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import type { Chain } from '../../../../../ports/chain.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import { type ProgramSetup, setupsIn } from '../../../../programs/common/setup.ts';
+import { proofsInMpool } from '../../../../proving/modes/pending-posts.ts';
+import { ANSWERED } from '../../../../proving/requests/answered.ts';
+import type { History } from '../../history/history.ts';
+import type { MemberDirectory } from '../../members/members.ts';
+import type { Health } from '../../sectors/api.ts';
+import { findSoftware, type ProvingSoftware, startEpochsOf } from '../find-software.ts';
+import { unwatchedMachines } from '../probes/machine-workers.ts';
+import { probedMachines } from '../probes/machines.ts';
+import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
+import { type InterruptionSources, Interruptions } from './interruptions.ts';
+import { LateProofs } from './late-proofs.ts';
+import { diagnose, type Finding, type Unproven } from './progress.ts';
+import { RequestLog } from './request-log.ts';
+import { SilentSoftware } from './silent-software.ts';
+import { StandbyWatch } from './standby-watch.ts';
+
+/** A message that enters the mpool needs this long to show in the chain's state. */
+const SHOWING_EPOCHS = 3;
+
+export interface SoftwareSources extends InterruptionSources, Needs<'alarms' | 'roster'> {
+	readonly chain: Chain;
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly history: Pick<History, 'get' | 'add'>;
+	readonly health: Pick<Health, 'state' | 'summaries' | 'check'>;
+}
+
+/** Why an open deadline lacks a proof on chain, and when that becomes an alarm. */
+export interface Explanation {
+	readonly finding: Finding;
+	/** The alarm begins this many epochs before the close, or earlier if the finding says that the program has stopped. */
+	readonly atRiskEpochs: number;
+	/** True once `standby-sending` reports that the mesh proves in the program's place. */
+	readonly isKnownOutage: boolean;
+}
+
+/** What this node has seen of an open deadline. */
+interface OpenDeadline {
+	readonly close: number;
+	/** The proofs in the mpool, by partition. Each read of the mpool replaces it. */
+	pending: ReadonlyMap<number, NonNullable<Unproven['pending']>>;
+	/** The most partitions that we have seen proven on chain. A rise sets `sentEpoch`. */
+	posted: number;
+	/** The last epoch in which a proof left the mpool or landed. */
+	sentEpoch?: number;
+	/** The first epoch in which the mpool had all the missing proofs. */
+	allSentEpoch?: number;
+	/** The latest diagnosis. Each update replaces it while a partition lacks its proof. */
+	explanation?: Explanation;
+}
+
+export class DeadlineWatch {
+	readonly #sources: SoftwareSources;
+	readonly #requests: RequestLog;
+	/** By miner. An entry is replaced when a later deadline is open and lacks a proof. */
+	readonly #deadlines = new Map<ActorId, OpenDeadline>();
+	/**
+	 * The last epoch in which the miner's program could have used another prover than the mesh. It starts at the epoch in
+	 * which we first watch the miner, because we know nothing about the time before.
+	 */
+	readonly #bypassEpochs = new Map<ActorId, number>();
+	/** The last epoch in which every node with an adapter for the miner was down. */
+	readonly #adapterDownEpochs = new Map<ActorId, number>();
+	/** The first epoch of this run, or -1 until it is known. We have not seen the requests that failed before it. */
+	#firstEpoch = -1;
+	readonly #interruptions: Interruptions;
+	readonly #late: LateProofs;
+	readonly #silent: SilentSoftware;
+	readonly #standby: StandbyWatch;
+	/** The height of the head at the last successful read of the mpool. */
+	#mpoolEpoch: number | undefined;
+
+	constructor(sources: SoftwareSources) {
+		this.#sources = sources;
+		this.#requests = new RequestLog(sources.core, sources.history);
+		this.#interruptions = new Interruptions(sources);
+		this.#late = new LateProofs(sources);
+		this.#silent = new SilentSoftware(sources, this.#requests);
+		this.#standby = new StandbyWatch(sources);
+	}
+
+	/** Why a partition lacks a proof on chain. Undefined in active mode. */
+	explain(work: WorkId): Explanation | undefined {
+		const { miner, close } = this.#sources.core.partition(work)?.item ?? {};
+		const seen = miner === undefined ? undefined : this.#deadlines.get(miner);
+		return seen?.close === close ? seen?.explanation : undefined;
+	}
+
+	/** Call this at every head. It reads once per epoch. A failed read keeps the last one. */
+	async readMpool(views: readonly ChainView[], head: TipSet): Promise<void> {
+		const { chain } = this.#sources;
+		const open = views.flatMap((view) => unprovenIn(view)?.challenge ?? []);
+		if (open.length === 0 || head.height === this.#mpoolEpoch) return;
+		const read = async (): Promise<void> => {
+			const messages = await chain.pending(open.map(({ miner }) => minerAddress(miner)));
+			for (const challenge of open) {
+				const proofs = await proofsInMpool(chain, messages, challenge, head);
+				const seen = this.#deadlineOf(challenge);
+				if (seen.pending.keys().some((partition) => !proofs.has(partition))) seen.sentEpoch = head.height;
+				const epochOf = (partition: number): number => seen.pending.get(partition)?.epoch ?? head.height;
+				seen.pending = new Map([...proofs].map(([at, message]) => [at, { message, epoch: epochOf(at) }]));
+			}
+			this.#mpoolEpoch = head.height;
+		};
+		await read().catch(expected);
+	}
+
+	/** `views` are those of the miners that are not active. `notActive` also has the miners that lack a view for now. */
+	update(views: readonly ChainView[], notActive: readonly ActorId[]): void {
+		const { core, members, values } = this.#sources;
+		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
+		const all = notActive.length > 0 ? members.list() : [];
+		const waiting = this.#requests.list().flatMap(({ item, state }) => (state === 'open' ? item.miner : []));
+		this.#interruptions.update(notActive, all, new Set(waiting));
+		this.#late.update(core.epoch());
+		const watched = new Map(
+			views.map((view) => {
+				const software = findSoftware(all, setupsIn(values), view.miner);
+				this.#interruptions.noteSession(view.miner, software.setup.session);
+				const interruption = this.#interruptions.last(view.miner);
+				return [view.miner, { view, interruption, ...software }];
+			}),
+		);
+		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {
+			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
+		}
+		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
+		this.#standby.update([...watched.values()], notActive);
+		const silent = [...watched.values()].filter((one) => this.#check(one));
+		this.#silent.update(watched, silent, notActive);
+	}
+
+	/**
+	 * Updates the explanation of the open deadline. Returns true if the program is overdue and has made no step for it.
+	 */
+	#check(watched: Watched): boolean {
+		const { view, program, setup, offers } = watched;
+		const { miner, epoch, baseFee } = view;
+		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
+		const areAdaptersDown = offers.length > 0 && offers.every(({ member }) => member.state !== 'up');
+		if (areAdaptersDown) this.#adapterDownEpochs.set(miner, epoch);
+		const open = unprovenIn(view);
+		if (open === undefined) return false;
+		const { challenge, due, posted } = open;
+		const seen = this.#deadlineOf(challenge);
+		const postedCount = posted?.size ?? 0;
+		if (postedCount > seen.posted) {
+			seen.posted = postedCount;
+			seen.sentEpoch = epoch;
+		}
+		const sectors = this.#sources.health.state(miner)?.deadlines[challenge.deadline]?.partitions;
+		const unproven = due
+			.filter(({ partition }) => !posted?.has(partition))
+			.map((one) => ({
+				...one,
+				request: this.#requests.find(challenge, one, sectors?.[one.partition]?.live),
+				pending: seen.pending.get(one.partition),
+			}));
+		const steps = [
+			...this.#requests.of(challenge).map((request) => request.epoch),
+			...unproven.flatMap(({ request, pending }) => pending?.epoch ?? request?.epoch ?? []),
+			...(seen.sentEpoch === undefined ? [] : [seen.sentEpoch]),
+		];
+		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
+		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const mayBypass = offers.length === 0 || (program.choosesWorker && hadOtherProver);
+		if (unproven.every(({ pending }) => pending !== undefined)) seen.allSentEpoch ??= epoch;
+		const { lateEpoch, returnEpoch, isCatchingUp } = this.#late.check(watched, open);
+		const lateEpochs = challenge.close - allowForLanding(lateEpoch, seen);
+		const isLate = challenge.close - epoch <= lateEpochs;
+		const busyEpoch = lastBusyEpoch(this.#requests, watched);
+		const unreadable = this.#unreadableSectors(challenge, setup);
+		const mayHaveLostCall = this.#mayHaveLostCall(watched, challenge);
+		const finding = diagnose({
+			program,
+			challenge,
+			epoch,
+			baseFee,
+			unproven,
+			isPartlyLanded: unproven.length < due.length,
+			unreadable,
+			stepEpoch,
+			busyEpoch,
+			returnEpoch,
+			isCatchingUp,
+			mayBypass,
+			mayHaveLostCall,
+			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
+			epochMs: this.#sources.core.longEpochMs(),
+			unwatched: this.#unwatchedMachines(watched),
+		});
+		// A program that has made no step at all will not make one for its next deadline either. `requests-missing` reports
+		// that and outlasts the deadline, so the finding does not also raise an early `deadline-at-risk`.
+		const hasMadeNoStep = !mayHaveLostCall && stepEpoch === undefined;
+		const hasBeenActive = (): boolean => lastActiveClose(this.#sources.core, this.#requests, view) >= challenge.close;
+		const isSilent = finding.isStopped && hasMadeNoStep && !hasBeenActive();
+		seen.explanation = {
+			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
+			// A full node that lags hides proofs that have landed. So an alarm that is earlier than the default applies only
+			// once our own full node's head has reached that time.
+			atRiskEpochs: isLate ? lateEpochs : Math.min(lateEpochs, limits.atRiskEpochs),
+			isKnownOutage: this.#standby.hasOutage(miner),
+		};
+		return isSilent;
+	}
+
+	/**
+	 * Curio gives a partition up when its calls fail. If the adapter was down at that time, the lack of a request says
+	 * nothing about Curio, which will ask for its next deadline as usual. A program that was silent before stays so.
+	 */
+	#mayHaveLostCall(watched: Watched, { miner, challenge }: ChallengeView['challenge']): boolean {
+		if (!watched.program.givesUpOn.includes('call') || this.#silent.has(miner)) return false;
+		const unseenUntil = Math.max(this.#firstEpoch, this.#adapterDownEpochs.get(miner) ?? -1);
+		return unseenUntil >= challenge + startEpochsOf(watched);
+	}
+
+	/**
+	 * The due sectors that lack a usable copy or an entry in the program's index. One sector may lack both, so this takes
+	 * the larger count, and not the sum.
+	 */
+	#unreadableSectors({ miner, deadline }: ChallengeView['challenge'], { unindexed }: ProgramSetup): number {
+		const { health } = this.#sources;
+		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
+		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
+		const due = partitions.map(sectorsToProve);
+		return Math.max(
+			atRisk,
+			due.reduce((sum, sectors) => sum + sectors.intersect(unindexed).size, 0),
+		);
+	}
+
+	#unwatchedMachines(watched: Watched): string[] {
+		const { values, members, health } = this.#sources;
+		const { miner } = watched.view;
+		const summary = health.summaries().find(({ minerId }) => minerId === miner);
+		return unwatchedMachines(watched, probedMachines(values, members.list(), miner), summary);
+	}
+
+	#deadlineOf({ miner, close }: ChallengeView['challenge']): OpenDeadline {
+		const known = this.#deadlines.get(miner);
+		const seen = known?.close === close ? known : { close, pending: new Map(), posted: 0 };
+		this.#deadlines.set(miner, seen);
+		return seen;
+	}
+}
+
+/** Proofs that were sent just in time are not late while they are on their way. */
+function allowForLanding(lateEpoch: number, { allSentEpoch = Infinity }: OpenDeadline): number {
+	return allSentEpoch <= lateEpoch ? Math.max(lateEpoch, allSentEpoch + SHOWING_EPOCHS) : lateEpoch;
+}
+
+/**
+ * lotus-miner picks one of its workers at random, and uses its own prover if none is connected. So it must use the
+ * mesh only while an adapter is connected and it is known to have no other worker.
+ */
+function hasOtherProver({ offers, setup }: ProvingSoftware): boolean {
+	const isConnected = offers.some(({ member, connecting }) => member.state === 'up' && !connecting);
+	return !isConnected || setup.window.otherWorkers !== 0;
+}

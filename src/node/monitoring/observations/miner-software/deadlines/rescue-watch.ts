@@ -1,0 +1,125 @@
+/**
+ * Tells the operator that a rescue has worked. The page about the miner software cannot, because it stays open.
+ *
+ * Invariant: the warning begins when a whole deadline is on chain, and lasts until the miner's mode is set again. So one
+ * rescue sends one message, and `status` keeps showing the way back.
+ *
+ * Example: the operator rescues f01000 from shadow mode during deadline 7. Both partitions land, and the warning names
+ * that deadline. Deadline 8 adds nothing. `mode f01000 standby` ends it.
+ */
+import { z } from 'zod';
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { Facts } from '../../../../../domain/alarms.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { type EarlierSetting, wayBack } from '../../../../../domain/rescue.ts';
+import { minerIds } from '../../../../../domain/roster.ts';
+import { countOf } from '../../../../../text/format.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import type { MemberDirectory } from '../../members/members.ts';
+import { rescueMeansIn } from '../../members/rescue-means.ts';
+import { MinerNotes } from '../miner-notes.ts';
+import { skipsConcerning } from '../skips/skipped-stores.ts';
+
+const Landing = z.object({
+	deadline: z.int(),
+	skipped: z.int(),
+	/** The close of the first deadline that landed among the rescued miners. It makes their warnings one message. */
+	firstClose: z.int(),
+});
+type Landing = z.infer<typeof Landing>;
+
+export type RescueSources = Needs<'core' | 'values' | 'roster'> & { readonly members: Pick<MemberDirectory, 'list'> };
+
+export class RescueWatch {
+	readonly #node: RescueSources;
+	readonly #landings: MinerNotes<Landing>;
+	/** The rescued miners. `sinceEpoch` keeps the proofs of an earlier rescue from counting for this one. */
+	readonly #rescued = new Map<ActorId, EarlierSetting & { readonly sinceEpoch: number }>();
+
+	constructor(node: RescueSources) {
+		this.#node = node;
+		this.#landings = new MinerNotes(node, 'rescue-landing', Landing);
+	}
+
+	/** Returns the `standby-sending` alarms of the rescues, by subject. */
+	update(): (readonly [string, Facts<'standby-sending'>])[] {
+		this.#followModes();
+		for (const [miner, { sinceEpoch }] of this.#rescued) {
+			if (!this.#landings.list().has(miner)) this.#landings.set(miner, this.#firstLanding(miner, sinceEpoch));
+		}
+		const landings = [...this.#landings.list()].filter(([miner]) => this.#rescued.has(miner));
+		if (landings.length === 0) return [];
+		const { roster, values, members } = this.#node;
+		const rescued = minerIds(roster()).flatMap((miner) => {
+			const setting = this.#rescued.get(miner);
+			return setting ? { ...setting, hasSkipped: skipsConcerning(values, members, miner).length > 0 } : [];
+		});
+		const command = this.#needsSudo() ? 'sudo poster-node' : 'poster-node';
+		const { advice } = wayBack(rescued, (args) => `${command} ${args}`);
+		return landings.map(([miner, landing]) => [
+			`${minerAddress(miner)} (rescue)`,
+			landingFacts(miner, landing, advice),
+		]);
+	}
+
+	/** The commands run beside an operator key, or else with a spare key on a chain node. */
+	#needsSudo(): boolean {
+		const { core, values } = this.#node;
+		const meansOf = rescueMeansIn(values);
+		const running = core.members().flatMap(({ id, isUp }) => (isUp ? (meansOf(id) ?? []) : []));
+		const operators = running.filter(({ hasOperatorKey }) => hasOperatorKey);
+		return (operators.length > 0 ? operators : running).some(({ needsSudo }) => needsSudo);
+	}
+
+	/** A miner whose mode is unknown for now stays as it was. */
+	#followModes(): void {
+		const { core, roster } = this.#node;
+		const listed = new Set(minerIds(roster()));
+		for (const miner of listed.union(this.#rescued)) {
+			const setting = listed.has(miner) ? core.chainView(miner)?.mode : null;
+			if (setting === undefined || setting?.mode === 'unknown') continue;
+			if (setting?.rescuedFrom === undefined) {
+				this.#rescued.delete(miner);
+				this.#landings.set(miner, null);
+				continue;
+			}
+			const { rescuedFrom: mode, ownSender } = setting;
+			const sinceEpoch = this.#rescued.get(miner)?.sinceEpoch ?? core.epoch();
+			this.#rescued.set(miner, { miner: minerAddress(miner), mode, ownSender, sinceEpoch });
+		}
+	}
+
+	#firstLanding(miner: ActorId, sinceEpoch: number): Landing | null {
+		const { core } = this.#node;
+		const partitions = core
+			.partitions()
+			.filter(({ item }) => item.kind === 'post' && item.miner === miner && item.close > sinceEpoch)
+			.map((partition) => ({ item: partition.item, ...core.outcomeOf(partition) }))
+			.filter(({ rejected }) => !rejected);
+		for (const [close, all] of Map.groupBy(partitions, ({ item }) => item.close)) {
+			const ours = all.find(({ message }) => message !== null);
+			if (ours === undefined || !all.every(({ posted }) => posted)) continue;
+			const skipped = all.reduce((sum, { message }) => sum + (message?.skipped ?? 0), 0);
+			const [other] = this.#landings.list().values();
+			return { deadline: ours.item.deadline, skipped, firstClose: other?.firstClose ?? close };
+		}
+		return null;
+	}
+}
+
+function landingFacts(
+	id: ActorId,
+	{ deadline, skipped, firstClose }: Landing,
+	advice: string,
+): Facts<'standby-sending'> {
+	const miner = minerAddress(id);
+	const skips = skipped > 0 ? `, with ${countOf(skipped, 'sector')} skipped` : '';
+	return {
+		miner,
+		component: 'rescue',
+		outage: firstClose,
+		title: 'The mesh has landed its proofs, and goes on sending',
+		reason: `Every proof for deadline ${deadline} of ${miner} is on chain${skips}.`,
+		advice,
+	};
+}

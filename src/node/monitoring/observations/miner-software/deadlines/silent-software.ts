@@ -1,0 +1,152 @@
+/**
+ * Raises `requests-missing` for miner software that must use the mesh and requests no proofs, or whose WindowPoSt is
+ * switched off.
+ *
+ * Invariant: a silence ends only when the software requests or lands a proof, or the miner no longer depends on it. A
+ * missed deadline or a restart of this node repairs nothing, so neither ends it.
+ *
+ * Example: one Curio proves f01000 and f01001, and requests nothing for deadline 7 of f01000. Both miners get the
+ * alarm. A later request for f01001 clears only that miner's, because Curio may have dropped f01000 from its config.
+ */
+import { z } from 'zod';
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { ChallengeView } from '../../../../../core/api.ts';
+import type { Facts } from '../../../../../domain/alarms.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { PROGRAM_KINDS as KINDS } from '../../../../../domain/program-kinds.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import { PROGRAMS } from '../../../../programs/index.ts';
+import { provingOff } from '../find-software.ts';
+import { MinerNotes } from '../miner-notes.ts';
+import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
+import { STALL_EPOCHS } from './progress.ts';
+import type { RequestLog } from './request-log.ts';
+
+const SilentProgram = z.object({
+	/** The miner software. Stored notes have this key. */
+	caller: z.enum(KINDS),
+	/** The first deadline that was not requested. It may be that of another miner of the same program. */
+	miner: z.string(),
+	deadline: z.int(),
+	close: z.int(),
+	/** The mesh sends the missing proofs, so the alarm is only a warning. It follows the miner's mode. */
+	isStandby: z.boolean(),
+});
+type SilentProgram = z.infer<typeof SilentProgram>;
+
+type ByMiner<T> = ReadonlyMap<ActorId, T>;
+
+export class SilentSoftware {
+	readonly #node: Needs<'core' | 'alarms'>;
+	readonly #requests: RequestLog;
+	/** One entry for each miner whose software is silent. `#begin` adds them, and `#endResolved` removes them. */
+	readonly #silences: MinerNotes<SilentProgram>;
+
+	constructor(node: Needs<'core' | 'values' | 'alarms'>, requests: RequestLog) {
+		this.#node = node;
+		this.#requests = requests;
+		this.#silences = new MinerNotes(node, 'silent-caller', SilentProgram);
+	}
+
+	has(miner: ActorId): boolean {
+		return this.#silences.list().has(miner);
+	}
+
+	/**
+	 * `silent` are the watched miners whose open deadline is overdue without any request. `notActive` also has the miners
+	 * whose chain state is unknown for now, and those keep their alarm.
+	 */
+	update(watched: ByMiner<Watched>, silent: readonly Watched[], notActive: readonly ActorId[]): void {
+		if (silent.length + this.#silences.list().size > 0) {
+			const activeCloses = new Map(
+				watched.values().map(({ view }) => [view.miner, lastActiveClose(this.#node.core, this.#requests, view)]),
+			);
+			this.#endResolved(watched, activeCloses, notActive);
+			for (const one of silent) this.#begin(one, watched, activeCloses);
+		}
+		const missing = [...this.#silences.list()].map(([miner, silence]) => {
+			const view = watched.get(miner)?.view;
+			return [minerAddress(miner), silenceFacts(miner, silence, view && unprovenIn(view))] as const;
+		});
+		// A switched-off WindowPoSt names the cause of a silence, so its alarm replaces the other.
+		this.#node.alarms.replace('requests-missing', new Map([...missing, ...watched.values().flatMap(switchedOffAlarm)]));
+	}
+
+	#endResolved(watched: ByMiner<Watched>, activeCloses: ByMiner<number>, notActive: readonly ActorId[]): void {
+		for (const [miner, silence] of this.#silences.list()) {
+			const own = watched.get(miner);
+			if (own === undefined) {
+				if (!notActive.includes(miner)) this.#silences.set(miner, null);
+				continue;
+			}
+			// If we only inferred this silence from another miner's, activity for any miner of the software ends it.
+			const isInferred = silence.miner !== minerAddress(miner);
+			const hasEnded = isActiveSince(silence.close, isInferred ? withSameSoftware(own, watched) : [own], activeCloses);
+			this.#silences.set(miner, hasEnded ? null : { ...silence, isStandby: own.view.mode?.mode === 'standby' });
+		}
+	}
+
+	/** Software that requests nothing for any miner has stopped for all, also for those whose deadline comes later. */
+	#begin(own: Watched, watched: ByMiner<Watched>, activeCloses: ByMiner<number>): void {
+		const { miner: id, deadline, close } = (unprovenIn(own.view) as ChallengeView).challenge;
+		const miner = minerAddress(id);
+		const kind = own.offers[0]?.caller;
+		if (kind === undefined) return;
+		const all = withSameSoftware(own, watched);
+		const isIdle = own.view.epoch - lastBusyEpoch(this.#requests, own) >= STALL_EPOCHS;
+		const known = this.#silences.list();
+		const hasStoppedForAll = isIdle && !isActiveSince(close, all, activeCloses);
+		for (const { view } of hasStoppedForAll ? all : [own]) {
+			// An entry keeps its first deadline. Only a miner's own silence replaces one that was inferred.
+			const isRecorded = view === own.view ? known.get(id)?.miner === miner : known.has(view.miner);
+			if (isRecorded) continue;
+			this.#silences.set(view.miner, {
+				caller: kind,
+				miner,
+				deadline,
+				close,
+				isStandby: view.mode?.mode === 'standby',
+			});
+		}
+	}
+}
+
+/** The miner and those that the same process serves. */
+function withSameSoftware(own: Watched, watched: ByMiner<Watched>): readonly Watched[] {
+	const [first] = own.offers;
+	const isShared = ({ program, offers: [offer] }: Watched): boolean => {
+		if (offer === undefined || !program.servesMany) return false;
+		return offer.member === first?.member && offer.name === first.name;
+	};
+	return [...watched.values()].filter((one) => one === own || isShared(one));
+}
+
+/** True if the software has worked for one of these miners on a deadline that closes at `close` or later. */
+function isActiveSince(close: number, miners: readonly Watched[], activeCloses: ByMiner<number>): boolean {
+	return miners.some(({ view }) => (activeCloses.get(view.miner) ?? -Infinity) >= close);
+}
+
+function switchedOffAlarm(watched: Watched): (readonly [string, Facts<'requests-missing'>])[] {
+	const { view, program } = watched;
+	const off = provingOff(watched);
+	if (off === undefined) return [];
+	const miner = minerAddress(view.miner);
+	const title = `WindowPoSt is switched off in ${program.name}`;
+	return [[miner, { ...off, miner, title, ...(view.mode?.mode === 'standby' && { severity: 'warning' }) }]];
+}
+
+/** `open` is the miner's open deadline, if it lacks a proof. */
+function silenceFacts(id: ActorId, silence: SilentProgram, open: ChallengeView | undefined): Facts<'requests-missing'> {
+	const miner = minerAddress(id);
+	const { name, noRequestAdvice, requestAgain } = PROGRAMS[silence.caller];
+	const partitions = open?.due.flatMap(({ partition }) => (open.posted?.has(partition) ? [] : partition)) ?? [];
+	const waiting = open ? ` Deadline ${open.challenge.deadline} of ${miner} is open and lacks its proof.` : '';
+	return {
+		miner,
+		...(open && { deadline: open.challenge.deadline, close: open.challenge.close }),
+		...(silence.isStandby && { severity: 'warning' }),
+		title: `${name} does not request its proofs`,
+		reason: `${name} has requested no proof for deadline ${silence.deadline} of ${silence.miner}, and none for ${miner} since.${waiting}`,
+		advice: [noRequestAdvice(miner), open && requestAgain?.(open.challenge, partitions)].filter(Boolean).join(' '),
+	};
+}

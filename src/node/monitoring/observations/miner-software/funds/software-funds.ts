@@ -1,0 +1,134 @@
+/**
+ * Raises `sender-refused` if the miner software could not pay for a proof now, so that the operator can act before
+ * the next deadline. Each program's rules for paying are in programs/.
+ *
+ * Invariant: a failed read of the chain neither raises nor clears the alarm.
+ *
+ * Example: Curio reserves 5 FIL for each proof, and the address that it picks has 2. The check at epoch 1000 raises
+ * the alarm. The operator adds funds at 1001, and the next check, at 1004, clears it.
+ *
+ * A program that gives up on a message does not send it once it has the funds. So if the fault has met an open
+ * deadline, the alarm lasts until that deadline's proofs have landed. A second one follows if they are overdue.
+ */
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { ChainView } from '../../../../../core/api.ts';
+import type { Facts } from '../../../../../domain/alarms.ts';
+import type { TipSetKey } from '../../../../../domain/chain.ts';
+import { expected, isPosterError } from '../../../../../domain/errors.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import type { Challenge } from '../../../../../domain/work.ts';
+import type { Program } from '../../../../programs/common/program.ts';
+import { setupsIn } from '../../../../programs/common/setup.ts';
+import { unprovenIn } from '../deadlines/activity.ts';
+import type { SoftwareSources } from '../deadlines/deadline-watch.ts';
+import { usualMargin } from '../deadlines/usual-time.ts';
+import { findSoftware } from '../find-software.ts';
+import { AccountReader } from './accounts.ts';
+
+/** The epochs between two checks of a miner. */
+const CHECK_EPOCHS = 4;
+
+export class SoftwareFunds {
+	readonly #sources: SoftwareSources;
+	readonly #accounts: AccountReader;
+	/** Each miner's last completed check, until it is no longer watched. `facts` is null if the software can pay. */
+	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
+	/** The last epoch in which a check found that the miner's software could not pay. */
+	readonly #unpaidEpochs = new Map<ActorId, number>();
+
+	constructor(sources: SoftwareSources) {
+		this.#sources = sources;
+		this.#accounts = new AccountReader(sources.chain, sources.values);
+	}
+
+	/** Call this at every head. A failed read keeps the last result. */
+	async update(views: readonly ChainView[], at: TipSetKey): Promise<void> {
+		for (const miner of this.#checked.keys())
+			if (!views.some((view) => view.miner === miner)) this.#checked.delete(miner);
+		// All miners are checked in the same epochs, so that one rise of the base fee raises their alarms together.
+		const turnOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
+		const due = views.filter(({ miner, epoch }) => turnOf(epoch) !== turnOf(this.#checked.get(miner)?.epoch ?? -1));
+		for (const view of due) {
+			const facts = await this.#check(view, at).catch(expected);
+			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
+		}
+		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
+		// A low limit, low funds and unsent proofs need different repairs, so one that follows another is a new incident.
+		const subjectOf = ({ miner, code, deadline }: Facts<'sender-refused'>): string => {
+			if (deadline !== undefined) return `${miner} deadline ${deadline}`;
+			return code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
+		};
+		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
+	}
+
+	/** Null if the software can pay. Undefined until the miner's state is known. */
+	async #check(view: ChainView, at: TipSetKey): Promise<Facts<'sender-refused'> | null | undefined> {
+		const { health, members, values } = this.#sources;
+		const state = health.state(view.miner);
+		if (state === undefined) return undefined;
+		const { program, setup } = findSoftware(members.list(), setupsIn(values), view.miner);
+		const [accounts, reserved, senders] = await Promise.all([
+			this.#accounts.read(view, state.info, at),
+			this.#accounts.ids(setup.reserved, at),
+			setup.senders && this.#accounts.ids(setup.senders, at),
+		]);
+		const livePartitions = state.deadlines.map(
+			({ partitions }) => partitions.filter(({ live }) => live.size > 0).length,
+		);
+		const fault = program.paymentFault({
+			...accounts,
+			setup: { ...setup, reserved, ...(senders && { senders }) },
+			prices: view,
+			partitions: Math.max(1, ...livePartitions),
+		});
+		if (fault === null) return this.#afterRepair(view, program);
+		// With a low fee limit the message is sent, and waits in the mpool.
+		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
+		if (failsToSend) this.#unpaidEpochs.set(view.miner, view.epoch);
+		const resend = failsToSend ? unsentIn(view, program)?.advice : undefined;
+		const advice = resend === undefined ? fault.advice : `${fault.advice} ${resend}`;
+		return { ...fault, advice, component: 'caller-sender', miner: minerAddress(view.miner) };
+	}
+
+	#afterRepair(view: ChainView, program: Program): Facts<'sender-refused'> | null {
+		const unsent = unsentIn(view, program);
+		const unpaidEpoch = this.#unpaidEpochs.get(view.miner) ?? -Infinity;
+		const last = this.#checked.get(view.miner);
+		if (unsent === undefined || !last?.facts || unpaidEpoch < unsent.challenge.open) return null;
+		const { sender, miner } = last.facts;
+		const { deadline } = unsent.challenge;
+		const advice = `Check that ${program.name} has finished the proofs. ${unsent.advice}`;
+		// The operator may have done both steps at once. The proofs then land before the next check.
+		if (last.epoch === unpaidEpoch || this.#mayStillProve(view, unsent.challenge)) {
+			const reason = `${program.name} can pay again. This alarm ends when the proofs of deadline ${deadline} have landed.`;
+			return { ...last.facts, reason, advice };
+		}
+		return {
+			component: 'caller-sender',
+			miner,
+			sender,
+			deadline,
+			title: `${program.name} can pay again, but has not sent its proofs`,
+			reason: `${program.name} could not pay while deadline ${deadline} was open, and does not repeat a message that has failed.`,
+			advice,
+		};
+	}
+
+	/** True until the time at which such a deadline usually lands. A proof that is not finished has not failed to send. */
+	#mayStillProve({ miner, epoch }: ChainView, { deadline, close }: Challenge): boolean {
+		const { health, history } = this.#sources;
+		const summary = health.summaries().find(({ minerId }) => minerId === miner);
+		const open = summary?.deadlines[deadline];
+		const margin = summary && open && usualMargin(history, summary, open);
+		return margin !== undefined && close - epoch > Math.max(margin - CHECK_EPOCHS, limits.atRiskEpochs);
+	}
+}
+
+/** The open deadline, if it lacks proofs that the program would not send again by itself. */
+function unsentIn(view: ChainView, { sendAgain }: Program): { challenge: Challenge; advice: string } | undefined {
+	const open = unprovenIn(view);
+	if (open === undefined || sendAgain === undefined) return undefined;
+	const partitions = open.due.flatMap(({ partition }) => (open.posted?.has(partition) ? [] : partition));
+	return { challenge: open.challenge, advice: sendAgain(open.challenge, partitions) };
+}

@@ -1,0 +1,166 @@
+/**
+ * Probes the workers of the miner software (programs/common/workers.ts), so that they count as its machines.
+ *
+ * Invariant: a worker counts as down only for a node that has once seen it answer. The operator has not chosen these
+ * addresses, and they may lie in a network that the node cannot reach.
+ *
+ * Example: the list has store-1 and gpu-1, and a firewall hides gpu-1. The death of store-1 raises an alarm. gpu-1 never
+ * becomes one of the node's machines, so `status` says that it is not watched.
+ */
+
+import { isLoopback } from '../../../../../compat/listen.ts';
+import { expected, isPosterError } from '../../../../../domain/errors.ts';
+import type { Http } from '../../../../../ports/http.ts';
+import { listText } from '../../../../../text/lists.ts';
+import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import type { Problem } from '../../../../programs/common/probe-api.ts';
+import type { Program } from '../../../../programs/common/program.ts';
+import type { ProgramSetup } from '../../../../programs/common/setup.ts';
+import {
+	type ProofKind,
+	READ_WORKERS,
+	REPLACED_WORKER_ADVICE,
+	storeKey,
+	type Worker,
+	type WorkerList,
+	workerListOf,
+} from '../../../../programs/common/workers.ts';
+import { PROGRAMS } from '../../../../programs/index.ts';
+import { splitAddress } from '../../members/machines.ts';
+import type { MinerSummary } from '../../sectors/api.ts';
+import type { ProvingSoftware } from '../find-software.ts';
+import type { SoftwareMachine } from './machines.ts';
+import { targetsOf } from './probe.ts';
+
+/** What the mesh knows of the miner's sectors. */
+export type Sectors = Pick<MinerSummary, 'paths' | 'atRisk'> | undefined;
+
+export interface ProbedWorker extends Worker {
+	/** Absent if it runs. */
+	readonly problem?: Problem;
+}
+
+export interface ProbedWorkers {
+	/** The stores of the program's own process. Undefined without a list of workers. */
+	readonly localStores: string[] | undefined;
+	readonly workers: readonly ProbedWorker[];
+}
+
+/** The workers whose death could cost something. One that has only empty stores, and makes no proofs, is left out. */
+function neededWorkers(list: WorkerList | undefined, sectors: Sectors): Worker[] {
+	const counts = sectorsByStore(sectors);
+	return (list?.workers ?? []).flatMap((worker) => {
+		// No storage node lists a store that the mesh reads through the program. Once the program has forgotten its
+		// worker, such a store matters only if the mesh misses sectors.
+		const mayHaveSectors = !worker.isDetached || (sectors?.atRisk ?? 0) > 0;
+		const stores = worker.stores.filter((key) => (counts.has(key) ? counts.get(key) !== 0 : mayHaveSectors));
+		return stores.length > 0 || worker.proofs?.length ? { ...worker, stores } : [];
+	});
+}
+
+/** By `storeKey`. Several storage nodes may list the same store. */
+export function sectorsByStore(summary: Sectors): ReadonlyMap<string, number> {
+	const counts = new Map<string, number>();
+	for (const { id, sectors } of summary?.paths ?? []) {
+		if (id !== null) counts.set(storeKey(id), Math.max(sectors, counts.get(storeKey(id)) ?? 0));
+	}
+	return counts;
+}
+
+/** The workers that this node probes for one of its written records. */
+export function workersOf(
+	record: MinerSoftware,
+	{ values, machine }: Needs<'values' | 'machine'>,
+	summaries: readonly MinerSummary[],
+): ProbedWorkers {
+	// A program with workers proves one miner.
+	const [miner] = PROGRAMS[record.program].workers === undefined ? [] : (record.miners ?? []);
+	const list = miner === undefined ? undefined : workerListOf(values, miner);
+	const [api] = targetsOf(record).machines;
+	if (list?.program !== record.program || api === undefined) return { localStores: undefined, workers: [] };
+	// A loopback address means the program's own machine, so only a node on that machine can use it.
+	const { host } = splitAddress(api.label);
+	const isBesideProgram = isLoopback(host) || machine.addresses().includes(host);
+	const sectors = summaries.find(({ minerId }) => minerId === miner);
+	const workers = neededWorkers(list, sectors).filter(
+		({ address }) => isBesideProgram || !isLoopback(splitAddress(address).host),
+	);
+	return { localStores: list.localStores, workers };
+}
+
+export function probeWorkers(
+	{ workers: support }: Program,
+	workers: readonly Worker[],
+	http: Pick<Http, 'post'>,
+	signal: AbortSignal,
+): Promise<ProbedWorker[]> {
+	if (support === undefined) return Promise.resolve([]);
+	const ask = async (worker: Worker): Promise<ProbedWorker> => {
+		const error = await support.probe(worker.address, http, signal).catch(expected);
+		if (!isPosterError(error)) return worker;
+		const problem = {
+			title: `A ${support.name} does not answer`,
+			reason: `The probe of the ${support.name} on ${worker.address} failed: ${error.message}.`,
+			advice: `Start the ${support.name} on ${worker.address}. If it is running, check its log and the network. ${REPLACED_WORKER_ADVICE}`,
+		};
+		return { ...worker, problem };
+	};
+	return Promise.all(workers.map(ask));
+}
+
+/**
+ * Completes a setup that no admin token has filled in, with what the probes of the workers show. A hidden worker may
+ * replace the others, so nothing follows from their probes then.
+ */
+export function withProbedWorkers(
+	setup: ProgramSetup,
+	machines: readonly Pick<SoftwareMachine, 'address' | 'isUp'>[],
+	sectors: Sectors,
+): ProgramSetup {
+	const list = setup.workers;
+	if (list === undefined || setup.window.otherWorkers >= 0) return setup;
+	const counts = sectorsByStore(sectors);
+	const isRemote = (key: string): boolean => !list.localStores.includes(key) && Boolean(counts.get(key));
+	const hasRemoteSectors = list.workers.some(({ stores }) => stores.some(isRemote));
+	const fallback = (kind: ProofKind): ProgramSetup['window'] => {
+		const hasBuiltin = hasRemoteSectors ? false : setup[kind].hasBuiltin;
+		const workerHosts = list.workers.flatMap(({ address, proofs }) => (proofs?.includes(kind) ? address : []));
+		const probesOf = (address: string): typeof machines => machines.filter((one) => one.address === address);
+		const areAllWatched = !list.hiddenProofs?.includes(kind) && workerHosts.every((one) => probesOf(one).length > 0);
+		if (workerHosts.length === 0 || !areAllWatched) return { ...setup[kind], hasBuiltin };
+		const running = workerHosts.filter((address) => probesOf(address).some(({ isUp }) => isUp));
+		return { hasBuiltin, otherWorkers: running.length, workerHosts };
+	};
+	return { ...setup, hasRemoteSectors, window: fallback('window'), winning: fallback('winning') };
+}
+
+/** One sentence for each kind of machine whose failure would raise no alarm. */
+export function unwatchedMachines(
+	{ program, setup }: Pick<ProvingSoftware, 'program' | 'setup'>,
+	machines: readonly SoftwareMachine[],
+	sectors: Sectors,
+): string[] {
+	const paths = sectors?.paths.filter((path) => path.sectors > 0) ?? [];
+	const hasSectorsElsewhere = machines.some(({ namedBy }) => paths.some(({ node }) => node !== namedBy.name));
+	const sentences = program.unwatchedWorkers?.(withProbedWorkers(setup, machines, sectors), hasSectorsElsewhere) ?? [];
+	if (machines.length === 0 || (program.readStores ?? setup.workers) === undefined) return sentences;
+	const unreached = neededWorkers(setup.workers, sectors)
+		.map(({ address }) => address)
+		.filter((address) => !machines.some((one) => one.address === address));
+	if (unreached.length > 0) {
+		const where = listText(unreached, 'addresses');
+		return [...sentences, `The ${program.workers?.name} on ${where} is not watched, because no member has reached it.`];
+	}
+	const watched = new Set(machines.flatMap(({ stores }) => stores ?? []));
+	const unwatched = paths.find(({ id }) => id !== null && !watched.has(storeKey(id)));
+	if (unwatched === undefined) return sentences;
+	const why =
+		setup.workers === undefined
+			? 'no machine in miner_software.api reports that store.'
+			: `the list of workers lacks that store. To renew the list, run ${READ_WORKERS}.`;
+	return [
+		...sentences,
+		`The ${program.name} machine that serves ${unwatched.path} on ${unwatched.node} is not watched, because ${why}`,
+	];
+}

@@ -1,0 +1,75 @@
+/**
+ * What the members know about each machine of the miner software: whether it answers, whether it proves, and which
+ * stores it serves to the others. The alarms, the standby rule and the forecast all take it from here.
+ *
+ * Invariant: a store is unserved only if no member reaches a machine that serves it.
+ *
+ * Example: post-1 makes Curio's proofs, and store-1 alone has attached the store A. If store-1 dies, A is unserved.
+ * Curio still sends its proofs, but they skip the sectors that have no copy outside A.
+ */
+
+import { z } from 'zod';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { ProofKind } from '../../../../programs/common/workers.ts';
+import type { Member } from '../../members/members.ts';
+
+export { storeKey } from '../../../../programs/common/workers.ts';
+
+const SharedMachine = z.object({
+	/** Its host and port, as the author's record has them. */
+	address: z.string(),
+	isUp: z.boolean(),
+	/** The miners for which it was ready to make WindowPoSt when it last answered. */
+	provesFor: z.array(z.int()),
+	/** The `storeKey` of each store that it serves. Null if it has never told. */
+	stores: z.array(z.string()).nullable(),
+	/** The epoch in which it came back from its last failed probe. Null if none has failed, and before release 0.12. */
+	failedEpoch: z.int().nullable().default(null),
+	/** The proofs that a worker computes for the program. Absent for a machine of the record. */
+	workerFor: z.array(ProofKind).optional(),
+});
+export type SharedMachine = z.infer<typeof SharedMachine>;
+
+const Cluster = z.object({ miners: z.array(z.int()), machines: z.array(SharedMachine) });
+export type Cluster = z.infer<typeof Cluster>;
+
+/** One entry for each of the author's written records. */
+export const MACHINES: ValueType<Cluster[]> = {
+	name: 'software-machines',
+	schema: z.array(Cluster),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};
+
+export interface SoftwareMachine extends Omit<SharedMachine, 'provesFor'> {
+	/** The member whose record has it. A machine appears once for each such member. */
+	readonly namedBy: Member;
+	/** It makes the miner's WindowPoSt, or computes it as a worker. */
+	readonly proves: boolean;
+	/** It only computes WindowPoSt for another machine, which sends the proofs. */
+	readonly isWorker: boolean;
+}
+
+type Values = Pick<SharedValues, 'list'>;
+
+/** The machines that the running members probe for this miner. */
+export function probedMachines(values: Values, members: readonly Member[], miner: ActorId): SoftwareMachine[] {
+	return values.list(MACHINES).flatMap(({ author, value }) => {
+		const namedBy = members.find(({ id, state }) => id === author && state !== 'down');
+		const cluster = value.find(({ miners }) => miners.includes(miner));
+		if (namedBy === undefined || cluster === undefined) return [];
+		return cluster.machines.map(({ provesFor, ...machine }) => {
+			const isWorker = machine.workerFor?.includes('window') ?? false;
+			return { ...machine, namedBy, proves: isWorker || provesFor.includes(miner), isWorker };
+		});
+	});
+}
+
+/** The keys of the stores whose machines are all down. */
+export function unservedStores(machines: readonly Pick<SharedMachine, 'isUp' | 'stores'>[]): ReadonlySet<string> {
+	const storesOf = (some: typeof machines): Set<string> => new Set(some.flatMap(({ stores }) => stores ?? []));
+	const atRisk = storesOf(machines.filter(({ isUp }) => !isUp));
+	return atRisk.size === 0 ? atRisk : atRisk.difference(storesOf(machines.filter(({ isUp }) => isUp)));
+}

@@ -1,0 +1,96 @@
+/**
+ * Asks the machines and the full nodes of the miner software whether they work. software-faults.ts decides what the
+ * answers mean for a miner.
+ *
+ * Invariant: each server gets its own result, so one that fails does not hide the others. A refused token is marked
+ * as our problem, because that server is running.
+ *
+ * Example: a record names two Curio machines and one full node, and the second machine is off. The probe has the
+ * first machine's miners, the problem "Curio does not answer" for the second, and the full node's height.
+ */
+import { readInteger, readObject } from '../../../../../codec/json-read.ts';
+import type { RpcTarget } from '../../../../../compat/rpc-client.ts';
+import { expected, isPosterError, type PosterError } from '../../../../../domain/errors.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { decodeResponse } from '../../../../../io/chain/responses.ts';
+import { postToFullNode } from '../../../../../io/chain/rpc-request.ts';
+import type { Http } from '../../../../../ports/http.ts';
+import { rpcTargets } from '../../../../base/config/resolve/compat-targets.ts';
+import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
+import type { ApiAnswer, Problem } from '../../../../programs/common/probe-api.ts';
+import { PROGRAMS } from '../../../../programs/index.ts';
+
+export interface Server extends ApiAnswer {
+	/** With its port. */
+	readonly host: string;
+	/** It runs, but refuses our token. Its `problem` is then ours, and says nothing about the program. */
+	readonly isRefusing?: boolean;
+	/** The head of a full node that has answered. */
+	readonly height?: number;
+}
+
+export interface Probe {
+	readonly machines: readonly Server[];
+	readonly fullNodes: readonly Server[];
+}
+
+/** By URL. Forty lotus-miners often use one daemon, so the probes of one round share its answer. */
+export type Heads = Map<string, Promise<number | PosterError>>;
+
+/** Throws `config-invalid` if the record names an environment variable that is not set. */
+export function targetsOf({ api, fullNodes }: MinerSoftware): Record<keyof Probe, RpcTarget[]> {
+	return {
+		machines: rpcTargets('miner_software.api', api),
+		fullNodes: rpcTargets('miner_software.full_nodes', fullNodes, 'v1'),
+	};
+}
+
+/** Asks every server of the record once. A server that fails has a `problem`. */
+export async function probeProgram(
+	record: MinerSoftware,
+	http: Pick<Http, 'post'>,
+	signal: AbortSignal,
+	heads: Heads = new Map(),
+): Promise<Probe> {
+	const { name, probe } = PROGRAMS[record.program];
+	const askMachine = async (target: RpcTarget): Promise<Server> => {
+		const { host } = new URL(target.label);
+		const answer = await probe(target, http, signal).catch(expected);
+		if (!isPosterError(answer)) return { host, ...answer };
+		const advice = `Start ${name} on ${host}. If it is running, check its log and the network.`;
+		return failedServer(host, answer, { title: `${name} does not answer`, advice });
+	};
+	const askFullNode = async (target: RpcTarget): Promise<Server> => {
+		const { host } = new URL(target.label);
+		const call = heads.get(target.href) ?? askHeight(target, http, signal).catch(expected);
+		heads.set(target.href, call);
+		const head = await call;
+		if (!isPosterError(head)) return { host, height: head };
+		const advice = `Start or repair the full node on ${host}.`;
+		return failedServer(host, head, { title: `${name} cannot use its full node`, advice });
+	};
+	const targets = targetsOf(record);
+	const [machines, fullNodes] = await Promise.all([
+		Promise.all(targets.machines.map(askMachine)),
+		Promise.all(targets.fullNodes.map(askFullNode)),
+	]);
+	return { machines, fullNodes };
+}
+
+async function askHeight(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<number> {
+	const method = 'ChainHead';
+	const bounds = { maxBytes: limits.chainAnswerBytes, timeoutMs: limits.compatCallMs };
+	const body = await postToFullNode(http, { ...target, method, params: [], ...bounds }, signal);
+	return decodeResponse(body, method, (head) => readInteger(readObject(head, 'head')['Height'], 'head.Height'));
+}
+
+function failedServer(host: string, error: PosterError, outage: Omit<Problem, 'reason'>): Server {
+	if (!['adapter-token', 'chain-permission'].includes(error.code))
+		return { host, problem: { ...outage, reason: `The probe failed: ${error.message}.` } };
+	const problem = {
+		title: 'The mesh cannot check your miner software',
+		reason: `${host} refuses the token of the probe.`,
+		advice: `Give ${host} a token with read permission in [[miner_software]], and run \`poster-node reload\`. Most servers need none.`,
+	};
+	return { host, problem, isRefusing: true };
+}

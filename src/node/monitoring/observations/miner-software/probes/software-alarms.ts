@@ -1,0 +1,112 @@
+/**
+ * Writes the forms of `miner-software-down`: an outage, skipped sectors, lost blocks, and a failed server with a spare.
+ *
+ * Invariant: the component of each form tells the verdict whether power is at risk.
+ *
+ * Example: one Curio machine dies. If no other makes WindowPoSt or serves its sectors, the component is
+ * `caller-process`. If it was only the last one that mines, it is `block`. If others do all its jobs, it is
+ * `caller-spare`, and the alarm is a warning.
+ */
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { Facts } from '../../../../../domain/alarms.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { countOf } from '../../../../../text/format.ts';
+import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
+import { PROGRAMS } from '../../../../programs/index.ts';
+import type { Skips } from './outages.ts';
+import type { Fault, Part, PartState } from './software-faults.ts';
+
+/** One alarm describes at most this many servers. */
+const NAMED_SERVERS = 3;
+
+/** The state of one part for one miner. */
+export interface Result extends PartState {
+	readonly record: MinerSoftware;
+	/** Names the record in the same way on every member, so that their alarms become one incident. */
+	readonly subject: string;
+	readonly part: Part;
+	readonly miner: ActorId;
+	/** The sectors that the working program cannot read, and the failed machines that served them. */
+	readonly unserved?: { readonly skips: Skips; readonly hosts: readonly string[] };
+	/** A storage node that has those sectors and is absent too. Their whole machine is then off, which is one fault. */
+	readonly absentHolder?: string | undefined;
+}
+
+export function minersIn(results: readonly Result[]): ActorId[] {
+	return [...new Set(results.map(({ miner }) => miner))].sort((a, b) => a - b);
+}
+
+function addressesIn(results: readonly Result[]): string {
+	return minersIn(results)
+		.map((miner) => minerAddress(miner))
+		.join();
+}
+
+/**
+ * No server is left for this part. The machines that we have seen ready for WindowPoSt are named first, because a
+ * cluster's sealing machines may have been off for weeks.
+ */
+export function outageFacts(
+	results: readonly Result[],
+	provingHosts: ReadonlySet<string>,
+): Facts<'miner-software-down'> {
+	const { record, part, faults: all } = results[0] as Result;
+	const faults = all.toSorted((a, b) => Number(provingHosts.has(b.host)) - Number(provingHosts.has(a.host)));
+	const { title, advice, isStalled, sparesBlocks, skipped } = faults[0] as Fault;
+	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
+	const lost = sparesBlocks ? 'sends no proofs' : 'mines no blocks, sends no proofs and declares no recoveries';
+	return {
+		component: part,
+		miner: addressesIn(results),
+		title,
+		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${skipped ? 'cannot prove those sectors' : lost}.`,
+		advice,
+		...(!isStalled && { graceEpochs: limits.restartEpochs }),
+	};
+}
+
+/** The program still sends its proofs, but they skip the sectors that only the failed machines served. */
+export function skipFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { name } = PROGRAMS[(results[0] as Result).record.program];
+	const node = results.find(({ absentHolder }) => absentHolder)?.absentHolder;
+	const count = results.reduce((sum, { unserved }) => sum + (unserved?.skips.count ?? 0), 0);
+	return {
+		component: 'caller-process',
+		miner: addressesIn(results),
+		count,
+		...(node !== undefined && { node }),
+		title: `${name} cannot read the sectors of a machine`,
+		reason: `${reason} No other machine serves its sectors. Until this is fixed, ${name} cannot prove up to ${countOf(count, 'sector')}, for deadlines or for blocks.`,
+		advice,
+		graceEpochs: limits.restartEpochs,
+	};
+}
+
+/** The program still sends its proofs, so the miners stay safe. */
+export function blockFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { record } = results[0] as Result;
+	return {
+		component: 'block',
+		miner: addressesIn(results),
+		title: `${PROGRAMS[record.program].name} mines no blocks`,
+		reason: `${reason} No other machine runs WinningPoSt.`,
+		advice,
+		graceEpochs: limits.restartEpochs,
+	};
+}
+
+/** One server fails, and the program may still work. */
+export function warningFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { record, part } = results[0] as Result;
+	const server = part === 'caller-process' ? 'machine' : 'full node';
+	return {
+		component: 'caller-spare',
+		severity: 'warning',
+		miner: addressesIn(results),
+		title: `A ${server} of ${PROGRAMS[record.program].name} fails its probe`,
+		reason,
+		advice,
+		graceEpochs: limits.restartEpochs,
+	};
+}

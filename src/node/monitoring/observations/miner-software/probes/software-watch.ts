@@ -1,0 +1,295 @@
+/**
+ * Probes the miner software of this node's records in rounds, shares the passes, and raises `miner-software-down`.
+ *
+ * Invariant: one call can fail by chance, so a fault raises the alarm or withdraws a pass only when two rounds in a
+ * row have found it.
+ *
+ * Example: the only Curio machine dies. The next round changes nothing. The one after it, 15 s later, withdraws the
+ * pass and raises the alarm. While another member's probe still passes, that alarm is only a warning.
+ */
+
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { AdapterList } from '../../../../../compat/adapter-list.ts';
+import type { Facts } from '../../../../../domain/alarms.ts';
+import { unionOf } from '../../../../../domain/bitfield.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { SOFTWARE } from '../../../../../domain/path.ts';
+import { minersText } from '../../../../../text/lists.ts';
+import type { Config } from '../../../../base/config/config.ts';
+import { type MinerSoftware, minerSoftwareOf } from '../../../../base/config/resolve/miner-software.ts';
+import { servedMinerIds } from '../../../../base/config/served-miners.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import { setupsIn } from '../../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../../programs/index.ts';
+import type { MinerModes } from '../../../../proving/modes/miner-modes.ts';
+import type { MemberDirectory } from '../../members/members.ts';
+import { findSoftware } from '../find-software.ts';
+import { MachineWatch } from './machine-watch.ts';
+import { publishOutages, type Skips, skipsOf } from './outages.ts';
+import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
+import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
+import { blockFacts, minersIn, outageFacts, type Result, skipFacts, warningFacts } from './software-alarms.ts';
+import { type Fault, fullNodeState, type Part, processState } from './software-faults.ts';
+import { type SectorSources, UnservedSectors } from './unserved-sectors.ts';
+import { takeWorkerLists } from './worker-lists.ts';
+import { WorkerWatch } from './worker-watch.ts';
+
+/** A head must stay for at least this long to count as stalled, because a test chain has short epochs and can pause. */
+const STALL_MIN_MS = 60_000;
+/** The key among the shared passes for the miners that have a machine which mines blocks. */
+const MINING = 'mining';
+
+type Ports = Needs<
+	| 'home'
+	| 'machine'
+	| 'control'
+	| 'log'
+	| 'settings'
+	| 'clock'
+	| 'http'
+	| 'roster'
+	| 'core'
+	| 'tasks'
+	| 'values'
+	| 'alarms'
+> & {
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly adapters: Pick<AdapterList, 'setDaemonFaults'>;
+	readonly health: SectorSources;
+	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
+};
+
+type Alarms = Map<string, Facts<'miner-software-down'>>;
+
+/** Throws `config-invalid` if a record names an environment variable that is not set. */
+export function watchSoftware(ports: Ports): void {
+	const { settings, tasks, core } = ports;
+	const checkTargets = (config: Config): void => {
+		for (const record of config.minerSoftware ?? []) targetsOf(record);
+	};
+	checkTargets(settings.current);
+	settings.follow(['miner_software'], (next) => {
+		checkTargets(next);
+		return () => undefined;
+	});
+	takeWorkerLists(ports);
+	const watch = new SoftwareWatch(ports);
+	const pauseMs = (): number =>
+		minerSoftwareOf(settings.current).length === 0
+			? limits.healthPollMaxMs
+			: Math.max(limits.healthPollMinMs, Math.min(core.shortEpochMs(), limits.healthPollMaxMs));
+	tasks.every('miner-software', pauseMs, (signal) => watch.round(signal));
+}
+
+class SoftwareWatch {
+	readonly #ports: Ports;
+	readonly #machines: MachineWatch;
+	readonly #workers: WorkerWatch;
+	readonly #unserved: UnservedSectors;
+	/** By host: a full node's head, and when we first saw it. */
+	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
+	/** By host: the miners that a machine named in its last answer. They tell whom its outage affects. */
+	readonly #miners = new Map<string, readonly ActorId[]>();
+	/** The hosts that this run has ever seen ready for WindowPoSt. An outage names them first. */
+	readonly #provingHosts = new Set<string>();
+	/** The hosts that mined blocks when they last answered. */
+	readonly #miningHosts = new Set<string>();
+	/** The alarms that the previous round found, whether it raised them or not. Only these can be raised now. */
+	#lastAlarms: Alarms = new Map();
+	/** The results of the previous round. Their passes are published for one more round. */
+	#lastResults: readonly Result[] = [];
+
+	constructor(ports: Ports) {
+		this.#ports = ports;
+		this.#machines = new MachineWatch(ports);
+		this.#workers = new WorkerWatch(ports, (miner) => this.#needsWindow(miner));
+		this.#unserved = new UnservedSectors(ports);
+	}
+
+	async round(signal: AbortSignal): Promise<void> {
+		const results = await this.#probeAll(signal);
+		const { core, values } = this.#ports;
+		publishOutages(this.#ports, this.#skippedByMiner(results));
+		// A node whose record was removed must withdraw its passes, or they would hide an outage from the other members.
+		const hasPublished = (): boolean => values.list(PASSED_PROBES).some(({ author }) => author === core.self);
+		if (results.length === 0 && !hasPublished()) return;
+		const passed = [...results, ...this.#lastResults].filter(({ state }) => state === 'works');
+		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
+		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
+		shared[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
+		values.publish(PASSED_PROBES, '', shared);
+		this.#reportToAdapters(results.filter(isForAdapter));
+		const alarms = this.#alarmsOf(results.filter((result) => !isForAdapter(result)));
+		const confirmed = [...alarms].filter(([subject]) => this.#lastAlarms.has(subject));
+		this.#ports.alarms.replace('miner-software-down', new Map(confirmed));
+		this.#lastAlarms = alarms;
+		this.#lastResults = results;
+	}
+
+	#reportToAdapters(outages: readonly Result[]): void {
+		const before = minersIn(this.#lastResults.filter(isForAdapter));
+		const faults = outages
+			.filter(({ miner }) => before.includes(miner))
+			.map((result) => [result.miner, outageFacts([result], this.#provingHosts)] as const);
+		this.#ports.adapters.setDaemonFaults(new Map(faults));
+	}
+
+	async #probeAll(signal: AbortSignal): Promise<Result[]> {
+		const { settings, http, core } = this.#ports;
+		// The chain moves on while a slow server answers, so the heads are compared with the epoch from before the calls.
+		const epoch = core.epoch();
+		const heads: Heads = new Map();
+		const probes = minerSoftwareOf(settings.current).map(async (record) => {
+			const [{ machines, fullNodes }, workers] = await Promise.all([
+				probeProgram(record, http, signal, heads),
+				this.#workers.probe(record, signal),
+			]);
+			for (const machine of machines) this.#recordTasks(machine);
+			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
+			const probe = { machines, fullNodes: judged };
+			if (record.miners === null) return { results: this.#resultsOf(record, probe) };
+			const described = await this.#machines.describe(record, machines, workers, signal);
+			const round = this.#workers.addTo({ results: this.#resultsOf(record, probe), machines: described }, workers);
+			return {
+				results: await Array.fromAsync(round.results, (result) => this.#unserved.addTo(result, described, signal)),
+				cluster: { miners: [...record.miners], machines: round.machines },
+			};
+		});
+		const all = await Promise.all(probes);
+		this.#machines.publish(all.flatMap(({ cluster }) => cluster ?? []));
+		return all.flatMap(({ results }) => results);
+	}
+
+	#skippedByMiner(results: readonly Result[]): Map<ActorId, Skips> {
+		const skipped = new Map<ActorId, Skips>();
+		for (const { miner, faults } of results.filter((result) => this.#isOutage(result)))
+			skipped.set(miner, skipsOf(unionOf(faults.flatMap((fault) => fault.skipped ?? []))));
+		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.skips);
+		return skipped;
+	}
+
+	#recordTasks({ host, problem, idle, minesBlocks }: Server): void {
+		if (problem !== undefined) return;
+		if (idle === undefined) this.#provingHosts.add(host);
+		if (minesBlocks) this.#miningHosts.add(host);
+		else this.#miningHosts.delete(host);
+	}
+
+	/**
+	 * Gives a full node a problem if its head is far behind the mesh's epoch, or has not moved for long. Both tests are
+	 * needed: if the mesh follows the same full node, its epoch stalls too, and only the clock shows the lag.
+	 */
+	#withStall(name: string, server: Server, meshEpoch: number): Server {
+		const { clock, core } = this.#ports;
+		const { host, height } = server;
+		if (height === undefined) return server;
+		const known = this.#heads.get(host);
+		const sinceMs = known?.height === height ? known.sinceMs : clock.now();
+		this.#heads.set(host, { height, sinceMs });
+		const quietMs = clock.now() - sinceMs;
+		const quietEpochs = quietMs < STALL_MIN_MS ? 0 : Math.floor(quietMs / core.longEpochMs());
+		if (Math.max(quietEpochs, meshEpoch - height) < limits.chainStallEpochs) return server;
+		const problem = {
+			title: `The full node of ${name} has stalled`,
+			reason: `The full node on ${host} is still at epoch ${height}.`,
+			advice: `Check the peers, the disk and the version of the full node on ${host}. Do not restart it while it migrates for a network upgrade.`,
+		};
+		return { ...server, problem };
+	}
+
+	#resultsOf(record: MinerSoftware, probe: Probe): Result[] {
+		const { roster } = this.#ports;
+		const { name } = PROGRAMS[record.program];
+		const miners = record.miners ?? this.#impliedMiners(record, probe);
+		const entries = roster().miners.filter(({ miner }) => miners.includes(miner));
+		const subject = minersText(entries.map(({ miner }) => minerAddress(miner)));
+		const fullNode = fullNodeState(PROGRAMS[record.program], probe);
+		const results: Result[] = [];
+		for (const entry of entries) {
+			const common = { record, subject, miner: entry.miner };
+			const process = processState(name, probe, entry.miner, this.#needsWindow(entry.miner));
+			if (process !== undefined) results.push({ ...common, ...process, part: 'caller-process' });
+			if (fullNode !== undefined) results.push({ ...common, ...fullNode, part: 'caller-full-node' });
+		}
+		return results;
+	}
+
+	#needsWindow(miner: ActorId): boolean {
+		const { roster, modes } = this.#ports;
+		const entry = roster().miners.find((one) => one.miner === miner);
+		return modes.isKnown && entry !== undefined && modes.of(entry).mode !== 'active';
+	}
+
+	/** An implied record names no miners. It covers those of its program that no written record of this node probes. */
+	#impliedMiners({ program }: MinerSoftware, { machines: [machine] }: Probe): readonly ActorId[] {
+		const { settings, roster, core, members, values } = this.#ports;
+		if (machine === undefined) return [];
+		if (machine.miners !== undefined) this.#miners.set(machine.host, machine.miners);
+		const possible = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
+		const written = settings.current.minerSoftware?.flatMap(({ api, miners }) => (api.length > 0 ? miners : []));
+		return (this.#miners.get(machine.host) ?? possible).filter((miner) => {
+			if (written?.includes(miner)) return false;
+			const { kind } = findSoftware(members.list(), setupsIn(values), miner);
+			return kind === undefined || kind === program;
+		});
+	}
+
+	#alarmsOf(results: readonly Result[]): Alarms {
+		const alarms: Alarms = new Map();
+		const outages = results.filter((result) => this.#isOutage(result));
+		const outageSubject = ({ subject, part }: Result): string =>
+			part === 'caller-process' ? subject : `${subject} (full node)`;
+		for (const [subject, group] of Map.groupBy(outages, outageSubject))
+			alarms.set(subject, outageFacts(group, this.#provingHosts));
+		// The adapter reports the lesser faults of an implied record, such as a refused token.
+		const faults = results
+			.filter(({ record }) => record.miners !== null)
+			.flatMap((result) => result.faults.map((fault) => ({ result, fault })))
+			// A machine without the WindowPoSt task is healthy if another one has it.
+			.filter(({ fault }) => !fault.sparesBlocks);
+		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
+			const affected = group.map(({ result }) => result);
+			// The alarm of an outage names its servers, so they get no warnings of their own. But a server's earlier warning
+			// must stay, because its end would be announced as a repair.
+			const isPartOfOutage = affected.some((result) => outages.includes(result));
+			if (isPartOfOutage && !this.#lastAlarms.has(host)) continue;
+			const fault = group[0]?.fault as Fault;
+			const withoutBlocks = affected.filter((result) => this.#stopsBlocks(fault, result));
+			const skipping = affected.filter(({ unserved }) => unserved?.hosts.includes(host));
+			if (skipping.length > 0) alarms.set(host, skipFacts(skipping, fault));
+			else if (withoutBlocks.length > 0) alarms.set(host, blockFacts(withoutBlocks, fault));
+			else alarms.set(host, warningFacts(affected, fault));
+		}
+		return alarms;
+	}
+
+	/**
+	 * True if the failed machine was the last that mined blocks. Machines that only make WindowPoSt do not replace it.
+	 */
+	#stopsBlocks({ host, isRefusing, isSelfReported }: Fault, { miner, minesBlocks }: Result): boolean {
+		if (isSelfReported) return minesBlocks === false;
+		if (isRefusing || !this.#miningHosts.has(host)) return false;
+		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
+	}
+
+	/** If another member's probe passes, only our own link is broken, or that member knows a further machine. */
+	#isOutage({ state, part, miner, faults }: Result): boolean {
+		if (state !== 'down') return false;
+		return faults.some(({ isSelfReported }) => isSelfReported) || !this.#passesElsewhere(part, miner);
+	}
+
+	#passesElsewhere(part: Part | typeof MINING, miner: ActorId): boolean {
+		const { members, values } = this.#ports;
+		const hasPassed = passedProbesIn(values);
+		return members.list().some(({ id, self, state }) => !self && state !== 'down' && hasPassed(id, part, miner));
+	}
+}
+
+/**
+ * Release 0.9 reports the dead daemon of an attached lotus-miner as `adapter-disconnected`. Operators route alarms by their
+ * code, so a config without a written record keeps that one.
+ */
+function isForAdapter({ record, part, state }: Result): boolean {
+	return record.miners === null && part === 'caller-full-node' && state === 'down';
+}

@@ -1,0 +1,59 @@
+/**
+ * Reads from the chain which sectors the proofs of a deadline have proven, and which they have skipped. A skipped sector
+ * was due at the opening and is faulty now. Nobody can declare a fault while its deadline is open, so this needs no message.
+ *
+ * Example: partition 0 has the sectors 1 to 4, and 4 is an old fault. After its proof, 3 and 4 are faulty. The proof has
+ * proven 1 and 2, and skipped 3.
+ */
+import { Bitfield } from '../../../../../domain/bitfield.ts';
+import { type PartitionState, sectorsToProve } from '../../../../../domain/chain.ts';
+import { deadlineIndex, epoch } from '../../../../../domain/ids.ts';
+import type { Chain } from '../../../../../ports/chain.ts';
+import { readClosedDeadline } from '../../../../proving/chain/closed-deadline.ts';
+import type { DeadlineSectors, MinerState } from '../../sectors/api.ts';
+
+export interface LandedProof {
+	readonly partition: number;
+	readonly proven: Bitfield;
+	readonly skipped: Bitfield;
+}
+
+export interface LandedProofs {
+	readonly proofs: readonly LandedProof[];
+	/** No further proof can land. */
+	readonly isComplete: boolean;
+}
+
+/** `deadline` has the epochs of its open window, or of the one that has just closed. Rejects with `chain-…`. */
+export async function readLandedProofs(
+	chain: Chain,
+	state: MinerState,
+	deadline: DeadlineSectors,
+): Promise<LandedProofs> {
+	const { miner, head } = state;
+	const { index, open, close, partitions } = deadline;
+	const isClosed = head.height >= close;
+	const window = { miner, deadline: deadlineIndex(index), close: epoch(close) };
+	const posted = isClosed ? (await readClosedDeadline(chain, window, head)).posted : deadline.proven;
+	const hasFaults = partitions.some(({ faulty }, partition) => posted.has(partition) && faulty.size > 0);
+	const before = hasFaults ? await partitionsAt(chain, state, index, open) : partitions;
+	const proofs = partitions.flatMap(({ faulty }, partition): LandedProof | never[] => {
+		const earlier = before[partition];
+		if (!posted.has(partition)) return [];
+		const due = earlier === undefined ? Bitfield.empty : sectorsToProve(earlier);
+		return { partition, proven: due.subtract(faulty), skipped: due.intersect(faulty) };
+	});
+	const isProven = partitions.every((one, partition) => posted.has(partition) || sectorsToProve(one).size === 0);
+	return { proofs, isComplete: isClosed || isProven };
+}
+
+/** The deadline's partitions before the messages of that height. */
+async function partitionsAt(
+	chain: Chain,
+	{ miner, head }: MinerState,
+	deadline: number,
+	height: number,
+): Promise<readonly PartitionState[]> {
+	const { key } = await chain.tipSetByHeight(epoch(height), head.key);
+	return chain.partitions(miner, deadlineIndex(deadline), key);
+}

@@ -1,0 +1,98 @@
+/**
+ * Writes the form of `sectors-at-risk` for miner software that has skipped sectors which the mesh could read.
+ *
+ * Invariant: the alarm lasts exactly as long as that doubt (doubt.ts). It is critical while further sectors can be lost,
+ * and a warning if standby sends their proofs in time.
+ *
+ * Example: in shadow mode, Curio skips 12 sectors of /disk1. The alarm names /disk1 and its machine, and puts the
+ * other sectors at risk. `poster-node mode f01000 standby` turns it into a warning.
+ */
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import type { Alarm } from '../../../../../domain/alarms.ts';
+import { LAST_RESORT } from '../../../../../text/fix.ts';
+import { countOf } from '../../../../../text/format.ts';
+import { listText } from '../../../../../text/lists.ts';
+import type { MinerSummary, PathSummary } from '../../sectors/api.ts';
+import { dueSectors } from '../../sectors/due-sectors.ts';
+import type { SoftwareMachine } from '../probes/machines.ts';
+import { keyOfStore, type MinerSkip } from './skipped-stores.ts';
+
+export interface SkipSituation {
+	readonly summary: MinerSummary;
+	/** The name of the miner software. */
+	readonly program: string;
+	readonly machines: readonly SoftwareMachine[];
+	/** At least one, the latest first. They may be those of other miners of the same program. */
+	readonly skips: readonly MinerSkip[];
+	/** What standby does about it. Undefined in watch and shadow mode. */
+	readonly standby: 'in-time' | 'too-late' | undefined;
+}
+
+export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
+	const { summary, program, skips, standby } = situation;
+	const skip = skips[0] as MinerSkip;
+	const stores = new Set(skips.map(({ store }) => store));
+	const paths = summary.paths.filter(({ id }) => stores.has(keyOfStore(id)));
+	const place = paths.find(({ id }) => keyOfStore(id) === skip.store);
+	const count = standby === 'in-time' ? 0 : dueSectors(summary);
+	const sentences = [
+		`${program} skipped ${countOf(skip.count, 'sector')} in deadline ${skip.deadline} of ${minerAddress(skip.miner)} that the mesh could read, such as sector ${skip.sector}.`,
+		...placeSentences(situation, paths, stores),
+		CONSEQUENCES[standby ?? 'off'],
+	];
+	return {
+		code: 'sectors-at-risk',
+		subject: `${summary.miner} (miner software)`,
+		facts: {
+			title: `${program} skips sectors that the mesh can read`,
+			reason: sentences.join(' '),
+			advice: adviceOf(situation, skip),
+			...(count === 0 && { severity: 'warning' }),
+			miner: summary.miner,
+			sectors: 'all',
+			count,
+			...(place?.path && { node: place.node, path: place.path }),
+			...nextDeadline(summary),
+			// The miners of one program share a notification.
+			outage: (skips.at(-1) as MinerSkip).miner,
+		},
+	};
+}
+
+const CONSEQUENCES = {
+	off: 'Until the cause is repaired, it may skip sectors in every deadline.',
+	'in-time': 'The cause may remain, so standby now sends every proof first.',
+	'too-late': 'Standby now tries to send every proof first, but in the last deadline it had none ready in time.',
+};
+
+function placeSentences(
+	{ program, machines }: SkipSituation,
+	paths: readonly PathSummary[],
+	stores: ReadonlySet<string>,
+): string[] {
+	const places = paths.map(({ node, path }) => `${path ?? 'a storage path'} on ${node}`);
+	const servers = machines.filter((machine) => machine.stores?.some((store) => stores.has(store)));
+	const hosts = [...new Set(servers.map(({ address }) => address))];
+	if (places.length === 0) return [];
+	const through = hosts.length === 0 ? '' : `, which ${program} reads through ${listText(hosts, 'machines')}`;
+	return [`The skipped sectors are stored in ${listText(places, 'paths')}${through}.`];
+}
+
+function adviceOf({ program, standby }: SkipSituation, { sector }: MinerSkip): string {
+	// `sectors forget` removes the protection, so it must not stand beside the command that sets standby mode. A
+	// message prints a last resort apart from the fix.
+	const ending =
+		standby === undefined
+			? `This alarm ends when ${program} lands a proof of that store without a skip, which can take a day. ${LAST_RESORT} only if you are sure of the repair, end this alarm with \`poster-node sectors forget\`. The mesh then trusts ${program} again.`
+			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it.';
+	return `Look for sector ${sector} in the log of ${program}, and repair the cause. ${ending}`;
+}
+
+/** The first deadline that needs a proof. If the open one is proven, it is next needed a proving period later. */
+function nextDeadline({ deadlines, epoch, provingPeriod }: MinerSummary): { deadline: number; epochsLeft: number } {
+	const all = deadlines.map(({ index, close, provenPartitions, duePartitions }) => ({
+		deadline: index,
+		epochsLeft: close - epoch + (provenPartitions < duePartitions ? 0 : provingPeriod),
+	}));
+	return all.reduce((a, b) => (b.epochsLeft < a.epochsLeft ? b : a));
+}

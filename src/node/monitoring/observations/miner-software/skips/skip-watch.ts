@@ -1,0 +1,179 @@
+/**
+ * Looks at each proof that the miner software lands. If it skips sectors that the mesh can read, it records their
+ * stores, which puts the program in doubt (doubt.ts). A skip that a failed machine or disk explains needs no record,
+ * because that fault has its own alarm.
+ *
+ * Invariant: the doubt ends only when the program lands a later deadline that has sectors of the store and skips none of
+ * them, or by `sectors forget`. A declared recovery is no evidence, because it can read on another machine than the proof
+ * does: lotus-miner checks a recovery itself (storage/sealer/faults.go), and leaves the proof to a worker.
+ *
+ * Example: lotus-miner skips sector 2 of the store A in deadline 1, and the operator repairs the cause. In shadow mode,
+ * its next proof of A ends the doubt. In standby mode the mesh sends that proof first, so the operator must end it.
+ */
+import { minerAddress } from '../../../../../codec/chain/address.ts';
+import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
+import { type ActorId, epoch } from '../../../../../domain/ids.ts';
+import { sendsNothing, softwareProves } from '../../../../../domain/mode.ts';
+import type { Chain } from '../../../../../ports/chain.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import type { History } from '../../history/history.ts';
+import { rowKey } from '../../history/row.ts';
+import type { MemberDirectory } from '../../members/members.ts';
+import type { DeadlineSectors, Health, MinerState } from '../../sectors/api.ts';
+import type { Doubts } from '../doubt.ts';
+import { type LandedProof, type LandedProofs, readLandedProofs } from './landed-proofs.ts';
+import { ended, type MinerSkip, recordSkips, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
+
+/** The skipped sectors of each store that the mesh tries to read. One that passes is enough. */
+const SAMPLE_SECTORS = 8;
+/** The state shows a proof from a deadline's last epoch this long after the close. */
+const CLOSING_EPOCHS = 2;
+
+interface SkipSources extends Needs<'core' | 'values'> {
+	readonly chain: Chain;
+	readonly history: Pick<History, 'get' | 'add'>;
+	readonly health: Pick<Health, 'state' | 'check'>;
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly doubts: Doubts;
+}
+
+/** By close: the proofs of a miner's open deadline and of the previous one. */
+type Seen = Map<number, LandedProofs>;
+
+export class SkipWatch {
+	readonly #sources: SkipSources;
+	readonly #seen = new Map<ActorId, Seen>();
+
+	constructor(sources: SkipSources) {
+		this.#sources = sources;
+	}
+
+	/** Calls for one miner must not overlap. After a rejection, the next call repeats the step that failed. */
+	async check(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const state = this.#sources.health.state(miner);
+		if (state === undefined) return;
+		const seen = this.#seen.get(miner) ?? new Map<number, LandedProofs>();
+		this.#seen.set(miner, seen);
+		const changes: MinerSkip[] = [];
+		try {
+			for (const deadline of recentDeadlines(state))
+				changes.push(...(await this.#examine(state, deadline, seen, signal)));
+		} finally {
+			for (const one of new Set([miner, ...changes.map((skip) => skip.miner)])) {
+				const own = changes.flatMap(({ miner: of, ...skip }) => (of === one ? skip : []));
+				recordSkips(this.#sources, one, own);
+			}
+		}
+		for (const [close, { proofs }] of seen) {
+			if (close < state.current.open) seen.delete(close);
+			for (const proof of proofs) this.#addToHistory(miner, close, proof);
+		}
+	}
+
+	/** Returns the skips that the deadline's new proofs begin or end. */
+	async #examine(state: MinerState, deadline: DeadlineSectors, seen: Seen, signal: AbortSignal): Promise<MinerSkip[]> {
+		const { close, proven } = deadline;
+		const known = seen.get(close);
+		const hasNews = state.head.height >= close ? !known?.isComplete : proven.size !== (known?.proofs.length ?? 0);
+		if (!hasNews) return [];
+		const landed = await readLandedProofs(this.#sources.chain, state, deadline);
+		const own = landed.proofs.filter((proof) => this.#isFromProgram(state.miner, close, proof));
+		const changes = [
+			...(await this.#unexplainedSkips(state, deadline, own, signal)),
+			...(landed.isComplete ? await this.#provenAgain(state.miner, close, own, signal) : []),
+		];
+		seen.set(close, landed);
+		return changes;
+	}
+
+	/** Both may have sent a proof. The mesh's has landed if it has as many skips as the chain shows. */
+	#isFromProgram(miner: ActorId, close: number, { partition, skipped }: LandedProof): boolean {
+		const { core } = this.#sources;
+		const outcomes = core
+			.partitions()
+			.filter(({ item }) => item.kind === 'post' && item.miner === miner)
+			.filter(({ item }) => item.close === close && item.partition === partition)
+			.map((one) => core.outcomeOf(one));
+		// A node that has missed the deadline does not know the mesh's messages. It errs on the side of doubt.
+		if (outcomes.length === 0) return skipped.size > 0 || sendsNothing(core.chainView(miner)?.mode?.mode);
+		return !outcomes.some(({ message }) => message?.signer && message.skipped === skipped.size);
+	}
+
+	async #unexplainedSkips(
+		{ miner, head }: MinerState,
+		deadline: DeadlineSectors,
+		proofs: readonly LandedProof[],
+		signal: AbortSignal,
+	): Promise<MinerSkip[]> {
+		const { chain, doubts, health } = this.#sources;
+		const all = unionOf(proofs.map(({ skipped }) => skipped));
+		if (all.size === 0) return [];
+		const unexplained = all.subtract(await doubts.afterStorageFailure(miner, deadline, signal));
+		const stores = [...byStore(await doubts.storesOf(miner, signal), unexplained)];
+		const samples = stores.map(([, sectors]) => Bitfield.of(Iterator.from(sectors).take(SAMPLE_SECTORS)));
+		// Partial damage fails only some challenges, so the mesh must pass the very one that the program has failed.
+		const randomness = await chain.postRandomness(miner, epoch(deadline.challenge), head.key);
+		const { good } = await health.check(miner, unionOf(samples), { signal, randomness });
+		const readable = stores.filter(([, sectors]) => sectors.intersect(good).size > 0);
+		const count = unionOf(readable.map(([, sectors]) => sectors)).size;
+		return readable.map(([store, sectors]) => ({
+			miner,
+			store,
+			deadline: deadline.index,
+			close: deadline.close,
+			sector: Math.min(...sectors.intersect(good)),
+			count,
+			isEnded: false,
+		}));
+	}
+
+	async #provenAgain(
+		miner: ActorId,
+		close: number,
+		proofs: readonly LandedProof[],
+		signal: AbortSignal,
+	): Promise<MinerSkip[]> {
+		const { core, doubts, members, values } = this.#sources;
+		// The program lands nothing for a miner that has become active. Its proofs for the others then have to do.
+		const canEnd = (skip: MinerSkip): boolean =>
+			skip.miner === miner || !softwareProves(core.chainView(skip.miner)?.mode?.mode);
+		const earlier = skipsConcerning(values, members, miner).filter((skip) => skip.close < close && canEnd(skip));
+		if (earlier.length === 0) return [];
+		const stores = await doubts.storesOf(miner, signal);
+		const proven = byStore(stores, unionOf(proofs.map((proof) => proof.proven)));
+		const skipped = byStore(stores, unionOf(proofs.map((proof) => proof.skipped)));
+		// A sector with a copy in a store that was never in doubt may have been read from there.
+		const trusted = [...proven].filter(([store]) => !earlier.some((skip) => skip.store === store));
+		const elsewhere = unionOf(trusted.map(([, sectors]) => sectors));
+		return earlier
+			.filter(({ store }) => !skipped.has(store) && proven.get(store)?.isSubsetOf(elsewhere) === false)
+			.map(ended);
+	}
+
+	#addToHistory(miner: ActorId, close: number, { partition, skipped }: LandedProof): void {
+		const { history } = this.#sources;
+		const row = history.get(rowKey({ work: '', kind: 'post', miner: minerAddress(miner), close, partition }));
+		if (row?.outcome === 'posted') history.add({ ...row, postedSkips: skipped.size });
+	}
+}
+
+/** The previous deadline, with the epochs of the window that has just closed, and the open one. */
+function recentDeadlines({ head, current, deadlines }: MinerState): DeadlineSectors[] {
+	const previous = deadlines.at(current.index - 1) as DeadlineSectors;
+	const closed = {
+		...previous,
+		challenge: previous.challenge - current.provingPeriod,
+		open: previous.open - current.provingPeriod,
+		close: previous.close - current.provingPeriod,
+	};
+	const isReadable = closed.open > 0 && head.height >= closed.close + CLOSING_EPOCHS;
+	const open = deadlines[current.index] as DeadlineSectors;
+	return (isReadable ? [closed, open] : [open]).filter(({ partitions }) => partitions.length > 0);
+}
+
+/** Splits the sectors by the stores that have them. A store without any is left out. */
+function byStore(stores: ReadonlyMap<string, Bitfield>, sectors: Bitfield): ReadonlyMap<string, Bitfield> {
+	const listed = [...stores].map(([store, stored]) => [store, stored.intersect(sectors)] as const);
+	const unlisted = sectors.subtract(unionOf(listed.map(([, some]) => some)));
+	return new Map([...listed, [UNKNOWN_STORE, unlisted] as const].filter(([, some]) => some.size > 0));
+}

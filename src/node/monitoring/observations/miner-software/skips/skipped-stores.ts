@@ -1,0 +1,122 @@
+/**
+ * Records the stores in which the miner software has skipped sectors that the mesh could read. The records are shared
+ * values that never expire, so they outlast restarts and the member that wrote them.
+ *
+ * Invariant: for each store the latest skip wins, and a skip that has ended stays in the list. So a member that returns
+ * with an old record cannot bring a doubt back.
+ *
+ * Example: chain-1 records a skip in the store A at the close 1060, and dies. The operator ends that doubt on chain-2.
+ * When chain-1 returns, its record changes nothing. A skip at the close 1120 would begin a new doubt.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { isLoopback } from '../../../../../compat/listen.ts';
+import { type ActorId, actorId } from '../../../../../domain/ids.ts';
+import { fitStatement } from '../../../../base/messaging/bounds.ts';
+import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import { setupsIn } from '../../../../programs/common/setup.ts';
+import type { MemberDirectory } from '../../members/members.ts';
+import { findSoftware } from '../find-software.ts';
+import { probedMachines, type SoftwareMachine, storeKey } from '../probes/machines.ts';
+
+const StoreSkip = z.object({
+	/** See `keyOfStore`. */
+	store: z.string(),
+	deadline: z.int(),
+	close: z.int(),
+	/** One of the store's skipped sectors. The mesh has read it since. */
+	sector: z.int(),
+	/** The sectors that the deadline's proofs skipped in all such stores. */
+	count: z.int(),
+	isEnded: z.boolean(),
+});
+export type StoreSkip = Readonly<z.infer<typeof StoreSkip>>;
+export type MinerSkip = StoreSkip & { readonly miner: ActorId };
+
+/** The subject is the miner's actor id. */
+const SKIPPED_STORES: ValueType<readonly StoreSkip[]> = {
+	name: 'skipped-stores',
+	schema: z.array(StoreSkip),
+	epochs: 2 ** 30,
+	renew: false,
+};
+
+type Values = Pick<SharedValues, 'list'>;
+
+/** Stands for every store without an id, such as those behind a proxy. */
+export const UNKNOWN_STORE = '';
+
+/** `id` is from sectorstore.json. */
+export function keyOfStore(id: string | null): string {
+	return id === null ? UNKNOWN_STORE : storeKey(id);
+}
+
+/** Equal for all members' entries of one machine. A loopback address means another machine on each member. */
+export function machineKey({ address, namedBy }: SoftwareMachine): string {
+	return isLoopback(address.replace(/:\d+$/, '')) ? `${namedBy.id}/${address}` : address;
+}
+
+/** The miner's skips whose doubt has not ended, the latest first. */
+function openSkips(values: Values, miner: ActorId): StoreSkip[] {
+	return merge(recordsOf(values, miner).flatMap(({ value }) => value)).filter(({ isEnded }) => !isEnded);
+}
+
+/** Curio and Damocles read the sectors of all their miners in the same way, so a skip for one concerns the others too. */
+export function skipsConcerning(values: Values, members: Pick<MemberDirectory, 'list'>, miner: ActorId): MinerSkip[] {
+	const all = recordedMiners(values).flatMap((one) => openSkips(values, one).map((skip) => ({ ...skip, miner: one })));
+	if (all.length === 0) return all;
+	const listed = members.list();
+	const { kind, program } = findSoftware(listed, setupsIn(values), miner);
+	const machines = new Set(probedMachines(values, listed, miner).map(machineKey));
+	const sharesProgram = (other: ActorId): boolean => {
+		if (other === miner) return true;
+		if (!program.servesMany || findSoftware(listed, setupsIn(values), other).kind !== kind) return false;
+		// A mesh may serve several clusters. Their machines tell them apart, if members probe both.
+		const others = new Set(probedMachines(values, listed, other).map(machineKey));
+		return machines.size === 0 || others.size === 0 || !machines.isDisjointFrom(others);
+	};
+	const concerned = recordedMiners(values).filter(sharesProgram);
+	return all.filter((skip) => concerned.includes(skip.miner)).sort((a, b) => b.close - a.close);
+}
+
+/**
+ * Publishes what all members know, with these changes. Each chain node keeps such a copy, because a member's statements
+ * are dropped when it leaves the roster.
+ */
+export function recordSkips(node: Needs<'core' | 'values'>, miner: ActorId, changes: readonly StoreSkip[]): void {
+	const records = recordsOf(node.values, miner);
+	const merged = fitStatement(merge([...changes, ...records.flatMap(({ value }) => value)]));
+	const own = records.find(({ author }) => author === node.core.self)?.value ?? [];
+	if (!isDeepStrictEqual(merged, own)) node.values.publish(SKIPPED_STORES, String(miner), merged);
+}
+
+/** Ends every doubt from a skip, because the operator says so. Returns the miners that had one. */
+export function forgetSkips(node: Needs<'core' | 'values'>): ActorId[] {
+	const miners = recordedMiners(node.values).filter((miner) => openSkips(node.values, miner).length > 0);
+	for (const miner of miners) recordSkips(node, miner, openSkips(node.values, miner).map(ended));
+	return miners;
+}
+
+export function ended<Skip extends StoreSkip>(skip: Skip): Skip {
+	return { ...skip, isEnded: true };
+}
+
+function recordsOf(values: Values, miner: ActorId) {
+	return values.list(SKIPPED_STORES).filter(({ subject }) => subject === String(miner));
+}
+
+function recordedMiners(values: Values): ActorId[] {
+	const subjects = new Set(values.list(SKIPPED_STORES).map(({ subject }) => Number(subject)));
+	return [...subjects].filter(Number.isSafeInteger).map(actorId);
+}
+
+/** Keeps one skip for each store. Every member gets the same list, in which the open ones come first. */
+function merge(skips: readonly StoreSkip[]): StoreSkip[] {
+	const isEnded = (skip: StoreSkip): number => Number(skip.isEnded);
+	const byPrecedence = skips.toSorted(
+		(a, b) => b.close - a.close || isEnded(b) - isEnded(a) || b.count - a.count || a.sector - b.sector,
+	);
+	const winners = [...Map.groupBy(byPrecedence, ({ store }) => store).values()].map(([first]) => first as StoreSkip);
+	return winners.sort((a, b) => isEnded(a) - isEnded(b) || b.close - a.close || (a.store < b.store ? -1 : 1));
+}

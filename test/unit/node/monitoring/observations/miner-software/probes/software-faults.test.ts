@@ -1,0 +1,50 @@
+/** Probes over real sockets, against the model of a Curio cluster. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { post } from '../../../../../../../src/io/chain/json-rpc.ts';
+import { parseConfig } from '../../../../../../../src/node/base/config/config.ts';
+import { minerSoftwareOf, programIn } from '../../../../../../../src/node/base/config/resolve/miner-software.ts';
+import { probeProgram } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
+import { processState } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/software-faults.ts';
+import { startCurio } from '../../../../../../support/fakes/curio/cluster.ts';
+import { ADMIN_TOKEN } from '../../../../../../support/fakes/lotus-miner.ts';
+
+const RECORD = '[[miner_software]]\nprogram = "curio"\nminers = ["f01000"]\n';
+const configOf = (text: string) => parseConfig(text, '/home/config.toml');
+
+async function stateOf(api: string[], { miner = 1000, needsWindow = true } = {}): Promise<string> {
+	const [record] = minerSoftwareOf(configOf(`${RECORD}api = ${JSON.stringify(api)}`));
+	const probe = await probeProgram(record, { post }, new AbortController().signal);
+	return processState('Curio', probe, miner, needsWindow).state;
+}
+
+test('a sealing machine does not stand in for the one that proves and mines', async (t) => {
+	const { machines } = await startCurio(t, {
+		miners: [1000],
+		machines: [{ tasks: ['WdPost', 'WinPost'] }, { tasks: ['SDR'] }],
+	});
+	const api = machines.map(({ url }) => url);
+	assert.equal(await stateOf(api), 'works');
+	assert.equal(await stateOf(api, { miner: 1001 }), 'down');
+	await machines[0].kill();
+	assert.equal(await stateOf(api), 'down');
+	assert.equal(await stateOf(api, { needsWindow: false }), 'down');
+});
+
+test('a refused token is no outage, but a stopped database is', async (t) => {
+	const { machines, database } = await startCurio(t, { miners: [1000], machines: [{}] });
+	assert.equal(await stateOf([`${ADMIN_TOKEN}:${machines[0].url}`]), 'unknown');
+	database.isRunning = false;
+	assert.equal(await stateOf([machines[0].url]), 'down');
+});
+
+test("a miner's program comes from its [[miner_software]] entry, or else from an adapter's section", () => {
+	assert.equal(programIn(configOf(RECORD), 1001), undefined);
+	const config = configOf(`${RECORD}[damocles_worker]`);
+	assert.deepEqual([programIn(config, 1000), programIn(config, 1001)], ['curio', 'damocles']);
+});
+
+test("a record refuses another program's option, and a miner that is already recorded", () => {
+	assert.throws(() => configOf(`${RECORD}repo = "/srv"`), /repo: applies only to program = "lotus"/);
+	assert.throws(() => configOf(RECORD + RECORD), /an earlier entry has one of these miners/);
+});
