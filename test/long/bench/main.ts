@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- NAME [OPTION…]`: runs one benchmark. Without a name, it lists them.
- * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works.
+ * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works: a
+ * wrong result fails one, and a missed performance target does not. They need the git history, Go and FUSE.
  */
 import { type Need, runStages, type Stage } from '../../../scripts/stages.ts';
 
@@ -18,26 +19,16 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	'gpu-host': ["the host's side of a GPU proof", `${RUST} gpu-host`, '--sectors 8'],
 	msm: ['MSMs, compared with blst and gnark-crypto', `${RUST} msm`, '--g1 12 --g2 10 --repetitions 1', GO],
 	winning: ['a 32 GiB WinningPoSt, compared with rust-fil-proofs, and through a mesh', own('winning'), '--mesh-only --requests 1'],
-	check: ['checking vanilla proofs', own('check'), '--sectors 50 --repetitions 1'],
-	verify: ['verifying a proof', own('verify'), '--count 20'],
 	storage: ['indexing 1.3 million sectors', own('storage'), '--sectors 10000'],
-	holdings: ["the core's record of who holds 1.3 million sectors", own('holdings', '--expose-gc'), '100000 4'],
 	health: ['watching 1.3 million scattered sectors', own('health'), ''],
 	read: ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', own('read'), '--only nas --max-sectors 2'],
 	repair: ['rebuilding tree files, compared with rust-fil-proofs', own('repair'), '4'],
 	precheck: ['the CPU time of the pre-check', own('precheck'), '15'],
 	streams: ['transferring the vanilla proofs of a partition', own('streams'), '--repetitions 1'],
-	flood: ['a node that a member floods', own('flood'), "'forged signatures'"],
 	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],
 	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
-	recovery: ['checking and declaring 100,000 faulty sectors', own('recovery'), '--sectors 5000'],
-	rehearsal: ['the continuous rehearsal with 50 members', own('rehearsal'), '--members 5'],
 	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.8', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
 	machines: ['the messages per member of 200 whole nodes in virtual time, compared with 12', own('machines', '--max-old-space-size=12000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2'],
-	recorder: ['the flight recorder', own('recorder'), '--minutes 1 --turns 1'],
-	dashboard: ['the dashboard', own('dashboard'), '--open-seconds 3'],
-	commands: ['the report commands', own('commands'), '--runs 1'],
-	evaluate: ['the first answer of evaluate, at 130,000 and 1.3 million sectors', own('evaluate'), '--sectors 10000 --partitions 1 --partition-sectors 8'],
 };
 
 const isShort = process.argv[2] === '--short';

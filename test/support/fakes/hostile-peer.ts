@@ -56,11 +56,6 @@ export class HostilePeer {
 		this.connection = await this.dial(address);
 	}
 
-	/** Redials after a disconnect. */
-	async comeBack(address: string): Promise<void> {
-		this.connection = await this.dial(address);
-	}
-
 	/** Opens an additional connection. */
 	dial(address: string): Promise<Connection> {
 		return this.#node.dial(multiaddr(address), { force: true });

@@ -24,7 +24,7 @@ import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
 /** The shortest and longest pause between two ticks. Within these, it is a quarter of an epoch. */
 const REHEARSAL_TICK_MIN_MS = 100;
-export const REHEARSAL_TICK_MAX_MS = 2_000;
+const REHEARSAL_TICK_MAX_MS = 2_000;
 /** One tick starts only about one in this many steps, so that a round causes no burst. */
 const REHEARSAL_SPREAD = 8;
 /**

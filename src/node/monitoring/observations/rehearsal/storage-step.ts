@@ -30,7 +30,7 @@ import type { Attempt, Problem, Step, StepResult } from './step.ts';
 import { NO_COMMITMENT, randomSectors } from './stored-sectors.ts';
 
 /** The sectors that all provers together fetch from one storage node in a round, unless that is under one each. */
-export const REHEARSAL_SECTORS_PER_NODE = 48;
+const REHEARSAL_SECTORS_PER_NODE = 48;
 /** A sector that no node holds. Asking for it tests the stream and the vanilla worker when no real sector is known. */
 const ABSENT_SECTOR = { number: sectorNumber(2 ** 32 - 1), commR: NO_COMMITMENT };
 const NO_ANSWER = 'no answer';
