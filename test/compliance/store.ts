@@ -1,9 +1,9 @@
 /** The contract of `Store`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { isPosterError } from '../../src/domain/errors.ts';
 import type { Store, Write } from '../../src/ports/store.ts';
+import { fc } from '../support/seeded.ts';
 
 export interface StoreSubject {
 	readonly store: Store;

@@ -1,6 +1,5 @@
 /** A member that floods a node is banned for a counted reason, and other members are unaffected. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
 import { CONNECTIONS_PER_PEER } from '../../src/io/libp2p/gossip/mesh.ts';
@@ -9,6 +8,7 @@ import { immediately, isOpen, many, pour, pourBelow, repeat, yamuxFrame } from '
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { field, gossipFrame, gossipMessage, varint } from '../support/protobuf.ts';
 import { framed } from '../support/requests.ts';
+import { randomBytes } from '../support/seeded.ts';
 import { ECHO, underAttack } from '../support/under-attack.ts';
 import { until } from '../support/until.ts';
 

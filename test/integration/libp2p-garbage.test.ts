@@ -1,6 +1,5 @@
 /** Malformed input ends the sender's stream or connection, is counted and affects no other peer. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
@@ -9,6 +8,7 @@ import { PENDING_CONNECTIONS } from '../../src/io/libp2p/libp2p-node.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { withNodes } from '../support/libp2p-nodes.ts';
 import { framed, requestOf } from '../support/requests.ts';
+import { randomBytes } from '../support/seeded.ts';
 import { ECHO, MAX_REQUEST, underAttack } from '../support/under-attack.ts';
 import { until } from '../support/until.ts';
 

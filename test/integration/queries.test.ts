@@ -7,7 +7,6 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
-import fc from 'fast-check';
 import { z } from 'zod';
 import { connectControl } from '../../src/cli/control-client.ts';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
@@ -29,6 +28,7 @@ import { BENCH_MINER, MINER as miner, SHORT_POLICY } from '../support/devnet-ben
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { SENDER } from '../support/founder.ts';
 import { ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
+import { fc } from '../support/seeded.ts';
 import { silentLog as log } from '../support/silent-log.ts';
 import { systemClock as clock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';

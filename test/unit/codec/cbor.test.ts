@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hexToBytes } from '@noble/hashes/utils.js';
-import fc from 'fast-check';
 import { decodeCbor, encodeCbor } from '../../../src/codec/cbor.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
+import { fc } from '../../support/seeded.ts';
 
 const refused = (error: unknown): boolean => isPosterError(error, 'bad-cbor');
 const values = fc.letrec((tie) => ({

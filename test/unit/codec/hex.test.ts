@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { toHex } from '../../../src/codec/hex.ts';
+import { fc } from '../../support/seeded.ts';
 
 test('bytes become two lower-case digits each', () => {
 	fc.assert(

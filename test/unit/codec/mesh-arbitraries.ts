@@ -1,5 +1,5 @@
 /** Values of every body of the mesh protocol, for property tests of the codecs. */
-import fc from 'fast-check';
+
 import { encodeSignedMessage } from '../../../src/codec/chain/message.ts';
 import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { TOMBSTONE_REASONS } from '../../../src/codec/mesh/announcement.ts';
@@ -20,6 +20,7 @@ import {
 	workIdOf,
 } from '../../../src/domain/ids.ts';
 import { challengeKeyOf } from '../../../src/domain/work.ts';
+import { fc } from '../../support/seeded.ts';
 
 /** Records as the codecs make them: plain objects. */
 export const plain = <T extends object>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { decodeArrivals, encodeArrivals } from '../../../src/codec/mesh/arrivals.ts';
 import { decodeEnvelope, sealEnvelope } from '../../../src/codec/mesh/envelope.ts';
@@ -17,6 +16,7 @@ import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
 import { ROLES, withoutSender } from '../../../src/domain/roster.ts';
+import { fc } from '../../support/seeded.ts';
 import {
 	digest,
 	envelope,

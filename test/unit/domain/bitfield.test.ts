@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
+import { fc } from '../../support/seeded.ts';
 
 const numbers = fc.array(fc.nat({ max: 200 }), { maxLength: 60 });
 const sorted = (set: Set<number>): number[] => [...set].sort((a, b) => a - b);

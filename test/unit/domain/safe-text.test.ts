@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { registerSecret, safeJson, safeLines, safeText } from '../../../src/text/safe-text.ts';
+import { fc } from '../../support/seeded.ts';
 
 test('errors and log lines hide every kind of secret', () => {
 	registerSecret('opaque-5ec2e7');

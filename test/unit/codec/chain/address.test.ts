@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hexToBytes } from '@noble/hashes/utils.js';
-import fc from 'fast-check';
 import {
 	type Address,
 	actorIdOfAddress,
@@ -14,6 +13,7 @@ import {
 } from '../../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId } from '../../../../src/domain/ids.ts';
+import { fc } from '../../../support/seeded.ts';
 import { recordings } from '../../../vectors/lotus-rpc.ts';
 
 const bytesOf = (length: number): fc.Arbitrary<Uint8Array> => fc.uint8Array({ minLength: length, maxLength: length });

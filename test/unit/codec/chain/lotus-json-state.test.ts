@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import * as state from '../../../../src/codec/chain/lotus-json-state.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
+import { fc } from '../../../support/seeded.ts';
 import { findObjects, recording } from '../../../vectors/lotus-rpc.ts';
 
 const result = (number: string): unknown => recording(number).response?.result;

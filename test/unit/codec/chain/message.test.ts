@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
 	cidBytes,
 	cidOfCbor,
@@ -27,6 +26,7 @@ import {
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { attoFil, hex32 } from '../../../../src/domain/ids.ts';
 import type { Message, SignedMessage } from '../../../../src/domain/message.ts';
+import { fc } from '../../../support/seeded.ts';
 import { findObjects } from '../../../vectors/lotus-rpc.ts';
 
 /** Plain objects, because deepEqual distinguishes them from the null-prototype objects of `fc.record`. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
-import fc from 'fast-check';
 import {
 	decodeDeclarations,
 	decodeDisputeWindowedPoSt,
@@ -16,6 +15,7 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { deadlineIndex, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import type { MinerCall } from '../../../../src/domain/message.ts';
+import { fc } from '../../../support/seeded.ts';
 import { findObjects, recording } from '../../../vectors/lotus-rpc.ts';
 
 const malformed = (error: unknown): boolean => isPosterError(error, 'bad-cbor', 'bad-bitfield');

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { hexToBytes } from '@noble/hashes/utils.js';
-import fc from 'fast-check';
 import {
 	bitfieldFromJson,
 	bitfieldToJson,
@@ -13,6 +12,7 @@ import {
 } from '../../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
+import { fc } from '../../../support/seeded.ts';
 import { findObjects } from '../../../vectors/lotus-rpc.ts';
 
 const fields = fc.array(fc.tuple(fc.nat({ max: 5000 }), fc.nat({ max: 5000 })), { maxLength: 40 }).map((pairs) => {

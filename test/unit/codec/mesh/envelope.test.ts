@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import {
 	decodeEnvelope,
@@ -10,6 +9,7 @@ import {
 } from '../../../../src/codec/mesh/envelope.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
+import { fc } from '../../../support/seeded.ts';
 import { envelope } from '../mesh-arbitraries.ts';
 
 const sign = (): Uint8Array => new Uint8Array(64).fill(9);

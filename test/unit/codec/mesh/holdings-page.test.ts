@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { encodePages, intersectPages, PAGE_SECTORS } from '../../../../src/codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { fc } from '../../../support/seeded.ts';
 
 test('pages list exactly the encoded sectors', () => {
 	const run = fc.tuple(fc.nat(2 * PAGE_SECTORS), fc.constantFrom(1, 2, 4_095, 4_096, 4_097));

@@ -3,13 +3,13 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import { decodeManifest, encodeManifest, manifestRoot } from '../../../../src/codec/mesh/manifest.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { MANIFESTS_DECODED } from '../../../../src/node/proving/chain/manifest-store.ts';
+import { fc } from '../../../support/seeded.ts';
 import { plain } from '../mesh-arbitraries.ts';
 
 setFlagsFromString('--expose-gc');

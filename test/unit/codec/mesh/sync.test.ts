@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { decodeCbor, encodeCbor } from '../../../../src/codec/cbor.ts';
 import {
 	decodeDigest,
@@ -11,6 +10,7 @@ import {
 	encodePullAnswer,
 } from '../../../../src/codec/mesh/sync.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
+import { fc } from '../../../support/seeded.ts';
 import { digest, plain, pull } from '../mesh-arbitraries.ts';
 
 test('digests, pulls and pull responses round trip', () => {

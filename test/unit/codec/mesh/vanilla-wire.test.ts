@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../../src/codec/mesh/vanilla.ts';
 import {
@@ -13,6 +12,7 @@ import {
 } from '../../../../src/codec/mesh/vanilla-wire.ts';
 import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const PROOF_BYTES = 37;
 const u53 = fc.nat({ max: Number.MAX_SAFE_INTEGER - 1 }).map(sectorNumber);

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import {
 	decodeOfferAnswer,
@@ -18,6 +16,7 @@ import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { fc, randomBytes } from '../../../support/seeded.ts';
 
 const challengeOf = (proofType: number): WinningChallenge => ({
 	proofType,

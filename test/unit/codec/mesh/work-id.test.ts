@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { challengeKey, resultHash, workId } from '../../../../src/codec/mesh/work-id.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import type { Challenge, DuePartition } from '../../../../src/domain/work.ts';
+import { fc } from '../../../support/seeded.ts';
 import { challenge } from '../mesh-arbitraries.ts';
 
 const due: DuePartition = { partition: partitionIndex(4), sectorCount: 9, sectorRoot: hex32('ab'.repeat(32)) };

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { Announcement } from '../../../../src/codec/mesh/announcement.ts';
 import { decodePayload, encodePayload } from '../../../../src/codec/mesh/envelope.ts';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
@@ -14,6 +13,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import type { Challenge, DuePartition } from '../../../../src/domain/work.ts';
 import { itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER, published } from '../../../support/core.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const challengeOf = (change: Partial<Challenge> = {}): Challenge => ({ ...DUE_CHALLENGE, ...change });
 const dueOf = (partition: number, root: Hex32 = hex32('33'.repeat(32))): DuePartition => ({

@@ -1,7 +1,6 @@
 /** Every node stores the same announcements, whatever order they arrive in. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { challengeKey } from '../../../../src/codec/mesh/work-id.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
 import { ANNOUNCER_STATEMENTS } from '../../../../src/core/deadlines/statement-log.ts';
@@ -9,6 +8,7 @@ import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, OTHER_MINER } from '../../../support/core.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const itemOf = (partition: number) => ({
 	partition: partitionIndex(partition),

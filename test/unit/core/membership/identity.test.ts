@@ -1,7 +1,6 @@
 /** Statement versions strictly increase across crashes, and a cloned key is detected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { Envelope } from '../../../../src/codec/mesh/envelope.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { isNewer } from '../../../../src/core/membership/index.ts';
@@ -11,6 +10,7 @@ import type { Write } from '../../../../src/domain/write.ts';
 import { ClaimBench, decided, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, idleRecord } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const sent = (effects: readonly Effect[]): readonly Envelope[] =>
 	effects.flatMap((effect) => (effect.type === 'publish' ? [effect.envelope] : []));

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { preference, score } from '../../../../src/core/membership/ranking.ts';
 import { jitter } from '../../../../src/core/runtime/index.ts';
 import { nodeId } from '../../../../src/domain/ids.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const members = fc
 	.uniqueArray(fc.nat({ max: 500 }), { minLength: 1, maxLength: 12 })

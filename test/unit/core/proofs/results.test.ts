@@ -1,7 +1,6 @@
 /** Verification and ordering of results. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { compareResults } from '../../../../src/core/proofs/results.ts';
@@ -12,6 +11,7 @@ import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf } from '../../../support/claim-bench.ts';
 import { MINER, published } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const four = Bitfield.of([0, 1, 2, 3]);
 const resultOf = (work: WorkId, byte: number, skipped: Bitfield = Bitfield.empty) => ({

@@ -1,7 +1,6 @@
 /** What backs a skip, and who may reopen a partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { backedSkips } from '../../../../src/core/proofs/index.ts';
@@ -12,6 +11,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import { decided, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const all = Bitfield.of([0, 1, 2, 3]);
 const item = itemOf(0);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { sealEnvelope } from '../../../../src/codec/mesh/envelope.ts';
 import { Packer, putSnapshot, Unpacker } from '../../../../src/core/recording/index.ts';
 import { SortedMap } from '../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
+import { fc } from '../../../support/seeded.ts';
 import { envelope as anyEnvelope } from '../../codec/mesh-arbitraries.ts';
 
 const anyBitfield = fc.array(fc.nat(Number.MAX_SAFE_INTEGER - 1), { maxLength: 20 }).map(Bitfield.of);

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { Envelope } from '../../../../src/codec/mesh/envelope.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { contenders } from '../../../../src/core/leases/index.ts';
@@ -10,6 +9,7 @@ import { Random } from '../../../sim/common/random.ts';
 import type { SimNode } from '../../../sim/core/node.ts';
 import { drawPlan } from '../../../sim/core/plan.ts';
 import { World } from '../../../sim/core/world.ts';
+import { fc } from '../../../support/seeded.ts';
 
 /** All statements of a short run, and a member that received none of them. */
 function saidIn(seed: number) {

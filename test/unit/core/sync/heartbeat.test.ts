@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { decodePayload, encodePayload } from '../../../../src/codec/mesh/envelope.ts';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { view } from '../../../../src/core/poster.ts';
@@ -18,6 +17,7 @@ import {
 	published,
 	idleRecord as record,
 } from '../../../support/core.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
 const item = workItem('corenet', challenge, due);

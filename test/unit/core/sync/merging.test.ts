@@ -1,7 +1,6 @@
 /** Nodes converge on the same state, whatever the order and repetition of statements. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { minerAddress } from '../../../../src/codec/chain/address.ts';
 import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
 import { BODY_KINDS, type Envelope, type EnvelopeBody, sealEnvelope } from '../../../../src/codec/mesh/envelope.ts';
@@ -22,6 +21,7 @@ import type { Challenge } from '../../../../src/domain/work.ts';
 import { leaseOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER } from '../../../support/core.ts';
 import { runs } from '../../../support/runs.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const LISTENERS = ['x', 'y', 'z'] as const;
 const SPEAKERS: Readonly<Record<string, readonly Role[]>> = {

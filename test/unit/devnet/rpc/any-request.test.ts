@@ -1,7 +1,6 @@
 /** The embedded chain answers arbitrary requests with a result or a proper error. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { controlMethods } from '../../../../src/devnet/control-methods.ts';
 import { Gate } from '../../../../src/devnet/gate.ts';
 import { authMethods, Tokens } from '../../../../src/devnet/rpc/auth.ts';
@@ -12,6 +11,7 @@ import type { MethodTable } from '../../../../src/devnet/rpc/method.ts';
 import { stateMethods } from '../../../../src/devnet/rpc/state-methods.ts';
 import { Ticker } from '../../../../src/devnet/ticker.ts';
 import { Bench } from '../../../support/devnet-bench.ts';
+import { fc } from '../../../support/seeded.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 
 const bench = new Bench();

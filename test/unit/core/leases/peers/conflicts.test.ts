@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { Lease } from '../../../../../src/codec/mesh/lease.ts';
 import { compareContenders, progressBucket } from '../../../../../src/core/leases/peers/conflicts.ts';
 import { nodeId, workIdOf } from '../../../../../src/domain/ids.ts';
 import { leaseOf } from '../../../../support/claim-bench.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const lease = (change: Partial<Lease>): Lease => leaseOf({ id: workIdOf('00'.repeat(32)) }, change);
 const contender = fc

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { EntryCounter } from '../../../../../src/io/libp2p/limits/entry-counter.ts';
 import { field, varint } from '../../../../support/protobuf.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const MAX = 4_000;
 

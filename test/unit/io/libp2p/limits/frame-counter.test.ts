@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { FrameCounter } from '../../../../../src/io/libp2p/limits/frame-counter.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const MAX = 1000;
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { YamuxFrames } from '../../../../../src/io/libp2p/limits/yamux-frames.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const DATA = 0;
 const WINDOW_UPDATE = 1;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { limits } from '../../../../../src/domain/limits.ts';
 import {
 	FrameDecoder,
@@ -8,6 +7,7 @@ import {
 	frameHead,
 	NATIVE_FRAME_BYTES,
 } from '../../../../../src/io/native/worker/frame.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const frames = fc.array(
 	fc.record({

@@ -5,7 +5,6 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import {
 	checkNetwork,
@@ -15,6 +14,7 @@ import {
 	parseConfig,
 } from '../../../../../src/node/base/config/config.ts';
 import { configReference, configText } from '../../../../../src/node/base/config/show/template.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const repository = resolve(import.meta.dirname, '../../../../..');
 const root = await mkdtemp(join(tmpdir(), 'poster-config-'));

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,6 +7,7 @@ import { after, test } from 'node:test';
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { openNodeStore } from '../../../../../src/node/base/home/store.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { randomBytes } from '../../../../support/seeded.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-store-'));

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { keyChangeSigningBytes, sealRoster } from '../../../../../src/codec/mesh/roster.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { operatorKeys, withOperatorKey, withoutOperatorKey } from '../../../../../src/node/base/home/operator-keys.ts';
 import { supersedes, verifyRoster } from '../../../../../src/node/base/membership/roster-file.ts';
 import { addKey, edited, FOUNDED, KEYS, removeKey, rotate, set } from '../../../../support/roster-edits.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const withSpare = edited(FOUNDED, 'first', addKey('spare'));
 const replaced = edited(withSpare, 'spare', addKey('second'), removeKey('first'));

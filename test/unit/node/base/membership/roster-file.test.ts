@@ -3,7 +3,6 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import fc from 'fast-check';
 import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../../../../src/domain/ids.ts';
@@ -30,6 +29,7 @@ import {
 	supersedes,
 	verifyRoster,
 } from '../../../../../src/node/base/membership/roster-file.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-roster-'));
 after(() => rm(root, { recursive: true, force: true }));

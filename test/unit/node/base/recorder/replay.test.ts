@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
 import type { Event, Step } from '../../../../../src/core/api.ts';
 import { Packer } from '../../../../../src/core/recording/index.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
@@ -12,6 +11,7 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { coreVersion } from '../../../../../src/node/base/recorder/core-version.ts';
 import { encodeFrame, encodeHeader, MAGIC } from '../../../../../src/node/base/recorder/format.ts';
 import { RecordedCore, replayed, subject } from '../../../../support/recording.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-replay-'));
 after(() => rm(root, { recursive: true, force: true }));

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { DeadlineInfo } from '../../../../../src/domain/chain.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { deadlineIndex, epoch } from '../../../../../src/domain/ids.ts';
 import { deadlineAfter, dueDeadlines } from '../../../../../src/node/proving/chain/due-deadlines.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 /** Lotus's deadline info at `height`, for 48 deadlines of 60 epochs and a lookback of 20. */
 function infoAt(periodStart: number, height: number): DeadlineInfo {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { parseMinerList } from '../../../../../src/node/setup/discovery/miner-list.ts';
+import { fc } from '../../../../support/seeded.ts';
 
 function assertBoth(texts: readonly string[]): void {
 	for (const text of texts) assert.deepEqual(parseMinerList(text), [1000, 1001], text);
