@@ -1,5 +1,6 @@
 /** Writes the systemd unit. docs/service.md explains its choices. */
 import { basename } from 'node:path';
+import { PosterError } from '../../domain/errors.ts';
 import { isWithin } from '../../node/entry/home.ts';
 import { BUILD_VIEW, coveredHomes, type FileView, REMOVE_STAGING, stagingOf } from './view.ts';
 
@@ -57,9 +58,9 @@ RequiresMountsFor=${word(home)}
 StartLimitIntervalSec=0
 
 [Service]
-User=${user}
+User=${value(user)}
 # Variables, such as API tokens, go into this file.
-EnvironmentFile=-${environmentFile(name)}
+EnvironmentFile=-${value(environmentFile(name))}
 ${lines(volatileLines(plan))}\
 ${gpu ? nvidiaLines(home) : ''}\
 ExecStart=${command([...program, 'start', '--home', home, ...(config === undefined ? [] : ['--config', config])])}
@@ -115,7 +116,7 @@ function volatileLines(plan: UnitPlan): string[] {
 	const create = 'exec setpriv --reuid="$0" --regid="$(id -g "$0")" --init-groups mkdir -p "$1"';
 	const runtime = plan.view?.runtime ?? [];
 	return [
-		...runtime.map((path) => `RuntimeDirectory=${basename(path)}`),
+		...runtime.map((path) => `RuntimeDirectory=${word(basename(path))}`),
 		...(runtime.length > 0 ? ['RuntimeDirectoryPreserve=yes'] : []),
 		...ownFolders(plan)
 			.filter((path) => VOLATILE.test(path))
@@ -160,10 +161,29 @@ function lines(items: readonly string[]): string {
 	return items.map((item) => `${item}\n`).join('');
 }
 
+/**
+ * Every value of the unit passes through here. The service can write its config, and root installs the unit, so a value
+ * that began a new line could set `User=root`. Throws `config-invalid`.
+ *
+ * systemd ends a line at LF, CR and NUL (`read_line_full`), continues one after a backslash, and rejects a file with a
+ * Unicode noncharacter. We refuse these instead of escaping them, because its lists of paths decode no escapes.
+ */
+function value(text: string): string {
+	if (!/[\p{Cc}\p{Noncharacter_Code_Point}]|\\$/u.test(text)) return text;
+	throw new PosterError('config-invalid', `${JSON.stringify(text)} has a character that a unit cannot contain`, {
+		advice: 'Correct that path in the config. If you did not write it, see docs/backup.md#after-a-break-in.',
+	});
+}
+
 /** Quotes as in systemd.syntax(7). `%` starts a specifier. */
+function quoted(text: string): string {
+	const escaped = text.replaceAll('%', '%%').replace(/["\\]/g, '\\$&');
+	return /[\s"'\\;]/.test(text) ? `"${escaped}"` : escaped;
+}
+
+/** One item of a list or a command. */
 function word(text: string): string {
-	const escaped = text.replaceAll('%', '%%');
-	return /[\s"'\\;]/.test(text) ? JSON.stringify(escaped) : escaped;
+	return value(quoted(text));
 }
 
 /** `$` starts a variable in arguments, but not in the program's path. */
@@ -171,14 +191,14 @@ function command(words: readonly string[]): string {
 	return words.map((text, index) => word(index === 0 ? text : text.replaceAll('$', '$$$$'))).join(' ');
 }
 
-/** Keeps the lines of one of our scripts. A path must stay on one line, because systemd drops a line that starts with #. */
+/** Only for our own scripts, whose lines it keeps. */
 function scriptWord(script: string): string {
-	return word(script.replaceAll('$', '$$$$')).replaceAll('\\n', '\\n\\\n');
+	return quoted(script.replaceAll('$', '$$$$')).replaceAll('\n', '\\n\\\n');
 }
 
 /** The reverse of `word` and `command`. */
-export function wordsOf(value: string): readonly string[] {
-	return [...value.matchAll(/"((?:\\.|[^"\\])*)"|'([^']*)'|(\S+)/g)].map(([, double, single, bare]) =>
+export function wordsOf(text: string): readonly string[] {
+	return [...text.matchAll(/"((?:\\.|[^"\\])*)"|'([^']*)'|(\S+)/g)].map(([, double, single, bare]) =>
 		(double?.replace(/\\(.)/g, '$1') ?? single ?? bare ?? '').replace(/([%$])\1/g, '$1'),
 	);
 }

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { checkService } from '../../../../src/cli/doctor/service.ts';
 import { EXIT, exitCodeOf } from '../../../../src/cli/exit.ts';
 import { InstalledUnit, PROGRAM } from '../../../../src/cli/service/installed.ts';
@@ -76,12 +77,34 @@ test('paths are escaped for systemd and read back', () => {
 	assert.equal(read('ExecStart=poster-node start \\\n --home=/srv/node/').path('--home'), '/srv/node');
 });
 
-test('a line break in a path adds no line to the unit', () => {
-	const linesWith = (path: string) => {
-		const view = { mounted: [`/root/${path}`], hidden: [`/${path}`] };
-		return unitFor('', '/srv/node', { view, writable: [{ path: `/tmp/${path}`, use: 'spool' }] }).split('\n').length;
-	};
-	assert.equal(linesWith('a\n#b'), linesWith('a'));
+test('no value adds a line to the unit, or joins two', () => {
+	// As systemd splits a file: NUL and CR also end a line, and a final backslash continues it.
+	const keysOf = (changes: object): string[] =>
+		unitFor(GPU, '/srv/node', changes)
+			.replaceAll('\\\n', ' ')
+			.split(/[\0\r\n]/)
+			.map((line) => line.split('=')[0]);
+	const places = (text: string): object[] => [
+		...['name', 'user', 'home', 'config'].map((key) => ({ [key]: text })),
+		...['mounted', 'own', 'hidden', 'runtime'].map((key) => ({ view: { mounted: ['/root/a'], [key]: [text] } })),
+		{ program: [text] },
+		{ writable: [{ path: `/tmp/${text}`, use: 'spool' }] },
+	];
+	const usual = places('a').map(keysOf);
+	const unit = fc.constantFrom('User=0', ...'\0\n\r\t\u0085\u2028\\"\' #;%$:/a'.split(''));
+	const keepsLines = fc.property(fc.string({ unit, maxLength: 4 }), (text) => {
+		for (const [index, changes] of places(text).entries()) {
+			try {
+				assert.deepEqual(keysOf(changes), usual[index]);
+			} catch (error) {
+				if (error.code !== 'config-invalid' || !/\p{Cc}|\\$/u.test(text)) throw error;
+			}
+		}
+	});
+	fc.assert(keepsLines, { seed: 1, numRuns: 200 });
+});
+
+test('a unit is read back with the lines that systemd sees', () => {
 	const path = '/tmp/a\u2028Environment=FORGED=1\u2028';
 	assert.equal(read(unitFor('', '/srv/node', { writable: [{ path, use: 'spool' }] })).variables().FORGED, undefined);
 });
