@@ -10,7 +10,8 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { homeOwner } from '../../src/cli/privileges/owners.ts';
+import { homeOwner, isFixedFile } from '../../src/cli/privileges/owners.ts';
+import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
 import { CLI_MAIN, cli, cliWith } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
 import { AS_ROOT, MINER_UID, NOBODY, takenNode, WITH_MOUNTS } from '../support/taken-node.ts';
@@ -115,7 +116,15 @@ test(
 		assert.deepEqual(owners, []);
 
 		await type(...fetch, '--dir', folder);
+		assert.deepEqual(new Set(owners.splice(0)), new Set([MINER_UID]));
+
+		// A parameter file shows what the directory is for, unless the node's user could swap that directory.
+		const file = join(folder, PUBLISHED_PARAMETERS.at(-1).name);
+		execFileSync('install', ['-o', String(MINER_UID), '/dev/null', file]);
+		await type(...fetch);
 		assert.deepEqual(new Set(owners), new Set([MINER_UID]));
+		await chmod(at(), 0o777);
+		assert.equal(isFixedFile(file, NOBODY.uid), false);
 	},
 );
 

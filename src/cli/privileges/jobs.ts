@@ -20,20 +20,21 @@ import { harmlessVariables } from './environment.ts';
 import type { Grant } from './grant.ts';
 import type { Job } from './job-main.ts';
 import { type Outcome, resultOf, startChild } from './monitor.ts';
-import { accountOf, writerOf } from './owners.ts';
+import { accountOf, isFixedFile, writerOf } from './owners.ts';
 
 const STORE_MARKS = ['sectorstore.json', 'sealed', 'update'];
 
 /** Undefined if the command must download as its own user. */
 export async function fetchParameters({ flags, owner }: Grant, asked: Download): Promise<Fetched | undefined> {
-	const { folder } = asked;
+	const folder = resolve(asked.folder);
 	const known = [
 		flags.dir,
 		defaultParams({}),
 		defaultParams(process.env),
 		...(await runningParameterFolders(owner?.uid)),
 	];
-	const writer = known.includes(folder) ? await jobUser(folder, owner) : undefined;
+	const hasParameters = PUBLISHED_PARAMETERS.some(({ name }) => isFixedFile(join(folder, name), owner?.uid));
+	const writer = known.includes(asked.folder) || hasParameters ? await jobUser(folder, owner) : undefined;
 	if (writer === undefined || writer === owner?.uid) return undefined;
 	const files = PUBLISHED_PARAMETERS.filter(({ name }) => asked.files.some((file) => file.name === name));
 	// A directory that only the config names could hold links to private files.

@@ -9,6 +9,8 @@ import { type Account, findAccount } from '../service/account.ts';
 import { findUnit } from '../service/installed.ts';
 
 const NO_GROUP = 65534;
+const SHARED_WRITE = 0o022;
+const STICKY = 0o1000;
 /** Linux gives up after this many links. */
 const MOST_LINKS = 40;
 
@@ -50,6 +52,17 @@ export async function homeOwner(home: string, creates = false): Promise<number> 
 export function writerOf(folder: string, suspect: number | undefined): number {
 	const steps = stepsTo(resolve(folder));
 	return (steps.find(({ uid }) => uid === suspect) ?? steps.at(-1))?.uid ?? 0;
+}
+
+/**
+ * True if a file exists, and `suspect` can replace neither it nor a directory above it. The answer stays true after the
+ * check, because each step is tested before the one inside it. A link fails, because its mode lets everyone write.
+ */
+export function isFixedFile(file: string, suspect: number | undefined): boolean {
+	const steps = stepsTo(file);
+	const isFixed = ({ uid, mode }: Stats): boolean =>
+		uid !== suspect && ((mode & SHARED_WRITE) === 0 || (mode & STICKY) !== 0);
+	return steps.length === file.split('/').length && steps.every(isFixed);
 }
 
 /** A user id without an account, as in a container, gets no group that owns files. */
