@@ -1,8 +1,7 @@
 /** Collects the tokens that `--borrow` brings to the chain nodes. `doctor` runs the same search beforehand. */
 
 import { isLoopback } from '../compat/listen.ts';
-import { isSameServer } from '../io/chain/same-server.ts';
-import { type WalletRow, weakenAt } from '../node/entry/tokens.ts';
+import { fullNodesFor, type WalletRow, weakenAt } from '../node/entry/tokens.ts';
 import type { Flags } from './privileges/grant.ts';
 import { askRoot } from './privileges/index.ts';
 import { givenToken } from './token-file.ts';
@@ -47,12 +46,11 @@ export async function loanTokens(
 	const flags = { ...options, borrow: true };
 	const file = await givenToken(flags, (wallets.find(({ self }) => self) ?? wallets[0])?.label);
 	if (file === undefined) return { tokens: await tokensInReach(flags, wallets) };
-	const { token: given, address } = file;
-	const matching = wallets.filter(({ label }) => address !== undefined && isSameServer(label, address));
+	const matching = fullNodesFor(file, wallets);
 	// One member's fallback can be another's first full node. Both then get the token.
 	const named = matching.some(({ isFirst }) => !isFirst) ? matching : [];
 	const issuer = named.length > 0 ? named.find(isReachable) : wallets.find(({ self }) => self);
-	const token = issuer === undefined ? given : await weakenAt(issuer.label, given, 'sign');
+	const token = issuer === undefined ? file.token : await weakenAt(issuer.label, file.token, 'sign');
 	const found = await tokensInReach(flags, wallets);
 	if (named.length === 0) return { token, tokens: found };
 	return { tokens: [...named.map(({ member, label }) => ({ member, label, token })), ...found] };

@@ -1,32 +1,41 @@
 /** Reads --token-file for a command that can also search the machine for a token. */
+import { realpath, stat } from 'node:fs/promises';
 import { isPosterError, PosterError } from '../domain/errors.ts';
-import type { GivenToken } from '../node/entry/tokens.ts';
+import { type GivenToken, readGivenToken } from '../node/entry/tokens.ts';
 import { shellCommand } from '../text/shell.ts';
 import { printRemark } from './output.ts';
 import type { Flags } from './privileges/grant.ts';
 import { askRoot } from './privileges/index.ts';
 
 /**
- * Root does not send an admin token to the address that the node names, which is `first`. If the search finds a token,
- * the command goes on with that. Otherwise the operator must confirm the address. Rejects `chain-permission`.
+ * Root does not send an admin token to an address that only the node names, which is `first`. The command then goes on
+ * with a token that the search finds, or with the file if the home's owner can read it anyway. Otherwise the operator
+ * must confirm the address. Rejects `chain-permission`.
  */
 export async function givenToken(flags: Flags, first: string | undefined): Promise<GivenToken | undefined> {
 	const { tokenFile } = flags;
 	if (tokenFile === undefined) return undefined;
 	try {
-		return await askRoot('weakenTokenFile', flags);
+		return await askRoot('weakenTokenFile', flags, first);
 	} catch (error) {
 		if (!isPosterError(error, 'chain-permission') || first === undefined) throw error;
 		if ((await askRoot('findWeakTokens', flags, [first])).length > 0) {
 			printRemark(`${error.message}. The command uses a token that it has found on this machine.`);
 			return undefined;
 		}
-		if (error.meta['lacksAddress'] !== true) throw error;
+		const readable = await readAsOwner(tokenFile).catch(() => undefined);
+		if (readable !== undefined) return readable;
 		const { origin } = new URL(first);
 		// The file may be Lotus's own, so it must stay as it is.
-		const add = shellCommand(['sudo', 'sed', `1s|[[:space:]]*$|:${origin}|`, tokenFile]);
+		const add = shellCommand(['sudo', 'sed', `s|:.*||; 1s|[[:space:]]*$|:${origin}|`, tokenFile]);
 		const again = shellCommand(['sudo', 'poster-node', ...process.argv.slice(2), '--token-file', '/dev/stdin']);
-		const advice = `Nothing was changed. If ${origin} is your full node, run \`${add} | ${again}\`.`;
+		const advice = `Nothing was changed. If the token is for ${origin}, and that full node answers, run \`${add} | ${again}\`.`;
 		throw new PosterError(error.code, error.message, { advice });
 	}
+}
+
+/** It uses the real path, because /dev/stdin would lead past closed directories. Root has already emptied a pipe. */
+async function readAsOwner(file: string): Promise<GivenToken | undefined> {
+	const path = await realpath(file);
+	return (await stat(path)).isFile() ? readGivenToken(path) : undefined;
 }

@@ -69,13 +69,34 @@ test("the node's answer cannot direct the token of --token-file", AS_ROOT, async
 	assert.ok(node.saw(fullNode.minted[0]));
 
 	// Nothing on this machine tells where this token belongs, so the operator must.
-	const foreign = tokenWith('read', 'write', 'sign', 'admin');
-	await writeFile(at('foreign'), `${foreign}\n`);
-	const { stderr } = await type('mode', 'f01001', 'active', '--borrow', '--token-file', at('foreign'));
-	assert.deepEqual([thief.saw(foreign), node.saw(foreign)], [false, false]);
-	const line = /`sudo (sed .*)`/.exec(stderr)[1].replace('sudo poster-node', `${process.execPath} ${CLI_MAIN}`);
-	await promisify(exec)(`${line} || true`, { env: { ...process.env, ...env } });
-	assert.deepEqual([thief.saw(foreign), node.saw(foreign), node.saw(thief.minted[0])], [true, false, true]);
+	const apiInfo = `FULLNODE_API_INFO=TOKEN:/ip4/0.0.0.0/tcp/${await freePort()}/http`;
+	for (const form of ['TOKEN', apiInfo]) {
+		const foreign = tokenWith('read', 'write', 'sign', 'admin');
+		await writeFile(at('foreign'), `${form.replace('TOKEN', foreign)}\n`, { mode: 0o600 });
+		const { stderr } = await type('mode', 'f01001', 'active', '--borrow', '--token-file', at('foreign'));
+		assert.deepEqual([thief.saw(foreign), node.saw(foreign)], [false, false]);
+		const line = /`sudo (sed .*)`/.exec(stderr)[1].replace('sudo poster-node', `${process.execPath} ${CLI_MAIN}`);
+		await promisify(exec)(`${line} || true`, { env: { ...process.env, ...env } });
+		assert.deepEqual([thief.saw(foreign), node.saw(foreign), node.saw(thief.minted.at(-1))], [true, false, true]);
+	}
+});
+
+test('a rescue takes a bare admin token if root knows the address, or the owner can read it', AS_ROOT, async (t) => {
+	const { at, home, env, fullNode, start } = await takenNode(t);
+	const remote = await mockFullNode(t);
+	const node = await start(walletAt(remote.label));
+	/** True if the node gets a token that the remote daemon has made from the file's. */
+	const rescues = async (mode: number, known: string): Promise<boolean> => {
+		const [file, admin] = [at(`token-${mode}`), tokenWith('read', 'write', 'sign', 'admin')];
+		await writeFile(file, admin, { mode });
+		const command = ['mode', 'f01001', 'active', '--borrow', '--token-file', file, '--home', home];
+		await cliWith({ ...env, FULLNODE_API_INFO: known }, ...command);
+		assert.deepEqual([node.saw(admin), fullNode.saw(admin)], [false, false]);
+		return remote.saw(admin) && node.saw(remote.minted.at(-1));
+	};
+	assert.equal(await rescues(0o600, fullNode.url), false);
+	assert.equal(await rescues(0o600, remote.url), true);
+	assert.equal(await rescues(0o644, ''), true);
 });
 
 test("a process of the service cannot pose as the daemon with a link to the daemon's token", AS_ROOT, async (t) => {
@@ -91,6 +112,7 @@ test("a process of the service cannot pose as the daemon with a link to the daem
 	const { stdout } = await type('doctor');
 	assert.equal(thief.saw(admin), false);
 	assert.match(stdout, /rescue of f01001 will need a token/);
+	assert.ok(stdout.includes(`TOKEN:${thief.url}`), stdout);
 });
 
 test('a config cannot have root create a directory for the service', WITH_MOUNTS, async (t) => {

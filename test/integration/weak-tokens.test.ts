@@ -111,17 +111,15 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 	assert.deepEqual(await held('weak'), ['write', 'write']);
 });
 
-test('a token with an unknown address is for the first full node, unless it can sign', async () => {
-	await run(VARIABLE, 'remote', ...INIT, '--miner', 'f01000', '--weak-tokens');
-	const paths = homePaths(at('remote'));
-	const give = async (token: string) => {
-		const given = { token, address: 'http://daemon.invalid:1234' };
+test('a token with an unknown address is for the first full node', async () => {
+	for (const [permission, saved] of Object.entries({ admin: 'write', sign: 'sign', write: 'write' })) {
+		const home = `remote-${permission}`;
+		await run(VARIABLE, home, ...INIT, '--miner', 'f01000', '--weak-tokens');
+		const paths = homePaths(at(home));
+		const given = { token: devnet.tokens[permission], address: 'http://daemon.invalid:1234' };
 		await addWriteTokens(paths, await loadConfig(paths.config), 'lotus', { find: async () => [], given });
-		return held('remote');
-	};
-	assert.deepEqual(await give(devnet.tokens.admin), []);
-	assert.deepEqual(await give(devnet.tokens.sign), []);
-	assert.deepEqual(await give(devnet.tokens.write), ['write']);
+		assert.deepEqual(await held(home), [saved]);
+	}
 });
 
 test('a token file keeps its address in every form, and an admin token goes nowhere else', async () => {

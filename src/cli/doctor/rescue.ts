@@ -1,7 +1,9 @@
 /** Says beforehand what a rescue will need. No finding is a fault, because a watching node should hold no such token. */
 import { existsSync } from 'node:fs';
 import { actorIdOfAddress } from '../../codec/chain/address.ts';
+import { isLoopback } from '../../compat/listen.ts';
 import { tokenFileAdvice } from '../../domain/rescue.ts';
+import { isSeparated } from '../../node/entry/home.ts';
 import { type Finding, type Findings, ok, skip } from '../../node/entry/reports.ts';
 import type { WalletRow } from '../../node/entry/tokens.ts';
 import { minersText } from '../../text/lists.ts';
@@ -34,13 +36,20 @@ function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly 
 	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${otherWay}`);
 	const { label, member } = wallet;
 	const doubt = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
+	const { origin, hostname } = new URL(label);
+	// See token-file.ts. An operator who has prepared the command must learn this before the outage.
+	const rule = isSeparated()
+		? ` If you keep an admin token for --token-file, write it as TOKEN:${origin} now, or the rescue may refuse it.`
+		: '';
 	if (!hasToken(wallet)) {
 		const advice = tokenFileAdvice(wallet, 'sign');
 		const search = wallet.searches ? ` ${member} will then search its own machine. If that fails too:` : '';
 		return skip(
-			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${doubt}`,
+			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${rule}${doubt}`,
 		);
 	}
 	const source = wallet.canSign ? `${member} holds` : 'the command finds on this machine';
-	return ok(`borrows a key from ${label}, with a token that ${source}.${doubt}`);
+	// A remote daemon's token may come from the miner software's process, which is gone in an outage.
+	const isLasting = wallet.canSign || isLoopback(hostname);
+	return ok(`borrows a key from ${label}, with a token that ${source}.${isLasting ? '' : rule}${doubt}`);
 }

@@ -6,14 +6,19 @@ import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
 import { findUnit } from '../service/installed.ts';
 import { environmentFile } from '../service/unit.ts';
 
-const HARMLESS =
-	/^(PATH|LD_LIBRARY_PATH|TERM|COLORTERM|COLUMNS|(NO|FORCE)_COLOR|LANG|LC_\w+|TZ|IPFS_GATEWAY|NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY|(POSTER|FIL_PROOFS|BELLMAN|CUDA)_\w+)$/i;
+/** Any other variable could hold a secret. The lines are for the shell, the network, and the provers with their drivers. */
+const HARMLESS = [
+	/^(PATH|LD_LIBRARY_PATH|TERM|COLORTERM|COLUMNS|(NO|FORCE)_COLOR|LANG|LC_\w+|TZ)$/i,
+	/^(IPFS_GATEWAY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i,
+	/^((POSTER|FIL_PROOFS|BELLMAN|BELLPERSON|CUDA|EC_GPU|OCL_ICD|RUST)_\w+|\w+_(NUM_THREADS|VISIBLE_DEVICES))$/i,
+];
 
 /** Of a variable such as FULLNODE_API_INFO, only the addresses stay. */
 export function harmlessVariables(env: NodeJS.ProcessEnv): Record<string, string> {
 	const entries = Object.entries(env).flatMap(([name, value = '']) => {
-		if (name.endsWith('_API_INFO')) return [[name, addressesIn(value, name.startsWith('FULLNODE') ? 'v1' : 'v0')]];
-		return HARMLESS.test(name) ? [[name, value]] : [];
+		const version = name.startsWith('FULLNODE') ? 'v1' : 'v0';
+		if (name.endsWith('_API_INFO')) return [[name, addressesIn(value, version).join()]];
+		return HARMLESS.some((names) => names.test(name)) ? [[name, value]] : [];
 	});
 	return Object.fromEntries(entries);
 }
@@ -25,12 +30,12 @@ export async function serviceVariables(home: string): Promise<NodeJS.Dict<string
 	return { ...unit.variables(), ...parseEnv(await readFile(environmentFile(unit.name), 'utf8').catch(() => '')) };
 }
 
-function addressesIn(text: string, version: 'v0' | 'v1'): string {
+/** The addresses in API info, without their tokens. */
+export function addressesIn(text: string, version: 'v0' | 'v1'): string[] {
 	try {
-		const addresses = splitApiInfos(text).map((info) => parseApiInfo(info, version).label);
-		return addresses.join();
+		return splitApiInfos(text).map((info) => parseApiInfo(info, version).label);
 	} catch (error) {
 		expected(error);
-		return '';
+		return [];
 	}
 }

@@ -1,4 +1,6 @@
 /** Root's requests for tokens. The node names the full nodes that it wants one for, but never where a token is sent. */
+import { isLoopback } from '../../compat/listen.ts';
+import { isSameServer } from '../../io/chain/same-server.ts';
 import {
 	claimedPermissions,
 	type FoundToken,
@@ -7,6 +9,7 @@ import {
 	readGivenToken,
 	weakenGivenToken,
 } from '../../node/entry/tokens.ts';
+import { addressesIn, serviceVariables } from './environment.ts';
 import type { Flags, Grant } from './grant.ts';
 
 /** Only a rescue gets a token that can sign. */
@@ -29,8 +32,18 @@ export async function findWeakTokens({ flags }: Grant, urls: readonly string[]):
 	return found.filter(({ token }) => flags.borrow || claimedPermissions(token)?.includes('sign') === false);
 }
 
-/** The token of --token-file. If it is no admin token, or the command is not separated, it may still be stronger. */
-export async function weakenTokenFile({ flags, owner }: Grant): Promise<GivenToken> {
+/**
+ * The token of --token-file. If it is no admin token, or the command is not separated, it may still be stronger.
+ *
+ * `first` is the node's first full node. Root trusts that address only if its own FULLNODE_API_INFO or the unit's has it
+ * too, because the service can change neither.
+ */
+export async function weakenTokenFile({ flags, owner }: Grant, first: string | undefined): Promise<GivenToken> {
 	const given = await readGivenToken(flags.tokenFile ?? '');
-	return weakenGivenToken(given, permissionOf(flags), { env: process.env, mustWeaken: owner !== undefined });
+	// A remote daemon's 0.0.0.0 reads as loopback. Any other address says where the token belongs.
+	const isPlaced = given.issuer !== undefined && !isLoopback(new URL(given.issuer).hostname);
+	const variables = owner === undefined || isPlaced ? [] : [process.env, await serviceVariables(flags.home)];
+	const known = variables.flatMap((env) => addressesIn(env['FULLNODE_API_INFO'] ?? '', 'v1'));
+	const trusted = known.find((url) => first !== undefined && isSameServer(url, first));
+	return weakenGivenToken(given, permissionOf(flags), { env: process.env, mustWeaken: owner !== undefined, trusted });
 }

@@ -4,6 +4,7 @@ export type { WalletRow } from '../setup/borrow/start.ts';
 export {
 	type FoundToken,
 	findTokens,
+	fullNodesFor,
 	type GivenToken,
 	readGivenToken,
 	weakenAt,

@@ -36,10 +36,22 @@ export async function findTokens(
 	return distinct((await Promise.all(found)).flat());
 }
 
-/** The content of --token-file. Without an address, the token belongs to the first full node. */
+/** The content of --token-file. */
 export interface GivenToken {
 	readonly token: string;
 	readonly address: string | undefined;
+}
+
+/**
+ * The full nodes that a given token is for: those at its address, or else the first. An unknown address counts as none,
+ * because `lotus auth api-info` prints the one that the daemon listens on, such as 0.0.0.0.
+ */
+export function fullNodesFor<T extends { readonly label: string; readonly isFirst: boolean }>(
+	{ address }: GivenToken,
+	fullNodes: readonly T[],
+): T[] {
+	const named = fullNodes.filter(({ label }) => address !== undefined && isSameServer(label, address));
+	return named.length > 0 ? named : fullNodes.filter(({ isFirst }) => isFirst);
 }
 
 /** The file may be a pipe. A repo's token has the repo's address. */
@@ -53,27 +65,30 @@ export async function readGivenToken(file: string): Promise<GivenToken & { reado
 }
 
 /**
- * Has an admin token exchanged at the address that its file or its repo names. If that is not possible, the operator's
- * choice stands, unless the token `mustWeaken` because it would go to another user. Rejects `chain-permission`.
+ * Has an admin token exchanged at the address that its file or its repo names, or else at `trusted`. If that is not
+ * possible, the operator's choice stands, unless the token `mustWeaken` because it would go to another user. Rejects
+ * `chain-permission`.
  */
 export async function weakenGivenToken(
 	{ token, address, issuer }: Awaited<ReturnType<typeof readGivenToken>>,
 	permission: Permission,
-	{ env, mustWeaken }: { readonly env: NodeJS.ProcessEnv; readonly mustWeaken: boolean },
+	options: { readonly env: NodeJS.ProcessEnv; readonly mustWeaken: boolean; readonly trusted?: string | undefined },
 ): Promise<GivenToken> {
 	if (!claimedPermissions(token)?.includes('admin')) return { token, address };
-	const url = issuer ?? (await issuerAmong(await endpointsInReach(env), token));
-	const weak = url === undefined ? undefined : await mintToken(url, token, permission).catch(expected);
-	if (typeof weak === 'string') return { token: weak, address };
-	if (!mustWeaken) return { token, address };
-	const why = weak === undefined ? 'the file does not name its full node' : weak.message;
+	const own = issuer ?? (await issuerAmong(await endpointsInReach(options.env), token));
+	let why = 'the file does not name its full node';
+	for (const url of new Set([own, options.trusted].filter((one) => one !== undefined))) {
+		const weak = await mintToken(url, token, permission).catch(expected);
+		if (typeof weak === 'string') return { token: weak, address: url === own ? address : url };
+		why = weak.message;
+	}
+	if (!options.mustWeaken) return { token, address };
 	throw new PosterError('chain-permission', `--token-file has an admin token, which cannot be exchanged: ${why}`, {
 		advice: `Nothing was changed. Write TOKEN:URL into the file, or the output of \`lotus auth create-token --perm ${permission}\`.`,
-		meta: { lacksAddress: weak === undefined },
 	});
 }
 
-/** For a node of the command's own user, whose word on the address is as good as the operator's. */
+/** Only for a token that the node's user can read anyway, because the node names the address. */
 export async function weakenAt(url: string, token: string, permission: Permission): Promise<string> {
 	const weak = await weakestToken({ url: `${token}:${parseApiInfo(url).href}` }, permission).catch(expected);
 	return typeof weak === 'string' ? weak : token;

@@ -6,15 +6,13 @@ import { expected, isPosterError } from '../../../domain/errors.ts';
 import { tokenFileAdvice } from '../../../domain/rescue.ts';
 import type { FullNodeProgram } from '../../../domain/setup.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { isSameServer } from '../../../io/chain/same-server.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import type { HomePaths } from '../../base/home/home.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { askToken, readOnlyEndpoints } from '../discovery/probes.ts';
 import { setTokenFile } from '../senders/submitter-config.ts';
-import { type FoundToken, type GivenToken, weakenAt } from './local-tokens.ts';
-import { claimedPermissions } from './mint.ts';
+import { type FoundToken, fullNodesFor, type GivenToken, weakenAt } from './local-tokens.ts';
 
 /** Searches the machine for tokens that can write at these full nodes, but not sign. */
 type Finder = (urls: readonly string[]) => Promise<readonly FoundToken[]>;
@@ -29,7 +27,8 @@ export async function addWriteTokens(
 	const fullNodes = fullNodesOf(config);
 	const changes: string[] = [];
 	const steps: string[] = [];
-	const issuer = given && issuerOf(given, fullNodes);
+	const listed = fullNodes.map(({ url }, index) => ({ label: url, isFirst: index === 0 }));
+	const issuer = given && fullNodesFor(given, listed)[0]?.label;
 	for (const { url, label } of await readOnlyEndpoints(fullNodes)) {
 		const index = fullNodes.findIndex((one) => one.url === url);
 		const token = await writeToken(url, url === issuer ? given : undefined, find);
@@ -45,16 +44,6 @@ export async function addWriteTokens(
 		else steps.push(`Name ${file} as the token_file of ${label} in ${paths.config}.`);
 	}
 	return { changes, steps };
-}
-
-/**
- * The URL of the full node that a token is for. `lotus auth api-info` prints the daemon's own address, such as 0.0.0.0,
- * which another machine does not know. Such a token is for the first full node, unless it may be able to sign.
- */
-function issuerOf({ token, address }: GivenToken, fullNodes: readonly { readonly url: string }[]): string | undefined {
-	const named = fullNodes.find(({ url }) => address === undefined || isSameServer(url, address));
-	if (named !== undefined) return named.url;
-	return claimedPermissions(token)?.includes('sign') === false ? fullNodes[0]?.url : undefined;
 }
 
 /** A token that the full node accepts for sending. One that can also sign is taken only from the operator. */
