@@ -1,12 +1,11 @@
 /** The command line of the simulator. */
-import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { COMPARABLE, type Comparable } from './against.ts';
+import { FOUND_SEEDS } from '../found-seeds.ts';
 import { FAULT_CLASSES, type FaultClass } from './faults.ts';
 import { KINDS, type Kind } from './plan.ts';
 
-export const USAGE = `npm run sim -- [options]
-  --whole            run whole nodes instead of the core; it takes --seeds, --first-seed, --jobs, --trace and --json
+export const USAGE = `node test/sim/core/main.ts [--explore SEED] [--jobs J]
+  plays the fixed seeds, or drawn ones. Any other option selects seeds instead:
   --nodes N          machines of each mesh, 1 to 1000 (default: 2 to 20, drawn from the seed)
   --seeds K          how many seeds (default 100)
   --first-seed S     the first of them (default 1)
@@ -16,14 +15,12 @@ export const USAGE = `npm run sim -- [options]
   --borrowed         the senders are borrowed, and their owner sends other messages at any moment
   --attached         also draw miner modes, callers that request proofs, and graceful stops
   --fees             also draw real partition sizes, gas, prices, limits and balances (default: 2 to 8 machines)
-  --against RELEASE  fail on an excused miss that this release (${COMPARABLE.join(', ')}) does not have on the same seed
   --only LIST        with one seed: indexes of the faults to keep
-  --jobs J           processes (default 1, or with --whole one per core)
+  --jobs J           processes (default 1)
   --trace            with one seed: print everything that was decided
   --json             print the JSON object alone`;
 
 export interface Arguments {
-	readonly whole: boolean;
 	readonly nodes: number | null;
 	readonly seeds: number;
 	readonly firstSeed: number;
@@ -36,8 +33,6 @@ export interface Arguments {
 	readonly attached: boolean;
 	readonly borrowed: boolean;
 	readonly fees: boolean;
-	readonly against: Comparable | null;
-	/** False with `against`, because an earlier release cannot draw mainnet's shapes. */
 	readonly mainnet: boolean;
 	readonly jobs: number;
 	readonly trace: boolean;
@@ -48,19 +43,34 @@ const NODES_MOST = 1_000;
 const SEED_MOST = 2 ** 32 - 1;
 const JOBS_MOST = 64;
 
+const VARIANTS = ['--faults all', '--fees --recoveries', '--attached --recoveries', '--borrowed --recoveries'];
+/** The seeds of each variant. */
+const FIXED_SEEDS = 30;
+const DRAWN_SEEDS = 200;
+
+/** The runs that a command line asks for. */
+export function readRuns(argv: readonly string[]): Arguments[] {
+	if (argv.some((word) => /^--(?!explore|jobs)/.test(word))) return [readArguments(argv)];
+	const options = { explore: { type: 'string' }, jobs: { type: 'string', default: '1' } } as const;
+	const { explore, jobs } = parseArgs({ args: [...argv], options }).values;
+	const lines =
+		explore === undefined
+			? [...VARIANTS.map((flags) => `${flags} --seeds ${FIXED_SEEDS}`), ...FOUND_SEEDS.core]
+			: VARIANTS.map((flags) => `${flags} --seeds ${DRAWN_SEEDS} --first-seed ${explore}`);
+	return lines.map((line) => readArguments([...line.split(' '), '--jobs', jobs]));
+}
+
 /** Throws an error that names the valid values. */
 export function readArguments(argv: readonly string[]): Arguments {
 	const { values } = parseArgs({
 		args: [...argv],
 		options: {
-			whole: { type: 'boolean', default: false },
 			nodes: { type: 'string' },
 			seeds: { type: 'string', default: '100' },
 			'first-seed': { type: 'string', default: '1' },
 			kind: { type: 'string', default: 'short' },
 			faults: { type: 'string', default: 'all' },
 			only: { type: 'string' },
-			against: { type: 'string' },
 			jobs: { type: 'string' },
 			recoveries: { type: 'boolean', default: false },
 			borrowed: { type: 'boolean', default: false },
@@ -75,18 +85,8 @@ export function readArguments(argv: readonly string[]): Arguments {
 	const seeds = integer('--seeds', values.seeds, 1, SEED_MOST);
 	const { only, trace } = values;
 	if (seeds !== 1 && (only !== undefined || trace)) throw new Error('--only and --trace need --seeds 1');
-	const against = COMPARABLE.find((version) => version === values.against) ?? null;
-	if (against === null && values.against !== undefined)
-		throw new Error(`--against is one of ${COMPARABLE.join(', ')}, not ${values.against}`);
-	if (values.fees && (values.attached || against !== null))
-		throw new Error('--fees works with neither --attached nor --against');
-	const foreign = argv.find((word) =>
-		/^--(nodes|kind|faults|only|against|recoveries|attached|borrowed|fees)\b/.test(word),
-	);
-	if (values.whole && foreign !== undefined)
-		throw new Error(`--whole draws everything from the seed, and takes no ${foreign}`);
+	if (values.fees && values.attached) throw new Error('--fees does not work with --attached');
 	return {
-		whole: values.whole,
 		nodes: values.nodes === undefined ? null : integer('--nodes', values.nodes, 1, NODES_MOST),
 		seeds,
 		firstSeed: integer('--first-seed', values['first-seed'], 0, SEED_MOST),
@@ -94,13 +94,12 @@ export function readArguments(argv: readonly string[]): Arguments {
 		classes: classesOf(values.faults),
 		faults: values.faults,
 		only: only === undefined ? null : listOf(only).map((part) => integer('--only', part, 0, SEED_MOST)),
-		jobs: integer('--jobs', values.jobs ?? `${values.whole ? availableParallelism() : 1}`, 1, JOBS_MOST),
+		jobs: integer('--jobs', values.jobs ?? '1', 1, JOBS_MOST),
 		recoveries: values.recoveries,
 		borrowed: values.borrowed,
 		attached: values.attached,
 		fees: values.fees,
-		against,
-		mainnet: against === null,
+		mainnet: true,
 		trace,
 		json: values.json,
 	};

@@ -1,6 +1,5 @@
 /** Runs many seeds in one or several processes, and reports each outcome as it arrives. */
 import { fork } from 'node:child_process';
-import { loadRelease } from './against.ts';
 import type { Arguments } from './arguments.ts';
 import { drawPlan } from './plan.ts';
 import { withFaults } from './shrink.ts';
@@ -15,23 +14,17 @@ export async function runSeeds(given: Arguments, take: (outcome: Outcome) => voi
 		return [];
 	}
 	let trace: readonly string[] = [];
-	const runSeed = await runnerOf(given);
 	for (let i = 0; i < given.seeds; i++) {
-		const run = runSeed(given.firstSeed + i);
+		const run = runSeed(given, given.firstSeed + i);
 		trace = run.trace;
 		take(run.outcome);
 	}
 	return trace;
 }
 
-async function runnerOf(given: Arguments): Promise<(seed: number) => Run> {
-	const compare = given.against === null ? null : await loadRelease(given.against);
-	return (seed) => {
-		const wanted = { ...given, seed };
-		const plan = drawPlan(wanted);
-		const { outcome, trace } = simulate(given.only === null ? plan : withFaults(plan, given.only), given.trace);
-		return { outcome: compare?.(wanted, given.only, outcome) ?? outcome, trace };
-	};
+function runSeed(given: Arguments, seed: number): Run {
+	const plan = drawPlan({ ...given, seed });
+	return simulate(given.only === null ? plan : withFaults(plan, given.only), given.trace);
 }
 
 interface Task {
@@ -55,9 +48,8 @@ function runWorker(given: Arguments, job: number, take: (outcome: Outcome) => vo
 
 if (import.meta.main) {
 	const { given, job } = JSON.parse(process.env[WORKER_ENV] ?? '') as Task;
-	const runSeed = await runnerOf(given);
 	for (let i = job; i < given.seeds; i += given.jobs) {
-		const { outcome } = runSeed(given.firstSeed + i);
+		const { outcome } = runSeed(given, given.firstSeed + i);
 		await new Promise<void>((resolve, reject) => {
 			process.send?.(outcome, (error: Error | null) => (error === null ? resolve() : reject(error)));
 		});

@@ -118,16 +118,12 @@ export function causeOf(world: World, { miner, deadline, open, close }: Slot): '
 
 /** The miners that have troubles of their own during the day. */
 const DAY = { lostDisk: 3, emptySender: 5, backlog: 7 } as const;
-export const DAY_DEADLINES = 48;
+/** 2,800 full partitions. A proof takes about three minutes, so the GPUs are busy half of the time. */
+export const FULL_DAY = { miners: 40, deadlines: 48, submitters: 3, storages: 35, provers: 12, backlog: 200 };
+export const SMALL_DAY = { miners: 8, deadlines: 2, submitters: 2, storages: 4, provers: 4, backlog: 60 };
 
-/**
- * 40 miners with 2,800 full partitions a day, on 3 submitters, 35 storage machines and 12 GPUs. A proof takes about three
- * minutes, so the GPUs are busy half of the time. Fewer `deadlines` shorten the day and keep its miners' troubles.
- */
-export function dayPlan(seed: number, deadlines: number): Plan {
-	const submitters = 3;
-	const storages = 35;
-	const provers = 12;
+/** Machines die all day. One miner loses a disk, one has an empty sender, and one has a backlog of partitions. */
+export function dayPlan(seed: number, { miners, deadlines, submitters, storages, provers, backlog }): Plan {
 	const random = Random.of(seed, 'day');
 	const minutes = (least: number, most: number): number => random.between(least * 60_000, most * 60_000);
 	const startOf = (deadline: number): number => deadline * WINDOW * EPOCH_MS;
@@ -160,8 +156,8 @@ export function dayPlan(seed: number, deadlines: number): Plan {
 	];
 	const plan = fleetPlan({
 		seed,
-		due: Array.from({ length: 40 }, (_, miner) => (miner < 18 ? 2 : 1)),
-		bursts: [{ miner: DAY.backlog, deadline: half, partitions: 200 }],
+		due: Array.from({ length: miners }, (_, miner) => (miner < 18 ? 2 : 1)),
+		bursts: [{ miner: DAY.backlog, deadline: half, partitions: backlog }],
 		deadlines,
 		sectors: 2_349,
 		proveMs: 180_000,

@@ -2,7 +2,7 @@
  * `npm run sim -- --help`: runs the production core through deadlines in virtual time and prints a JSON summary. A
  * failing seed is reported with its command line and a minimal set of faults.
  */
-import { type Arguments, readArguments, USAGE } from './arguments.ts';
+import { type Arguments, readRuns, USAGE } from './arguments.ts';
 import { runSeeds } from './campaign.ts';
 import { describeFees } from './fee-plan.ts';
 import { drawPlan, type Plan } from './plan.ts';
@@ -14,18 +14,8 @@ import { hasFailed, type Outcome, simulate } from './simulate.ts';
 const EXPLAINED_MOST = 5;
 const TRACE_LINES = 80;
 
-async function main(argv: readonly string[]): Promise<void> {
-	if (argv.includes('--help')) {
-		console.log(USAGE);
-		return;
-	}
-	const given = readArguments(argv);
+async function run(given: Arguments): Promise<void> {
 	const say = given.json ? console.error : console.log;
-	if (given.whole) {
-		const { runCampaign } = await import('../whole/campaign.ts');
-		process.exitCode = (await runCampaign(given, say)) ? 0 : 1;
-		return;
-	}
 	const report = new Report();
 	const begun = performance.now();
 	const used = process.cpuUsage();
@@ -63,8 +53,7 @@ function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (li
 	for (const problem of [...missed.map((item) => `missed ${item}`), ...lost, ...violations])
 		say(`seed ${seed}: ${problem}`);
 	say(`  repeat: ${command(given, seed, given.only)}`);
-	// Shrinking does not run the release.
-	if (!atLength || given.trace || given.only !== null || given.against !== null) return;
+	if (!atLength || given.trace || given.only !== null) return;
 	const plan = drawPlan({ ...given, seed });
 	const kept = shrink(plan);
 	const small: Plan = withFaults(plan, kept);
@@ -76,21 +65,21 @@ function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (li
 }
 
 function command(
-	{ nodes, kind, faults, recoveries, attached, borrowed, fees, against }: Arguments,
+	{ nodes, kind, faults, recoveries, attached, borrowed, fees }: Arguments,
 	seed: number,
 	only: readonly number[] | null,
 ): string {
 	const size = nodes === null ? '' : ` --nodes ${nodes}`;
-	const release = against === null ? '' : ` --against ${against}`;
 	const part = only === null ? '' : ` --only ${only.join(',') || '""'}`;
 	const flags = Object.entries({ recoveries, attached, borrowed, fees }).map(([name, isSet]) =>
 		isSet ? ` --${name}` : '',
 	);
-	return `npm run sim -- --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${flags.join('')}${release} --trace`;
+	return `node test/sim/core/main.ts --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${flags.join('')} --trace`;
 }
 
 try {
-	await main(process.argv.slice(2));
+	if (process.argv.includes('--help')) console.log(USAGE);
+	else for (const given of readRuns(process.argv.slice(2))) await run(given);
 } catch (error) {
 	console.error(error instanceof Error ? error.message : error);
 	console.error(USAGE);

@@ -24,7 +24,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 			() => {
 				const { outcome } = simulate(drawPlan({ seed, nodes, kind: 'short', classes, mainnet: true }));
 				const { missed, violations, paidTwice } = outcome;
-				const repeat = `npm run sim -- --seeds 1 --first-seed ${seed} --nodes ${nodes} --faults ${faults}`;
+				const repeat = `node test/sim/core/main.ts --seeds 1 --first-seed ${seed} --nodes ${nodes} --faults ${faults}`;
 				assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, repeat);
 				if (classes.length === 0) assert.equal(paidTwice, 0, repeat);
 			},
@@ -50,7 +50,7 @@ test('attached callers are answered under all faults, and the modes hold back me
 	}
 });
 
-/** Seeds that exposed a miss, a double payment or a clock bug. */
+/** Seeds that exposed a miss, a double payment or a clock bug. They need a draw without mainnet's shapes. */
 const FOUND: readonly { readonly seed: number; readonly nodes: number; readonly kind: Kind }[] = [
 	{ seed: 17_000_153, nodes: 3, kind: 'short' },
 	{ seed: 18_002_359, nodes: 2, kind: 'full' },

@@ -18,7 +18,8 @@ test('a seed repeats exactly: every timer, log line and notification', async () 
 		layout.miners.length === 1;
 	const seed = range(20_000, 1).find((one) => isShort(drawPlan(one)));
 	const runs = [];
-	await playAll([seed, seed], { jobs: 1, trace: true }, (_seed, played) => runs.push(played));
+	const one = { kind: 'faults', seed } as const;
+	await playAll([one, one], 1, (_seed, played) => runs.push(played));
 	assert.ok(runs[0].trace.some((line) => /^\d+ to ops: \[resolved\]/.test(line)));
 	assert.deepEqual(runs[0].findings, []);
 	assert.deepEqual(runs[1], runs[0]);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unannounced } from './lost-power.ts';
-import { countMessages, isFailure, judgeAftermath, judgeHarm, judgeKnownLoss, RULES } from './oracle.ts';
+import { countMessages, isFailure, judgeAftermath, judgeHarm, judgeKnownLoss } from './oracle.ts';
 
 const planOf = (...kinds) => ({
 	layout: { miners: [{ id: 1000 }, { id: 1001 }] },
@@ -72,9 +72,10 @@ test('a member that can know must not keep saying unknown', () => {
 });
 
 test('a loss needs a critical notification that follows the fault, names it, and leaves time to act', () => {
-	for (const changes of [{ severity: 'warning' }, { epoch: -1 }, { epoch: 21 }, { text: '/mnt/b' }])
+	for (const changes of [{ severity: 'warning' }, { epoch: 21 }, { text: '/mnt/b' }])
 		assert.deepEqual(rulesOf({ notifications: [page(changes)] }), ['unnotified']);
 	assert.deepEqual(rulesOf({ notifications: [page({ text: '', consequences: [{ code: 'sectors-at-risk' }] })] }), []);
+	assert.deepEqual(rulesOf({ notifications: [page({ epoch: -1 })] }), ['unnotified', 'needlessPage']);
 	assert.deepEqual(rulesOf({ sides: { ops: 1, team: 1 } }), ['unnotified']);
 	const at = (epoch, lostBlocks = []) =>
 		rulesOf({ notifications: [page({ epoch })], lostBlocks }, planOf('spool-full'));
@@ -116,11 +117,15 @@ test('no power is lost before the printed time runs out, or after a repair withi
 	assert.deepEqual(rulesOf({ notifications: [page({ epochsLeft: 2_000 })] }), ['falseTimeLeft']);
 });
 
-test('needless alarms fail no seed, and the first messages count for each receiver and side', () => {
-	assert.deepEqual(
-		RULES.filter((rule) => !isFailure({ rule })),
-		['falseAtRisk', 'extraNotifications'],
-	);
+test('a wrong verdict or a page without a fault fails a seed, and one further page for a fault does not', () => {
+	const fails = (changes, plan?) => rulesOf(changes, plan).some((rule) => isFailure({ rule }));
+	assert.ok(fails({ verdicts: [said('a', 'f01001', 'at-risk')] }));
+	assert.ok(fails({ verdicts: [], lostPower: [] }, planOf('planned-restart')));
+	assert.ok(!fails({ notifications: [page(), page()] }));
+	assert.ok(fails({ notifications: [page(), page(), page()] }));
+});
+
+test('the first messages count for each receiver and side', () => {
 	const notifications = [OLD_PAGE, page(), page(), resolve(9), page({ epoch: 20 }), page({ receiver: 'team' })];
 	assert.equal(countMessages(WITH_OLD, { notifications, sides: { ops: 1, team: 1 } }), 1.5);
 	assert.equal(countMessages(WITH_OLD, { notifications, sides: { ops: 2, team: 1 } }), 1);
@@ -157,11 +162,12 @@ test('a loss excuses neither the message of another miner nor a repaired threat'
 	);
 });
 
-test('when acknowledged harm happens, only the lost power may page, and only once', () => {
+test('when acknowledged harm happens, the lost power pages, and a further page is counted', () => {
 	const loss = page({ code: 'sectors-faulty' });
 	assert.deepEqual(judgeKnownLoss([loss, { ...loss, receiver: 'team' }, page({ severity: 'warning' })]), []);
 	for (const fired of [[loss, loss], [page({ code: 'deadline-at-risk' })]])
-		assert.equal(judgeKnownLoss(fired).length, 1);
+		assert.deepEqual(judgeKnownLoss(fired).map(isFailure), [false]);
+	assert.deepEqual(judgeKnownLoss([loss, loss, loss]).map(isFailure), [true]);
 });
 
 test('a lost sector needs an open critical page that counts it, at most ten epochs later', () => {

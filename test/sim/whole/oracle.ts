@@ -10,29 +10,14 @@ import { OLD_TROUBLES } from './old-trouble.ts';
 import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan.ts';
 import type { Notification } from './receivers.ts';
 
-export const RULES = [
-	'falseSafe',
-	'falseAtRisk',
-	'unnotified',
-	'extraNotifications',
-	'unresolved',
-	'falseResolved',
-	'falseTimeLeft',
-	'needlessLoss',
-	'worseThanAlone',
-	'repeatedPage',
-	'unannouncedLoss',
-	'provenButLost',
-	'needlessSend',
-] as const;
-
 export interface Finding {
-	readonly rule: (typeof RULES)[number];
+	/** The name of a rule in the header of an oracle. */
+	readonly rule: string;
 	readonly detail: string;
 }
 
-/** A needless alarm is a nuisance, which is reported and fails no seed. */
-export const isFailure = ({ rule }: Finding): boolean => rule !== 'falseAtRisk' && rule !== 'extraNotifications';
+/** A further message about a real fault harms nobody, so it only counts against the budget of the run. */
+export const isFailure = ({ rule }: Finding): boolean => rule !== 'extraNotifications';
 
 /** A notification may be resolved if another one names its fault this soon. */
 export const HANDOVER_EPOCHS = 6;
@@ -139,7 +124,7 @@ export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
 		plan.repair === 'by itself'
 			? [judgeRecovery]
 			: [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount];
-	return [...judges, judgeAttaching].flatMap((judge) => judge(plan, harm));
+	return [...judges, judgeAttaching, judgeCalm].flatMap((judge) => judge(plan, harm));
 }
 
 /** A lotus-miner with its own prover lands every deadline alone, so no fault of the mesh may cost it one. */
@@ -293,8 +278,18 @@ function judgeCount(plan: Plan, harm: Harm): Finding[] {
 	return Object.entries(harm.sides).flatMap(([name, sides]): Finding[] => {
 		const all = firstMessages(plan, harm, name);
 		const detail = `${name} got ${all.length} notifications for ${events} events: ${all.map(headline).join(' | ')}`;
+		if (events > 0 && all.filter(isCritical).length > 2 * events * sides) return [{ rule: 'repeatedPage', detail }];
 		return all.length > events * sides ? [{ rule: 'extraNotifications', detail }] : [];
 	});
+}
+
+/** Finds the pages from before the first real fault. Until then, only old trouble may page. */
+function judgeCalm(plan: Plan, { notifications }: Harm): Finding[] {
+	const faultEpoch = eventsOf(plan)[0]?.epoch ?? Infinity;
+	return notifications
+		.filter((one) => one.status === 'firing' && isCritical(one) && one.epoch < faultEpoch)
+		.filter((one) => plan.old === undefined || !names(one, plan.old))
+		.map((one) => ({ rule: 'needlessPage', detail: `nothing was wrong, but ${one.receiver} got: ${headline(one)}` }));
 }
 
 /** A mesh can report a loss only while it sees the chain. If the faults may have prevented that, its time begins with the repair. */
@@ -319,14 +314,13 @@ export function judgeLosses(
 	});
 }
 
-/** These messages came while the deadline of acknowledged trouble passed. Only the lost power may page. */
+/** These messages came while the deadline of acknowledged trouble passed. Only the lost power needs a page. */
 export function judgeKnownLoss(fired: readonly Notification[]): Finding[] {
-	return [...Map.groupBy(fired.filter(isCritical), ({ receiver }) => receiver)]
-		.filter(([, pages]) => pages.length > 1 || pages[0].code !== 'sectors-faulty')
-		.map(([receiver, pages]) => ({
-			rule: 'repeatedPage',
-			detail: `${receiver} was paged for acknowledged harm: ${pages.map(headline).join(' | ')}`,
-		}));
+	return [...Map.groupBy(fired.filter(isCritical), ({ receiver }) => receiver)].flatMap(([receiver, pages]) => {
+		const further = pages.length - Number(pages.some(({ code }) => code === 'sectors-faulty'));
+		const detail = `${receiver} was paged for acknowledged harm: ${pages.map(headline).join(' | ')}`;
+		return further === 0 ? [] : { rule: further === 1 ? 'extraNotifications' : 'repeatedPage', detail };
+	});
 }
 
 /** Old trouble and losses outlast the repair. */

@@ -1,5 +1,4 @@
 /** Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it. */
-import { hash } from 'node:crypto';
 import { Random } from '../common/random.ts';
 import { endDoubt } from './end-doubt.ts';
 import { allOf, type Repair } from './faults/fault.ts';
@@ -11,6 +10,7 @@ import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 import {
 	ACTING_EPOCHS,
 	countMessages,
+	eventsOf,
 	type Finding,
 	HANDOVER_EPOCHS,
 	type Harm,
@@ -29,12 +29,10 @@ import { World } from './world.ts';
 
 export interface Played {
 	readonly findings: readonly Finding[];
-	/** The firing messages in the faults' first epochs, for each receiver and side. Undefined if nobody could send. */
+	/** For the budget of a run: the faults that were notified, and the messages that a receiver got for them. */
+	readonly faults?: number;
 	readonly messages?: number;
-	/** The firing messages for each receiver while the deadline of acknowledged trouble passed, if it did. */
-	readonly lossMessages?: number;
-	/** Equal for two runs in which every timer, log line and notification is the same. */
-	readonly digest: string;
+	readonly summary?: string;
 	readonly trace: readonly string[];
 }
 
@@ -49,11 +47,10 @@ const WINNERS = 5;
 export async function play(plan: Plan): Promise<Played> {
 	using world = await World.start(structuredClone(plan.layout), plan.seed);
 	const judged = await judge(world, plan);
-	const trace = traceOf(world);
-	return { ...judged, trace, digest: hash('sha256', trace.join('\n')) };
+	return { ...judged, trace: traceOf(world) };
 }
 
-async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 'trace'>> {
+async function judge(world: World, plan: Plan): Promise<Omit<Played, 'trace'>> {
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
 	if (plan.faults[0].kind === STANDBY_KIND) return { findings: await playStandby(world, plan) };
@@ -63,7 +60,7 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 
 	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
 	const left = await settle(world, plan, epochs, 'after the repair', harm.lostPower);
 	const findings = [...judgeHarm(plan, harm), ...left];
-	const messages = countMessages(plan, harm);
+	const messages = countMessages(plan, harm) ?? 0;
 	const isKnownThreat = plan.old?.answer === 'ack' && OLD_TROUBLES[plan.old.kind].costs === 'later';
 	const fired = isKnownThreat && left.length === 0 ? await passOldDeadline(world) : undefined;
 	// The latest loss may still have time for its page.
@@ -71,9 +68,10 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 
 	const unpaged = (): Finding[] => judgeLosses(plan, harm, lossesSoFar, world.notifications);
 	await world.find(() => unpaged().length === 0, HANDOVER_EPOCHS + ANNOUNCE_EPOCHS);
 	findings.push(...unpaged());
-	if (fired === undefined) return { findings, messages };
-	const lossMessages = fired.length / Object.keys(sidesOf(world)).length;
-	return { findings: [...findings, ...judgeKnownLoss(fired)], messages, lossMessages };
+	const further = judgeKnownLoss(fired ?? []);
+	// A fault that has not shown yet must not pay for the extra messages of another.
+	const faults = Math.min(messages, eventsOf(plan).length);
+	return { findings: [...findings, ...further], faults, messages: messages + Math.min(1, further.length) };
 }
 
 /** Returns the messages that fire while old trouble takes its power. Undefined after a new loss, which has its own pages. */

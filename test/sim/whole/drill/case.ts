@@ -17,8 +17,8 @@ export interface Naming {
 export interface Fault extends Naming {
 	/** Default: `LEAN`. */
 	readonly layout?: Layout;
-	/** It runs in a `RealWorld`. */
-	readonly isReal?: boolean;
+	/** The fault may send one message beyond those that name it. */
+	readonly furtherMessages?: 1;
 	/** The miner whose power is at risk. Default: `MINER`. */
 	readonly miner?: string;
 	/** The mesh would still prove every deadline, so the verdict may stay safe. */

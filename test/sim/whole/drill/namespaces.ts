@@ -3,10 +3,11 @@
  * All three network namespaces are private, and vanish with their processes.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, fork, spawn, spawnSync } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import type { MemberPlan } from '../../../../src/cli/demo/mesh-homes.ts';
 import { ownCommand } from '../../../../src/cli/demo/processes.ts';
 import { cli } from '../../../support/cli.ts';
@@ -15,6 +16,8 @@ import type { LinkFault } from '../../../support/fakes/memory-mesh.ts';
 import { MeshBench, prepareStandInKey } from '../../../support/mesh-bench.ts';
 import { type Layout, type MachineLayout, sectorsOf } from '../layout.ts';
 import { World } from '../world.ts';
+import { REAL_LINK_FAULTS } from './cases/links.ts';
+import { Trial } from './trial.ts';
 
 const UNSHARE = [...(process.getuid() === 0 ? [] : ['--map-root-user']), '--net', '--mount'];
 
@@ -43,24 +46,19 @@ const RULES: Record<LinkFault, readonly string[]> = {
 	],
 };
 
-/** Undefined if this machine can build the network. */
-export function whyNoNamespaces(): string | undefined {
-	const { status, stderr, error } = spawnSync('unshare', [...UNSHARE, 'sh', '-ec', `${NETWORK}; ping -V`], {
-		encoding: 'utf8',
+/** Plays a case of `REAL_LINK_FAULTS` in a child process that has new namespaces. Rejects if the case fails. */
+export async function playIsolated(name: string): Promise<void> {
+	const unshare = (...words: string[]) => promisify(execFile)('unshare', [...UNSHARE, ...words]);
+	await unshare('sh', '-ec', `${NETWORK}; ping -V`).catch((cause: unknown) => {
+		throw new Error('This test needs iproute2, nftables, iputils-ping and the right to create namespaces.', { cause });
 	});
-	if (status === 0) return undefined;
-	return `It needs the packages iproute2, nftables and iputils-ping, and the right to create namespaces: ${error?.message ?? stderr.trim()}`;
-}
-
-/** Starts a process that can create one `RealWorld`. */
-export function forkIsolated(file: string): ChildProcess {
-	return fork(file, { execPath: 'unshare', execArgv: [...UNSHARE, process.execPath] });
+	await unshare(process.execPath, import.meta.filename, name);
 }
 
 const nft = (command: string) => execFileSync('ip', ['netns', 'exec', 'router', 'nft', command]);
 
 /** The part of `World` that a trial uses. A machine with a `site` is at the far site, whose control APIs are out of reach. */
-export class RealWorld {
+class RealWorld {
 	readonly layout: Layout;
 	readonly bench: MeshBench;
 	readonly #requests: readonly { readonly body: unknown }[];
@@ -78,7 +76,7 @@ export class RealWorld {
 	static async start(layout: Layout, stack: AsyncDisposableStack): Promise<RealWorld> {
 		assert.deepEqual(networkInterfaces(), {}, 'this process must have a new network namespace');
 		execFileSync('sh', ['-ec', NETWORK]);
-		const owner = { after: (close) => stack.defer(close), diagnostic: () => undefined };
+		const owner = { after: (close) => stack.defer(close), diagnostic: console.error };
 		const { machines, miners, epochMs, startEpoch } = layout;
 		const hook = await alertReceiver(owner);
 		const bench = await MeshBench.start(owner, [miners[0]], epochMs, { startEpoch, prepareKeys: prepareStandInKey });
@@ -146,4 +144,16 @@ export class RealWorld {
 		const env = { ...process.env, POSTER_NATIVE: native };
 		await (await cluster.processes.start(name, ['ip', 'netns', 'exec', 'far', ...start], env)).firstLine;
 	}
+}
+
+async function play(name: string): Promise<void> {
+	await using stack = new AsyncDisposableStack();
+	const world = await RealWorld.start(REAL_LINK_FAULTS[name].layout, stack);
+	await new Trial(world).run(REAL_LINK_FAULTS[name]);
+	world.bench.finish();
+}
+
+if (import.meta.main) {
+	await play(process.argv[2]);
+	process.exit();
 }

@@ -1,4 +1,5 @@
 /** Runs one case on a healthy mesh, and judges what the operator was told. */
+import assert from 'node:assert/strict';
 import type { Notification } from '../receivers.ts';
 import type { World } from '../world.ts';
 import type { Case, Fault, Name, Naming } from './case.ts';
@@ -10,21 +11,6 @@ export const NAMING_EPOCHS = 20;
 /** Each wait gives up after this long. */
 const WAIT_EPOCHS = 30;
 
-export interface Outcome {
-	/** From the fault to the notification that names it. */
-	namedEpochs: number | null;
-	namedInTime: boolean;
-	cleared: boolean;
-	/** From the repair to the `resolved` event. */
-	clearedEpochs: number | null;
-	/** The text of each `firing` event. */
-	notifications: string[];
-	/** Every message as its receiver shows it, including the `resolved` ones. */
-	messages: string[];
-	falseAlarms: number;
-	problems: string[];
-}
-
 export function namesCause(codes: readonly string[], names: readonly Name[], sent: Notification): boolean {
 	const mentions = (name: Name) => (typeof name === 'string' ? sent.text.includes(name) : name.test(sent.text));
 	return sent.status === 'firing' && codes.includes(sent.code) && names.every(mentions);
@@ -32,16 +18,6 @@ export function namesCause(codes: readonly string[], names: readonly Name[], sen
 
 export class Trial {
 	readonly #world: World;
-	readonly #outcome: Outcome = {
-		namedEpochs: null,
-		namedInTime: false,
-		cleared: false,
-		clearedEpochs: null,
-		notifications: [],
-		messages: [],
-		falseAlarms: 0,
-		problems: [],
-	};
 	/** The notifications that the case calls for. */
 	readonly #expected: Notification[] = [];
 
@@ -50,65 +26,50 @@ export class Trial {
 	}
 
 	/** Judges every notification since the mesh started. */
-	async run(each: Case): Promise<Outcome> {
-		const outcome = this.#outcome;
+	async run(each: Case): Promise<void> {
+		const { furtherMessages = 0, loss } = each as Fault;
 		try {
 			await this.#untilHealthy('before the case');
-			if ('inject' in each) await this.#breakAndRepair(each);
-			else await each.perform(this.#world);
-			if ('loss' in each) await this.#awaitLoss(each.loss);
-			else await this.#untilHealthy('after the case');
-			outcome.cleared = outcome.clearedEpochs !== null;
-		} catch (error) {
-			outcome.problems.push((error as Error).message);
+			await ('inject' in each ? this.#breakAndRepair(each) : each.perform(this.#world));
+			await (loss ? this.#awaitLoss(loss) : this.#untilHealthy('after the case'));
+			const extra = this.#world.notifications.filter(
+				(sent) => sent.status === 'firing' && !this.#expected.includes(sent),
+			);
+			assert.ok(extra.length <= furtherMessages, `further messages: ${extra.map(({ code }) => code).join(', ')}`);
+		} catch (cause) {
+			const messages = this.#world.notifications.map(({ text }) => text);
+			throw new Error([cause.message, 'The operator got:', ...messages].join('\n\n'), { cause });
 		}
-		const firing = this.#world.notifications.filter(({ status }) => status === 'firing');
-		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
-		outcome.messages = this.#world.notifications.map(({ text }) => text);
-		outcome.falseAlarms = firing.filter((sent) => !this.#expected.includes(sent)).length;
-		// The extra messages of a fault count against the budget of the whole run.
-		if (outcome.falseAlarms > 0 && !('inject' in each)) outcome.problems.push('ordinary operation was notified');
-		return outcome;
 	}
 
 	async #breakAndRepair(fault: Fault): Promise<void> {
 		const world = this.#world;
-		const outcome = this.#outcome;
 		await fault.prepare?.(world);
 		const earlier = world.notifications.length;
 		const repair = await fault.inject(world);
 		const brokenMs = world.time.now;
 		const cause = await this.#untilNamed(fault, earlier);
-		// The slower of two faults counts.
-		outcome.namedEpochs = Math.max(outcome.namedEpochs ?? 0, this.#epochsSince(brokenMs));
-		outcome.namedInTime = outcome.namedEpochs <= NAMING_EPOCHS;
-		if (!outcome.namedInTime) outcome.problems.push(`the cause was named only after ${outcome.namedEpochs} epochs`);
+		const namedEpochs = this.#epochsSince(brokenMs);
+		assert.ok(namedEpochs <= NAMING_EPOCHS, `the cause was named only after ${namedEpochs} epochs`);
 
 		await this.#checkVerdicts(fault, 'at the notification');
 		if (fault.meanwhile) await this.#breakAndRepair(fault.meanwhile);
 		await world.epochs(Math.max(0, NAMING_EPOCHS - this.#epochsSince(brokenMs)));
 		await this.#checkVerdicts(fault, 'before the repair');
-		if (this.#isResolved(cause)) outcome.problems.push('the alarm was resolved before the repair');
-		if (fault.foreign?.test(cause.fix)) outcome.problems.push(`the fix says ${fault.foreign}`);
-		try {
-			checkCommands(cause.fix);
-		} catch (error) {
-			outcome.problems.push((error as Error).message);
-		}
+		assert.ok(!this.#isResolved(cause), 'the alarm was resolved before the repair');
+		if (fault.foreign) assert.doesNotMatch(cause.fix, fault.foreign);
+		checkCommands(cause.fix);
 
 		this.#expected.push(...this.#naming(fault, earlier).slice(1, fault.sides ?? 1));
-		outcome.clearedEpochs = null;
 		await repair(new Operator(world, cause.fix));
-		const repairedMs = world.time.now;
 		await world.until('the alarm clears after the printed fix', () => this.#isResolved(cause), WAIT_EPOCHS);
-		outcome.clearedEpochs = this.#epochsSince(repairedMs);
 	}
 
 	/** It then waits, so that the consequences of the loss have time to be sent. */
 	async #awaitLoss(loss: NonNullable<Fault['loss']>): Promise<void> {
 		const sent = await this.#untilNamed(loss, 0);
 		await this.#world.epochs(NAMING_EPOCHS / 2);
-		if (this.#isResolved(sent)) this.#outcome.problems.push('the loss was reported as resolved');
+		assert.ok(!this.#isResolved(sent), 'the loss was reported as resolved');
 		await loss.check(this.#world);
 	}
 
@@ -116,7 +77,7 @@ export class Trial {
 		if (isHarmless) return;
 		const safe = (await this.#world.verdicts()).filter((one) => one.miner === miner && one.state === 'safe');
 		const members = safe.map(({ member }) => member).join(', ');
-		if (safe.length > 0) this.#outcome.problems.push(`the verdict was safe ${when} on ${members}`);
+		assert.equal(safe.length, 0, `the verdict was safe ${when} on ${members}`);
 	}
 
 	/** `earlier` is the number of notifications to pass over. */

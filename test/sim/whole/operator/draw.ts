@@ -47,10 +47,6 @@ export interface Case {
 	readonly begin: number;
 	/** The nodes remember a day of the miner software's own proofs. */
 	readonly hasLandings: boolean;
-	/** By then, the mesh has seen how long the proofs take on which the power depends. */
-	readonly areTimesKnown: boolean;
-	/** How long the miner software's proofs are ready before it may send them. The mesh sees only when they land. */
-	readonly hiddenEpochs: number;
 	/** What the operator takes down, or what fails: a member's name, `software`, `full-node` or `disk`. */
 	readonly part: string | undefined;
 	/** The command lines of the task `edit`. */
@@ -85,8 +81,6 @@ export function drawCase(seed: number): Case {
 		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, pollMs: POLL_MS, proveMs: ownEpochs * EPOCH_MS },
 		begin,
 		hasLandings,
-		areTimesKnown: hasLandings || !provesAlone,
-		hiddenEpochs: provesAlone ? Math.max(0, SEND_EPOCHS - START_EPOCHS[caller] - ownEpochs) : 0,
 		part: random.pick(partsFor(task, setup, machines)),
 		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
 	};
@@ -206,12 +200,13 @@ function editsFor(setup: Setup, machines: readonly MachineLayout[]): string[] {
 	];
 }
 
-export function describeProvider({ layout: { machines, miners, proveMs } }: Case): string {
+export function describeCase({ task, part, setup, layout: { machines, miners, caller, proveMs } }: Case): string {
 	const describeMachine = ({ name, roles, slots, runs = [], mounts, hasProxy }: MachineLayout): string => {
 		const jobs = roles.map((role) => (role === 'prover' ? `${slots} slots` : role));
 		return `${name} (${[...jobs, ...runs, mounts && 'mount', hasProxy && 'proxy'].filter(Boolean).join(', ')})`;
 	};
 	return [
+		`${task}${part ? ` of ${part}` : ''}, ${setup} with ${caller}`,
 		machines.map(describeMachine).join(', '),
 		`full nodes: ${machines[0].fullNodes.length}`,
 		`partitions: ${miners.map((miner) => `${partitionsOf(miner)} at +${miner.periodOffset}`).join(', ')}`,

@@ -4,7 +4,7 @@ import { json } from '../steps/operator-steps.ts';
 import { DEADLINE_EPOCHS, EPOCH_MS } from './draw.ts';
 import { isProgram, Outage } from './outage.ts';
 import type { Provider } from './provider.ts';
-import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
+import type { Result, Trial } from './trial.ts';
 
 const MINUTE_EPOCHS = 60_000 / EPOCH_MS;
 /** The operator waits for a window of this length. */
@@ -15,8 +15,6 @@ const ENDLESS_MINUTES = 180;
 const WORK_SHARE = 0.8;
 /** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
 const PATIENCE_EPOCHS = 90;
-/** A landing shows in the state of the next tipset, which the mesh has read one epoch later. */
-const SEEN_EPOCHS = 2;
 
 function question({ world }: Provider, part: string, minutes: number): string {
 	const subject = [isProgram(part) ? `--${part}` : part];
@@ -92,66 +90,16 @@ async function useUp(provider: Provider, part: string, until: number): Promise<v
 	await provider.settle();
 }
 
-export async function useWindow(trial: Trial, begin = trial.case.begin): Promise<Result> {
-	const { part, areTimesKnown } = trial.case;
-	const used = await trial.run('as advised', async (provider) => {
-		await provider.runTo(begin);
+export function useWindow(trial: Trial): Promise<Result> {
+	const { part } = trial.case;
+	return trial.run('as advised', async (provider) => {
 		const until = await awaitWindow(provider, part, WANTED_MINUTES);
-		const { epoch: from, lastLanding, unlanded } = provider;
+		const from = provider.epoch;
 		if (until !== undefined) await useUp(provider, part, until);
 		trial.judgePages(provider);
-		if (until === undefined) return undefined;
-		const landedWhileOff = unlanded.map((name) => provider.landings.get(name)).findLast((epoch) => epoch < until);
-		return { from, until, lastLanding, landedWhileOff, isLost: provider.faultySectors > 0 };
+		const isLost = provider.faultySectors > 0;
+		if (until === undefined) return { outcome: isLost ? 'lost' : 'untested', detail: 'it names no window' };
+		const detail = `${part} may be down from ${from} to ${until}`;
+		return { outcome: isLost ? 'lost' : 'held', detail, allowed: { from, until } };
 	});
-	if (used === undefined) return checkRefusal(trial);
-	const { from, until, lastLanding, landedWhileOff, isLost } = used;
-	const isEndless = until === Infinity;
-	const detail = `it may be down from ${from} ${isEndless ? 'on' : `to ${until}`}`;
-	if (isLost) return { outcome: 'lost', detail };
-	if (isEndless || !areTimesKnown) return { outcome: 'held', detail };
-	// A proof that was under way could have failed, and the window had to leave time to repeat it. The next one need not.
-	if (landedWhileOff !== undefined)
-		return begin === trial.case.begin ? useWindow(trial, landedWhileOff + 1) : { outcome: 'held', detail };
-	const end = await trial.overrun((epochs, proofsFail) => loses(trial, from, until + epochs, proofsFail));
-	// The same holds for a proof whose landing the mesh has not read yet.
-	const seen = lastLanding + SEEN_EPOCHS;
-	if (end.isTimid && from === begin && from < seen) return useWindow(trial, seen);
-	// Until a proof has landed, it can fail and need the part again. So only the wait after a landing is needless.
-	const waited = from - Math.max(begin, lastLanding);
-	const start = await trial.exceed((epochs) => loses(trial, from - epochs, until), waited);
-	const gaps = { windowEnd: end.gap, windowStart: from > begin ? start.gap : undefined };
-	if (!end.isTimid && !start.isTimid) return { outcome: 'held', detail, gaps };
-	return { outcome: 'timid', detail: `${detail}, but could ${end.isTimid ? 'return later' : 'stop sooner'}`, gaps };
-}
-
-/**
- * A refusal is timid if the part can be off for the wanted time and the slack after some miner's proofs have landed. A
- * draining node still serves sectors and finishes proofs, so that time counts from the end of the drain.
- */
-async function checkRefusal(trial: Trial): Promise<Result> {
-	const { part, layout, areTimesKnown } = trial.case;
-	if (!areTimesKnown) return { outcome: 'untested', detail: 'it names no window' };
-	for (let landings = 1; landings <= layout.miners.length; landings++) {
-		const isLost = await trial.loses(`after landing ${landings}`, layout.startEpoch, async (provider) => {
-			for (let seen = 0; seen < landings; seen++) {
-				const { epoch } = provider;
-				await provider.runTo(epoch + PATIENCE_EPOCHS, () => provider.lastLanding > epoch);
-			}
-			const outage = await stop(provider, part, provider.epoch + PATIENCE_EPOCHS);
-			await outage.endAllAt(provider.epoch + WANTED_MINUTES * MINUTE_EPOCHS + SLACK_EPOCHS + 1);
-		});
-		if (!isLost) return { outcome: 'timid', detail: 'it names no window, but one exists' };
-	}
-	return { outcome: 'held', detail: 'it names no window, and none was found' };
-}
-
-function loses(trial: Trial, from: number, until: number, proofsFail = false): Promise<boolean> {
-	const steps = async (provider: Provider): Promise<void> => {
-		await provider.runTo(from);
-		const outage = await stop(provider, trial.case.part, until);
-		if (proofsFail) await provider.failRunningProofs();
-		await outage.endAllAt(until);
-	};
-	return trial.loses(`down from ${from} to ${until}`, from, steps);
 }

@@ -1,13 +1,21 @@
-/** A sample of `npm run gate -- operator`. */
+/**
+ * Advice that allows nothing would also lose nothing, so no drawn seed can tell whether it is useful. These cases do.
+ * In other cases the advice rightly keeps more in reserve, such as the time to repeat a running proof.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SWEPT, sweep } from '../../../support/sweep.ts';
 import { drawCase } from './draw.ts';
-import { play } from './play.ts';
+import { PLAYERS } from './play.ts';
+import { Trial } from './trial.ts';
 
-for (const seed of [12, 13]) {
-	const { task, part, setup } = drawCase(seed);
-	test(`seed ${seed}: the advice holds for a ${task} (${part}, ${setup})`, async () => {
-		const { outcome, detail, story } = await play(seed);
-		assert.equal(outcome, 'held', [`${outcome}: ${detail}`, ...story].join('\n'));
+const FIVE_MINUTES_EPOCHS = 10;
+
+for (const one of sweep(1, [12, 1, 2, 3]).map(drawCase)) {
+	test(`the advice for a ${one.task} (${one.part}, ${one.setup}) gives away five minutes at most`, SWEPT, async () => {
+		const trial = new Trial(one);
+		const { outcome, detail, allowed } = await PLAYERS[one.task](trial);
+		assert.deepEqual([outcome, trial.pages.findings], ['held', []], detail);
+		assert.ok(await trial.loses(allowed.from, allowed.until + FIVE_MINUTES_EPOCHS + 1), detail);
 	});
 }

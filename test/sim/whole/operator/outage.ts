@@ -76,12 +76,6 @@ export class Outage {
 		provider.note(`${this.#part} is on`);
 	}
 
-	/** No stage comes back before this epoch, and the node comes last. Advice must allow for such a boot. */
-	async endAllAt(epoch: number): Promise<void> {
-		await this.#provider.runTo(epoch);
-		await this.endAt(epoch, false);
-	}
-
 	#mountDisks(): void {
 		const owner = this.#part === 'disk' ? this.#provider.world.machine('store') : this.#machine;
 		for (const disk of owner?.disks ?? []) disk.outage = undefined;

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isFailure } from '../oracle.ts';
 import type { Notification } from '../receivers.ts';
-import { needlessPages } from './pages.ts';
+import { judgePages, needlessPages } from './pages.ts';
 
 const FAULT = { from: 100, until: 150 };
 
@@ -11,6 +12,7 @@ const page = (epoch: number, rest: Partial<Notification> = {}) =>
 		status: 'firing',
 		severity: 'critical',
 		miners: ['f01000'],
+		text: '',
 		epoch,
 		epochsLeft: 160 - epoch,
 		...rest,
@@ -29,4 +31,15 @@ test('a fault may page once while it lasts', () => {
 test('a further page is needed for another miner, or for less time', () => {
 	const messages = [page(110), page(120, { miners: ['f01001'] }), page(130, { epochsLeft: 5 })];
 	assert.deepEqual(needlessPages(messages, FAULT), []);
+});
+
+test('one further page for a fault is counted, and any other needless page fails the seed', () => {
+	const judge = (epochs: number[]) =>
+		judgePages(
+			epochs.map((epoch) => page(epoch)),
+			FAULT,
+		);
+	assert.partialDeepStrictEqual(judge([110, 155]), { faults: 1, messages: 2 });
+	assert.ok(!judge([110, 155]).findings.some(isFailure));
+	for (const epochs of [[99, 110], [155], [110, 120, 130]]) assert.ok(judge(epochs).findings.some(isFailure));
 });

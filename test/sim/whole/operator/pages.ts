@@ -4,6 +4,8 @@
  * Without a fault every page is needless, also during approved work. A fault needs one page. A further page is needed
  * only if it changes the operator's task, because it names another miner or leaves less time.
  */
+import { headline } from '../oracle.ts';
+import type { Played } from '../play.ts';
 import type { Notification } from '../receivers.ts';
 
 /** The epochs in which something was broken without notice. */
@@ -31,6 +33,19 @@ export function needlessPages(notifications: readonly Notification[], fault?: Fa
 		if (isBroken && isNews(page, needed)) needed.push(page);
 	}
 	return pages.filter((page) => !needed.includes(page));
+}
+
+export type JudgedPages = Pick<Played, 'findings' | 'faults' | 'messages'>;
+
+/** After a fault has paged in time, one page that was not needed fails no seed. It counts against the run's budget. */
+export function judgePages(notifications: readonly Notification[], fault?: Fault): JudgedPages {
+	const pages = notifications.filter(isPage);
+	const needless = needlessPages(pages, fault);
+	const isFurther = needless.length === 1 && needless[0] !== pages[0];
+	const rule = isFurther ? 'extraNotifications' : 'needlessPage';
+	const faults = Number(pages.length > needless.length);
+	const findings = needless.map((page) => ({ rule, detail: headline(page) }));
+	return { findings, faults, messages: faults + needless.length };
 }
 
 function isNews(page: Notification, earlier: readonly Notification[]): boolean {

@@ -66,15 +66,6 @@ export class Provider implements Disposable {
 		return layout.miners.reduce((sum, { id }) => sum + chain.faults(id).length, 0);
 	}
 
-	get lastLanding(): number {
-		return Math.max(0, ...this.landings.values());
-	}
-
-	/** The names of the deadlines that have been challenged, and have not landed. */
-	get unlanded(): string[] {
-		return this.#deadlinesUntil(this.epoch).flatMap(({ name }) => (this.landings.has(name) ? [] : name));
-	}
-
 	epochAt(wallMs: number): number {
 		return this.world.layout.startEpoch + Math.floor((wallMs - START_WALL_MS) / EPOCH_MS);
 	}
@@ -84,20 +75,6 @@ export class Provider implements Disposable {
 		const output = await run(this.world.machine(machine), line);
 		this.note(`${machine}$ poster-node ${line}\n${output.trim()}`);
 		return output;
-	}
-
-	/**
-	 * Makes the mesh repeat its running proofs from the disks: each prove worker dies once, and is back at once. The storage
-	 * nodes restart first, to empty their caches of vanilla proofs. Advice cannot count on a cache of limited size, but
-	 * the few sectors of a simulation never fill it. A node that also proves stays up, because a restart keeps its spool.
-	 */
-	async failRunningProofs(): Promise<void> {
-		this.note('the running proofs fail');
-		for (const machine of this.world.machines) {
-			const { roles } = machine.layout;
-			if (machine.isRunning && roles.includes('storage') && !roles.includes('prover')) await machine.restart();
-		}
-		for (const { hardware } of this.world.machines) hardware.crashes++;
 	}
 
 	/** Returns early once a sector is faulty, because that decides the run. */
@@ -126,9 +103,9 @@ export class Provider implements Disposable {
 		this.#notes.push({ epoch: this.epoch, text });
 	}
 
-	/** What the operator did and saw, in order. */
-	story(withLogs: boolean): string[] {
-		const logs = (withLogs ? this.world.logs : []).map(({ epoch, source, message, facts }) => ({
+	/** What the operator did and saw, and what the nodes logged, in order. */
+	story(): string[] {
+		const logs = this.world.logs.map(({ epoch, source, message, facts }) => ({
 			epoch,
 			text: `${source}: ${message} ${inspect(facts, { breakLength: Infinity, compact: true })}`,
 		}));

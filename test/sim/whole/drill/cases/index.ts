@@ -1,4 +1,4 @@
-/** Every case of the drill, by name. The longest come first, so that the processes finish together. */
+/** Every case of the drill that runs in virtual time, by name. */
 import type { Case } from '../case.ts';
 import { ATTACHED_FAULTS } from './attached.ts';
 import { CHAIN_FAULTS } from './chain.ts';

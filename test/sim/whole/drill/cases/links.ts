@@ -31,7 +31,6 @@ const tunnel = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 /** The operator also runs `doctor`, and the printed `ping`. */
 const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 	...tunnel(fault, cause, advice),
-	isReal: true,
 	// Real connections do not fail faster with a shorter epoch. A stall takes about 30 s to confirm, and a reset shows only
 	// at the next packet, up to 40 s later. With 4 s epochs, these waits would use up to half of the allowed epochs.
 	layout: { ...REMOTE_STORAGE, epochMs: 10_000 },
@@ -50,10 +49,14 @@ const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 	},
 });
 
+/** They run in a `RealWorld`. */
+export const REAL_LINK_FAULTS: Record<string, Fault> = {
+	mtu: real('mtu', MTU, /lower the MTU/),
+	'mtu-one-way': real('mtu-one-way', MTU, /lower the MTU/),
+	resets: real('resets', RESETS, /firewall or NAT/),
+};
+
 export const LINK_FAULTS: Record<string, Fault> = {
-	'real-mtu': real('mtu', MTU, /lower the MTU/),
-	'real-mtu-one-way': real('mtu-one-way', MTU, /lower the MTU/),
-	'real-resets': real('resets', RESETS, /firewall or NAT/),
 	mtu: tunnel('mtu', MTU, /lower the MTU/),
 	'mtu-one-way': tunnel('mtu-one-way', MTU, /lower the MTU/),
 	resets: tunnel('resets', RESETS, /firewall or NAT/),

@@ -1,4 +1,4 @@
-/** Bad links, and faults that only look like one. `npm run drill` has the cases with real packets. */
+/** Bad links, and faults that only look like one. test/e2e/bad-links.test.ts has the cases with real packets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../../../../src/codec/cbor.ts';

@@ -1,16 +1,23 @@
 /** Each event of a provider's month, once and without the idle days. The nodes have 30 s epochs and default settings. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type Layout, range } from '../sim/whole/layout.ts';
-import { dailyEvents, type Event, PER_DEADLINE } from '../sim/whole/operator/daily-events.ts';
-import { DEADLINE_EPOCHS, DEADLINES, EPOCH_MS, FIRST_CHALLENGE, WARM_UP_EPOCHS } from '../sim/whole/operator/draw.ts';
-import { doPlannedWork } from '../sim/whole/operator/maintenance.ts';
-import { needlessPages } from '../sim/whole/operator/pages.ts';
-import { OUTLIER_FACTOR } from '../sim/whole/operator/proof-times.ts';
-import { Provider } from '../sim/whole/operator/provider.ts';
-import { loseForGood } from '../sim/whole/sectors.ts';
-import { fired, headlines, pages, startProvider } from '../sim/whole/steps/old-trouble.ts';
-import type { World } from '../sim/whole/world.ts';
+import { type Layout, range } from '../../../sim/whole/layout.ts';
+import { dailyEvents, type Event, PER_DEADLINE } from '../../../sim/whole/operator/daily-events.ts';
+import {
+	DEADLINE_EPOCHS,
+	DEADLINES,
+	EPOCH_MS,
+	FIRST_CHALLENGE,
+	WARM_UP_EPOCHS,
+} from '../../../sim/whole/operator/draw.ts';
+import { doPlannedWork } from '../../../sim/whole/operator/maintenance.ts';
+import { needlessPages } from '../../../sim/whole/operator/pages.ts';
+import { OUTLIER_FACTOR } from '../../../sim/whole/operator/proof-times.ts';
+import { Provider } from '../../../sim/whole/operator/provider.ts';
+import { loseForGood } from '../../../sim/whole/sectors.ts';
+import { fired, headlines, pages, startProvider } from '../../../sim/whole/steps/old-trouble.ts';
+import type { World } from '../../../sim/whole/world.ts';
+import { LONG } from '../../../support/sweep.ts';
 
 const MINERS = [1000, 1001];
 const LOST = [323, 331, 339];
@@ -118,7 +125,7 @@ async function play(t: TestContext, world: World, first: readonly Event[] = []):
 const faultsOf = ({ layout, chain }: World): number[] => layout.miners.flatMap(({ id }) => chain.faults(id));
 
 for (const setup of ['watch', 'standby'] as const) {
-	test(`an ordinary month in ${setup} mode has no needless page`, async (t) => {
+	test(`an ordinary month in ${setup} mode has no needless page`, LONG, async (t) => {
 		// Both miners' proofs have landed by then.
 		const begin = FIRST_CHALLENGE + 40;
 		using provider = await Provider.start({ seed: 2, layout: layoutOf(setup), setup, begin, hasLandings: true });
@@ -139,14 +146,14 @@ async function startFleet(options?: Parameters<typeof startProvider>[0]): Promis
 
 const MOST_FLEET_PAGES = 4;
 
-test('a day of an active fleet is quiet', async (t) => {
+test('a day of an active fleet is quiet', LONG, async (t) => {
 	using world = await startFleet();
 	await play(t, world);
 	assert.ok(pages(world).length <= MOST_FLEET_PAGES);
 	assert.deepEqual(faultsOf(world), []);
 });
 
-test('a day of an attached fleet with old trouble is quiet', async (t) => {
+test('a day of an attached fleet with old trouble is quiet', LONG, async (t) => {
 	using world = await startFleet({ provers: 2, miners: 3, caller: 'lotus' });
 	await play(t, world, [['retired prover', () => world.machine('prover-2').stop()], lostSectors(world)]);
 	assert.ok(pages(world).length <= MOST_FLEET_PAGES);

@@ -1,18 +1,17 @@
 /** Three faults from their start to their end, without the idle hours. The nodes have 30 s epochs and default settings. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { nothingToMiss } from '../../src/devnet/actor/partition.ts';
-import { allOf, type Repair, set } from '../sim/whole/faults/fault.ts';
-import { forkSimulator } from '../sim/whole/fork.ts';
-import { type Layout, type Mode, range } from '../sim/whole/layout.ts';
-import { lossText, recordLosses, unannounced } from '../sim/whole/lost-power.ts';
-import { VERDICT_EPOCHS } from '../sim/whole/plan.ts';
-import type { Notification } from '../sim/whole/receivers.ts';
-import { commit, declareReadable, store } from '../sim/whole/sectors.ts';
-import { diskOf, fired, pages, START } from '../sim/whole/steps/old-trouble.ts';
-import { World } from '../sim/whole/world.ts';
+import { test } from 'node:test';
+import { nothingToMiss } from '../../../../src/devnet/actor/partition.ts';
+import { allOf, type Repair, set } from '../../../sim/whole/faults/fault.ts';
+import { type Layout, type Mode, range } from '../../../sim/whole/layout.ts';
+import { lossText, recordLosses, unannounced } from '../../../sim/whole/lost-power.ts';
+import { VERDICT_EPOCHS } from '../../../sim/whole/plan.ts';
+import type { Notification } from '../../../sim/whole/receivers.ts';
+import { commit, declareReadable, store } from '../../../sim/whole/sectors.ts';
+import { diskOf, fired, pages, START } from '../../../sim/whole/steps/old-trouble.ts';
+import { World } from '../../../sim/whole/world.ts';
+import { LONG } from '../../../support/sweep.ts';
 
-const MODES = ['active', 'watch'];
 const PAGES_PER_FAULT = 2;
 const HOUR = 120;
 const DAY = 2880;
@@ -74,6 +73,7 @@ type Step = readonly [epoch: number, play: () => Promise<unknown>];
 class Week {
 	/** What the chain and the verdicts show to be wrong. */
 	readonly problems: string[] = [];
+	readonly story: string[] = [];
 	readonly #world: World;
 	#read = 0;
 
@@ -185,7 +185,7 @@ class Week {
 	}
 
 	#say(text: string): void {
-		console.log(`${timeOf(this.#world.chain.height)} ${text.replaceAll('\n', '\n\t')}`);
+		this.story.push(`${timeOf(this.#world.chain.height)} ${text.replaceAll('\n', '\n\t')}`);
 	}
 }
 
@@ -195,40 +195,22 @@ function faultOf({ epoch, text }: Notification): Fault {
 	return begun.findLast(({ place }) => text.includes(place)) ?? begun.at(-1) ?? FAULTS[0];
 }
 
-async function passes(mode: Mode): Promise<boolean> {
-	using world = await World.start(layoutOf(mode));
-	await world.untilHealthy();
-	const week = new Week(world);
-	const losses = recordLosses(world);
-	await week.play();
-	const { problems } = week;
-	for (const loss of unannounced(losses, world.notifications)) problems.push(`no page counted ${lossText(loss)}`);
-	const all = pages(world);
-	const counts = FAULTS.map((fault) => {
-		const { place, from } = fault;
-		const own = all.filter((page) => faultOf(page) === fault);
-		if (own.length > PAGES_PER_FAULT) problems.push(`${place} paged ${own.length} times`);
-		if (!own.some(({ epoch, text }) => epoch <= from + VERDICT_EPOCHS && text.includes(place)))
-			problems.push(`no page named ${place} in time`);
-		return `${own.length} for ${place}`;
+for (const mode of ['active', 'watch'] as const) {
+	test(`in a bad week in ${mode} mode, each fault pages in time, and at most twice`, LONG, async (t) => {
+		using world = await World.start(layoutOf(mode));
+		await world.untilHealthy();
+		const week = new Week(world);
+		const losses = recordLosses(world);
+		await week.play();
+		const { problems, story } = week;
+		for (const loss of unannounced(losses, world.notifications)) problems.push(`no page counted ${lossText(loss)}`);
+		for (const { place, from } of FAULTS) {
+			const own = pages(world).filter((page) => faultOf(page).place === place);
+			if (own.length > PAGES_PER_FAULT) problems.push(`${place} paged ${own.length} times`);
+			if (!own.some(({ epoch, text }) => epoch <= from + VERDICT_EPOCHS && text.includes(place)))
+				problems.push(`no page named ${place} in time`);
+		}
+		t.diagnostic(`pages: ${pages(world).length}, warnings: ${fired(world).length - pages(world).length}`);
+		assert.equal(problems.length, 0, [...story, ...problems].join('\n'));
 	});
-	console.log(
-		`${mode}: ${all.length} critical pages (${counts.join(', ')}), ${fired(world).length - all.length} warnings`,
-	);
-	for (const problem of problems) console.log(`FAILED: ${problem}`);
-	return problems.length === 0;
-}
-
-if (process.send === undefined) {
-	for (const mode of process.argv.length > 2 ? process.argv.slice(2) : MODES) {
-		assert.ok(MODES.includes(mode), `the modes are ${MODES.join(' and ')}`);
-		const child = forkSimulator(import.meta.filename);
-		child.send(mode);
-		if ((await once(child, 'exit'))[0] !== 0) process.exitCode = 1;
-	}
-} else {
-	process.once('disconnect', () => process.exit(1));
-	const [mode] = await once(process, 'message');
-	const code = (await passes(mode)) ? 0 : 1;
-	process.stdout.write('', () => process.exit(code));
 }

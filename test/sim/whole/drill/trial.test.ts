@@ -1,9 +1,8 @@
 /** The drill's judgement must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCommands, Operator } from '../sim/whole/drill/operator.ts';
-import { summarize } from '../sim/whole/drill/run.ts';
-import { namesCause } from '../sim/whole/drill/trial.ts';
+import { checkCommands, Operator } from './operator.ts';
+import { namesCause } from './trial.ts';
 
 test('a notification names a cause only with its code and all its names', () => {
 	const sent = { status: 'firing', code: 'spool-unusable', text: '/spool on prover-1 is full' };
@@ -31,23 +30,4 @@ test('the operator takes a step only if the fix says so', async () => {
 	await assert.rejects(operator.runs('reload', 'a'), /has no command/);
 	await operator.told(/Replace/, () => steps.push('replace'));
 	assert.deepEqual(steps, ['replace']);
-});
-
-test('a run is ok only if it has cases, and all of them pass', () => {
-	const outcome = { namedInTime: true, cleared: true, notifications: [''], falseAlarms: 0 };
-	const passed = { case: 'firewall', isFault: true, ok: true, ...outcome };
-	const failed = { ...passed, isAttached: true, ok: false, cleared: false, notifications: ['', ''], falseAlarms: 1 };
-	assert.deepEqual([summarize([]).ok, summarize([passed]).ok], [false, true]);
-	const withExtra = (falseAlarms) => summarize([...Array(9).fill(passed), { ...passed, falseAlarms }]).ok;
-	assert.deepEqual([withExtra(3), withExtra(4)], [true, false]);
-	assert.deepEqual(summarize([passed, failed]), {
-		ok: false,
-		faults: 2,
-		attached: 1,
-		namedInTime: 2,
-		cleared: 1,
-		notifications: 3,
-		falseAlarms: 1,
-		skipped: [],
-	});
 });
