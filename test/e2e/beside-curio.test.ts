@@ -7,12 +7,12 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
-import { startCurio } from '../support/fakes/curio/cluster.ts';
-import type { CurioMachine } from '../support/fakes/curio/machine.ts';
 import { freePort } from '../support/free-port.ts';
 import { fromGuide, snippetOf } from '../support/guides.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { OperatorMachine } from '../support/operator-machine.ts';
+import { startCurio } from '../support/programs/curio/real/cluster.ts';
+import type { CurioMachine } from '../support/programs/curio/real/machine.ts';
 import { until } from '../support/until.ts';
 
 /** The deadline of each step. The empty deadlines between them leave time for the operator's commands. */

@@ -10,8 +10,8 @@ import { openHome } from '../../src/node/base/home/home.ts';
 import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
 import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
-import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
 import { freePort } from '../support/free-port.ts';
+import { fakeLotusMiner } from '../support/programs/lotus/api.ts';
 import {
 	assertReleasedJson,
 	RELEASE_0_2,

@@ -6,7 +6,7 @@ import { status } from '@grpc/grpc-js';
 import { limits } from '../../src/domain/limits.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { CURIO_MESSAGE_BYTES, startCurioServer } from '../../src/node/programs/curio/adapter/server.ts';
-import { callProve, proveRequest } from '../support/curio-client.ts';
+import { callProve, proveRequest } from '../support/programs/curio/cuzk-client.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 

@@ -10,8 +10,8 @@ import { renderDoctor } from '../../src/cli/render/doctor.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { resolveConfig } from '../../src/node/base/config/config.ts';
 import { startDoctor } from '../../src/node/operations/doctor/start.ts';
-import { startCurio } from '../support/fakes/curio/cluster.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
+import { startCurio } from '../support/programs/curio/real/cluster.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock as clock } from '../support/system-clock.ts';
 

@@ -19,10 +19,10 @@ import { NativeVanillaSource } from '../../src/io/native/storage/vanilla-source.
 import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
-import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/fakes/lotus-miner.ts';
 import { MINER, recordedCall, recording, STORAGE, sectorsOf, statementOf } from '../support/lotus-recordings.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
+import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/programs/lotus/api.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { host } from '../support/system-host.ts';

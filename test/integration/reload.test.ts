@@ -9,10 +9,10 @@ import { connectControl } from '../../src/cli/control-client.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import { lockHolder } from '../../src/node/base/home/lock.ts';
 import { residentCli } from '../support/cli.ts';
-import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/fakes/lotus-miner.ts';
 import { found } from '../support/founder.ts';
 import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
 import { nodeProcess } from '../support/node-process.ts';
+import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/programs/lotus/api.ts';
 import { addIndexedSector } from '../support/sector-farm.ts';
 import { until } from '../support/until.ts';
 

@@ -6,10 +6,10 @@ import { serveExtProver } from '../../../src/node/programs/damocles/adapter/ext-
 import { proveBatch } from '../../../src/node/programs/damocles/adapter/partitions.ts';
 import { startLotusWorker } from '../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
-import { extProverTask } from '../../support/fakes/damocles-manager.ts';
-import { proofParams } from '../../support/fakes/lotus-calls.ts';
-import { callWorker, fakeLotusMiner } from '../../support/fakes/lotus-miner.ts';
 import { MINER } from '../../support/lotus-recordings.ts';
+import { extProverTask } from '../../support/programs/damocles/manager.ts';
+import { callWorker, fakeLotusMiner } from '../../support/programs/lotus/api.ts';
+import { proofParams } from '../../support/programs/lotus/worker-calls.ts';
 import { until } from '../../support/until.ts';
 
 async function measure(name: string, run: () => Promise<unknown>) {

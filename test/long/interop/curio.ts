@@ -1,6 +1,6 @@
 /** Plays Curio: sends ready vanilla proofs to the cuzk server. */
 import assert from 'node:assert/strict';
-import { callProve, proveRequest } from '../../support/curio-client.ts';
+import { callProve, proveRequest } from '../../support/programs/curio/cuzk-client.ts';
 import { type InteropMesh, statement } from './mesh.ts';
 import type { Tally } from './tally.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { CLI_MAIN } from '../../support/cli.ts';
-import { extProverTask } from '../../support/fakes/damocles-manager.ts';
+import { extProverTask } from '../../support/programs/damocles/manager.ts';
 import { eventually, type InteropMesh, statement } from './mesh.ts';
 import type { Tally } from './tally.ts';
 

@@ -1,9 +1,9 @@
 /** Drives the Lotus worker and both sides of `/remote/vanilla/single`. */
 import assert from 'node:assert/strict';
 import { post } from '../../support/fakes/json-server.ts';
-import { proofParams } from '../../support/fakes/lotus-calls.ts';
-import { ADMIN_TOKEN, callWorker } from '../../support/fakes/lotus-miner.ts';
 import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
+import { ADMIN_TOKEN, callWorker } from '../../support/programs/lotus/api.ts';
+import { proofParams } from '../../support/programs/lotus/worker-calls.ts';
 import { eventually, type InteropMesh, PROVERS, statement } from './mesh.ts';
 import type { Tally } from './tally.ts';
 

@@ -13,11 +13,11 @@ import { ownCommand, Processes } from '../../../src/cli/demo/processes.ts';
 import { withoutSender } from '../../../src/domain/roster.ts';
 import { NativeVerifier } from '../../../src/io/native/proving/verifier.ts';
 import { NativeVanillaSource } from '../../../src/io/native/storage/vanilla-source.ts';
-import { fakeDamoclesManager } from '../../support/fakes/damocles-manager.ts';
-import { fakeLotusMiner } from '../../support/fakes/lotus-miner.ts';
 import { freePort } from '../../support/free-port.ts';
 import { MINER, STORAGE, sectorsOf } from '../../support/lotus-recordings.ts';
 import { ensureNative, ensureParams, nativeChild } from '../../support/native-fixtures.ts';
+import { fakeDamoclesManager } from '../../support/programs/damocles/manager.ts';
+import { fakeLotusMiner } from '../../support/programs/lotus/api.ts';
 import { systemClock } from '../../support/system-clock.ts';
 import { until } from '../../support/until.ts';
 

@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ADMIN_TOKEN, CALLBACK_TOKEN } from '../../support/fakes/lotus-miner.ts';
+import { ADMIN_TOKEN, CALLBACK_TOKEN } from '../../support/programs/lotus/api.ts';
 import { curio } from './curio.ts';
 import { damoclesExtProver, damoclesWorker } from './damocles.ts';
 import { lotusWorker, remoteVanilla } from './lotus.ts';

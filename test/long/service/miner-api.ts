@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { jsonServer } from '../../support/fakes/json-server.ts';
-import { fakeLotusMiner } from '../../support/fakes/lotus-miner.ts';
+import { fakeLotusMiner } from '../../support/programs/lotus/api.ts';
 
 const PORT = 2345;
 const [repo] = process.argv.slice(2);

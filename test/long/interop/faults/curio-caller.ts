@@ -1,6 +1,7 @@
 /** How one machine of Curio e0294b0f gets its WindowPoSt proofs. It has no fallback to a prover of its own. */
-import { callProve, proveRequest } from '../../../support/curio-client.ts';
-import { COMPUTE_ATTEMPTS } from '../../../support/fakes/curio/facts.ts';
+
+import { COMPUTE_ATTEMPTS } from '../../../support/programs/curio/api.ts';
+import { callProve, proveRequest } from '../../../support/programs/curio/cuzk-client.ts';
 import { type Caller, type Duty, partitionsOf } from './caller.ts';
 import { quietPort } from './quiet-port.ts';
 

@@ -11,7 +11,7 @@ import {
 	outputOf,
 	RETRY_MS,
 	SWEEP_MS,
-} from '../../../support/fakes/damocles-manager.ts';
+} from '../../../support/programs/damocles/manager.ts';
 import { openExtProver } from '../damocles.ts';
 import { type Caller, CHALLENGE_TO_CLOSE_EPOCHS, type Duty, without } from './caller.ts';
 

@@ -1,12 +1,12 @@
 /** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover work, unless `needsMesh` is set. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CHALLENGE_CONFIDENCE, requestProof } from '../../../support/fakes/lotus-calls.ts';
-import { fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { sectorsOf } from '../../../support/lotus-recordings.ts';
+import { fakeLotusMiner } from '../../../support/programs/lotus/api.ts';
+import { MinerPanic, PostScheduler } from '../../../support/programs/lotus/scheduler.ts';
+import { CHALLENGE_CONFIDENCE, requestProof } from '../../../support/programs/lotus/worker-calls.ts';
 import { eventually } from '../mesh.ts';
 import { type Caller, CHALLENGE_TO_CLOSE_EPOCHS, type Duty, EPOCH_MS, partitionsOf, without } from './caller.ts';
-import { MinerPanic, PostScheduler } from './lotus-scheduler.ts';
 import { quietPort } from './quiet-port.ts';
 
 export async function lotusCaller(

@@ -1,8 +1,8 @@
 /** Faults of the miner software, with or without an adapter. */
 
+import { FIL } from '../../../support/programs/daemon.ts';
 import { type Layout, type MinerLayout, sectorsOf, submits } from '../layout.ts';
 import type { Curio } from '../programs/curio.ts';
-import { FIL } from '../programs/daemon.ts';
 import type { Damocles } from '../programs/damocles.ts';
 import { LotusMiner } from '../programs/lotus.ts';
 import type { Caller } from '../programs/program.ts';

@@ -1,7 +1,7 @@
 /** The API of one machine of a Curio cluster, after `Info` in cmd/curio/rpc/rpc.go:392. It needs no token. */
 
-import { storeMetric, WINDOW_POST_TASKS, workInfo } from '../../../support/fakes/curio/facts.ts';
 import { dispatch } from '../../../support/fakes/json-server.ts';
+import { storeMetric, WINDOW_POST_TASKS, workInfo } from '../../../support/programs/curio/api.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { SoftwareMachine } from '../layout.ts';
 import type { World } from '../world.ts';

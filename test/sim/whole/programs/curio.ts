@@ -1,15 +1,15 @@
 /** Curio, which keeps its work in a database. Files are those of tasks/window at commit e0294b0f. */
 import assert from 'node:assert/strict';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
-import { proofIn, proveRequest } from '../../../support/curio-client.ts';
-import { COMPUTE_ATTEMPTS } from '../../../support/fakes/curio/facts.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
+import { COMPUTE_ATTEMPTS } from '../../../support/programs/curio/api.ts';
+import { proofIn, proveRequest } from '../../../support/programs/curio/cuzk-client.ts';
+import { CurioSender } from '../../../support/programs/curio/sender.ts';
+import { FIL } from '../../../support/programs/daemon.ts';
 import type { Disk } from '../fakes/disk.ts';
 import type { ProcessClock } from '../fakes/time.ts';
 import { hostOf } from '../layout.ts';
 import { CurioMachine } from './curio-machine.ts';
-import { CurioSender } from './curio-sender.ts';
-import { FIL } from './daemon.ts';
 import { type Answer, Caller, type Partition, type Post } from './program.ts';
 
 const PORT = 9820;

@@ -16,10 +16,10 @@ import {
 	outputOf,
 	RETRY_MS,
 	SWEEP_MS,
-} from '../../../support/fakes/damocles-manager.ts';
+} from '../../../support/programs/damocles/manager.ts';
+import { MESSAGER_MAX_FEE, Messager } from '../../../support/programs/damocles/messager.ts';
 import type { Disk } from '../fakes/disk.ts';
 import { submits } from '../layout.ts';
-import { MESSAGER_MAX_FEE, Messager } from './messager.ts';
 import { type Answer, Caller, type Partition, type Post, type Window } from './program.ts';
 
 const PORT = 1789;

@@ -8,13 +8,13 @@ import { leafChallenges } from '../../../../src/compat/storage/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
-import { CHALLENGE_CONFIDENCE, HEARTBEAT_MS, requestProof } from '../../../support/fakes/lotus-calls.ts';
-import { ADMIN_TOKEN, CALLBACK_TOKEN, fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
+import { FIL } from '../../../support/programs/daemon.ts';
+import { ADMIN_TOKEN, CALLBACK_TOKEN, fakeLotusMiner } from '../../../support/programs/lotus/api.ts';
+import { submitPost } from '../../../support/programs/lotus/sender.ts';
+import { declarationsOf, type Store, storeMethods } from '../../../support/programs/lotus/stores.ts';
+import { CHALLENGE_CONFIDENCE, HEARTBEAT_MS, requestProof } from '../../../support/programs/lotus/worker-calls.ts';
 import { commROf, type Disk, SECTOR_BYTES } from '../fakes/disk.ts';
-import { FIL } from './daemon.ts';
-import { submitPost } from './lotus-sender.ts';
-import { declarationsOf, type Store, storeMethods } from './lotus-stores.ts';
 import { LotusWorker } from './lotus-worker.ts';
 import { type Answer, Caller, OWN_BLOCK_MS, type Partition, type Post, type Window } from './program.ts';
 

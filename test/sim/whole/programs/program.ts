@@ -12,6 +12,7 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import type { DeadlineInfo } from '../../../../src/domain/chain.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
+import { Daemon, type Message } from '../../../support/programs/daemon.ts';
 import { chunksOf } from '../chain.ts';
 import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
@@ -20,7 +21,6 @@ import type { DrawProofMs } from '../fakes/worker.ts';
 import type { MinerLayout } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
-import { Daemon, type Message } from './daemon.ts';
 import { StoreIndex } from './store-index.ts';
 
 /** A proof, or the sectors that the prover could not read. */

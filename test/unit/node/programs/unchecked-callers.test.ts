@@ -13,7 +13,7 @@ import { startCurioServer } from '../../../../src/node/programs/curio/adapter/se
 import { LOTUS_LATE_MS } from '../../../../src/node/programs/lotus-miner/adapter/registration.ts';
 import { startLotusWorker } from '../../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../../support/compat-ports.ts';
-import { fakeLotusMiner, READ_TOKEN } from '../../../support/fakes/lotus-miner.ts';
+import { fakeLotusMiner, READ_TOKEN } from '../../../support/programs/lotus/api.ts';
 import { until } from '../../../support/until.ts';
 
 /** Sends the first 8 KiB of a 1 MiB body. A listener that waits for the rest times out with status 408. */

@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { setProving } from '../../../sim/whole/faults/programs.ts';
 import type { CallerKind, MachineLayout } from '../../../sim/whole/layout.ts';
 import type { Curio } from '../../../sim/whole/programs/curio.ts';
-import { FIL } from '../../../sim/whole/programs/daemon.ts';
 import type { Damocles } from '../../../sim/whole/programs/damocles.ts';
 import type { LotusMiner } from '../../../sim/whole/programs/lotus.ts';
 import {
@@ -21,6 +20,7 @@ import {
 	statesOf,
 } from '../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../sim/whole/world.ts';
+import { FIL } from '../../../support/programs/daemon.ts';
 import { SWEPT, sweep } from '../../../support/sweep.ts';
 
 const MINER = 1000;

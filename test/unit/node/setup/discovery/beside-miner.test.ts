@@ -22,9 +22,9 @@ import { surveyMachine, surveyMiner } from '../../../../../src/node/setup/discov
 import { tokenNotes } from '../../../../../src/node/setup/discovery/token-notes.ts';
 import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
-import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/fakes/lotus-miner.ts';
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import { SENDER } from '../../../../support/founder.ts';
+import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'poster-beside-miner-'));
 after(() => rmSync(root, { recursive: true }));

@@ -12,7 +12,7 @@ import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { checkImport, readImport } from '../../../../../src/node/setup/discovery/import.ts';
 import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
 import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
-import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/fakes/lotus-miner.ts';
+import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-fleet-readers-'));
 after(() => rm(root, { recursive: true }));

@@ -12,10 +12,10 @@ import { loadRoster } from '../../../../../src/node/base/membership/roster-file.
 import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
 import { checkSoftware } from '../../../../../src/node/operations/doctor/software.ts';
 import { residentCliWith } from '../../../../support/cli.ts';
-import { startCurio } from '../../../../support/fakes/curio/cluster.ts';
 import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
-import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/fakes/lotus-miner.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
+import { startCurio } from '../../../../support/programs/curio/real/cluster.ts';
+import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
 
 /** A machine with its own files and process list, and a shell in which no variable names a repo. */
 async function openMachine(t: TestContext) {

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { range } from '../../../../sim/whole/layout.ts';
-import { FIL } from '../../../../sim/whole/programs/daemon.ts';
 import { commit, loseForGood, markFaulty, store } from '../../../../sim/whole/sectors.ts';
 import { inject } from '../../../../sim/whole/steps/monitored.ts';
 import { diskOf, fired, headlines, pages, provider, startProvider } from '../../../../sim/whole/steps/old-trouble.ts';
 import type { World } from '../../../../sim/whole/world.ts';
+import { FIL } from '../../../../support/programs/daemon.ts';
 import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const KNOWN = { forMs: 8 * 3_600_000, reason: 'known' };

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { FIL } from '../../../../sim/whole/programs/daemon.ts';
 import { complete, DUE, expectNext, SECTORS, startHealthy, statesOf } from '../../../../sim/whole/steps/monitored.ts';
+import { FIL } from '../../../../support/programs/daemon.ts';
 
 test('Curio is not expected to pay from a sender that any member has created', async () => {
 	const machines = [

@@ -8,7 +8,7 @@ import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { parseConfig } from '../../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../../src/node/base/config/reload/live-config.ts';
 import { followClusterSecret, lotusWorkerMiners } from '../../../../../../src/node/base/config/reload/live-targets.ts';
-import { ADMIN_TOKEN, READ_TOKEN } from '../../../../../support/fakes/lotus-miner.ts';
+import { ADMIN_TOKEN, READ_TOKEN } from '../../../../../support/programs/lotus/api.ts';
 
 const config = (text: string) => parseConfig(text, '/home/config.toml');
 

@@ -7,8 +7,8 @@ import { limits } from '../../../../../../src/domain/limits.ts';
 import { retryUntilLate, serveExtProver } from '../../../../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import { DamoclesWorker } from '../../../../../../src/node/programs/damocles/adapter/worker.ts';
 import { compatPorts } from '../../../../../support/compat-ports.ts';
-import { extProverTask, fakeDamoclesManager } from '../../../../../support/fakes/damocles-manager.ts';
 import { MINER, sectorsOf } from '../../../../../support/lotus-recordings.ts';
+import { extProverTask, fakeDamoclesManager } from '../../../../../support/programs/damocles/manager.ts';
 
 const batch = (...numbers) => ({
 	miner: MINER,

@@ -11,8 +11,8 @@ import {
 import { startLotusWorker } from '../../../../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../../../../support/compat-ports.ts';
 import { post } from '../../../../../support/fakes/json-server.ts';
-import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../../../../support/fakes/lotus-miner.ts';
 import { MINER, recordedCall, recording, statementOf } from '../../../../../support/lotus-recordings.ts';
+import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../../../../support/programs/lotus/api.ts';
 import { until } from '../../../../../support/until.ts';
 
 const WINDOW = recordedCall('window-post', 'GenerateWindowPoSt');

@@ -6,8 +6,8 @@ import { parseConfig } from '../../../../../../../src/node/base/config/config.ts
 import { minerSoftwareOf, programIn } from '../../../../../../../src/node/base/config/resolve/miner-software.ts';
 import { probeProgram } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
 import { processState } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/software-faults.ts';
-import { startCurio } from '../../../../../../support/fakes/curio/cluster.ts';
-import { ADMIN_TOKEN } from '../../../../../../support/fakes/lotus-miner.ts';
+import { startCurio } from '../../../../../../support/programs/curio/real/cluster.ts';
+import { ADMIN_TOKEN } from '../../../../../../support/programs/lotus/api.ts';
 
 const RECORD = '[[miner_software]]\nprogram = "curio"\nminers = ["f01000"]\n';
 const configOf = (text: string) => parseConfig(text, '/home/config.toml');

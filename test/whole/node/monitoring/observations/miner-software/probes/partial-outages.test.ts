@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Layout, MachineLayout, Mode } from '../../../../../../sim/whole/layout.ts';
 import type { Curio } from '../../../../../../sim/whole/programs/curio.ts';
-import { FIL } from '../../../../../../sim/whole/programs/daemon.ts';
 import type { LotusMiner } from '../../../../../../sim/whole/programs/lotus.ts';
 import { epochsOf } from '../../../../../../sim/whole/steps/deadline-steps.ts';
 import {
@@ -18,6 +17,7 @@ import {
 	statesOf,
 } from '../../../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../../../sim/whole/world.ts';
+import { FIL } from '../../../../../../support/programs/daemon.ts';
 import { LONG, SWEPT, sweep } from '../../../../../../support/sweep.ts';
 
 const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [1, 3] } } };

@@ -1,5 +1,5 @@
 /** sophon-messager, through which Damocles sends. Lines are of service/message_selector.go at commit 8254efe. */
-import { type Daemon, FIL, type Message, type Signed } from './daemon.ts';
+import { type Daemon, FIL, type Message, type Signed } from '../daemon.ts';
 
 /** `DefaultMaxFee` in service/shared_params_service.go:15. Damocles names no limit, so this one applies (:760-767). */
 export const MESSAGER_MAX_FEE = (7n * FIL) / 100n;

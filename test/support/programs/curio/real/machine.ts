@@ -6,14 +6,14 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { commROfSealedCid } from '../../../../src/codec/chain/cid.ts';
-import type { VanillaRequest } from '../../../../src/codec/mesh/vanilla.ts';
-import { NativeVanillaSource } from '../../../../src/io/native/storage/vanilla-source.ts';
-import { nativeChild } from '../../native-fixtures.ts';
-import { systemClock } from '../../system-clock.ts';
-import { dispatch } from '../json-server.ts';
-import type { CurioDatabase, SectorId } from './database.ts';
-import { nullable, storeMetric, WINDOW_POST_TASKS, workInfo } from './facts.ts';
+import { commROfSealedCid } from '../../../../../src/codec/chain/cid.ts';
+import type { VanillaRequest } from '../../../../../src/codec/mesh/vanilla.ts';
+import { NativeVanillaSource } from '../../../../../src/io/native/storage/vanilla-source.ts';
+import { dispatch } from '../../../fakes/json-server.ts';
+import { nativeChild } from '../../../native-fixtures.ts';
+import { systemClock } from '../../../system-clock.ts';
+import { nullable, storeMetric, WINDOW_POST_TASKS, workInfo } from '../api.ts';
+import type { CurioDatabase, SectorId } from '../database.ts';
 
 const POST_TASKS = ['SendMessage', ...WINDOW_POST_TASKS, 'AlertManager'];
 /** Above the kernel's highest process id, so that it never names a real process. */

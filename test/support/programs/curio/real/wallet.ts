@@ -1,7 +1,7 @@
 /** How Curio uses the wallet of its full node. File names in comments are Curio's, at commit e0294b0f. */
 import { readFile } from 'node:fs/promises';
-import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
-import { keyOf } from '../../../../src/devnet/keys.ts';
+import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts';
+import { keyOf } from '../../../../../src/devnet/keys.ts';
 
 /** The default of `MinimumWalletBalance`. */
 const MINIMUM_BALANCE = 5n * 10n ** 18n;

@@ -1,5 +1,5 @@
 /** What the API of a lotus-miner with workers says about its stores, after storage/paths/index.go at commit b835fab70. */
-import type { LotusWorker } from './lotus-worker.ts';
+import type { LotusWorker } from '../../../sim/whole/programs/lotus-worker.ts';
 
 const SEALED_AND_CACHE = 2 | 4;
 

@@ -1,5 +1,5 @@
 /** How Curio pays for a proof. Files are those of its tasks/ folder at commit e0294b0f. */
-import { type Daemon, FIL, type Message, requiredFunds, type SendSpec } from './daemon.ts';
+import { type Daemon, FIL, type Message, requiredFunds, type SendSpec } from '../daemon.ts';
 
 /** `ReplaceStuckEpochs` in message/replacer.go:18. */
 const STUCK_EPOCHS = 10;

@@ -1,6 +1,6 @@
 /** The job queue of damocles-manager (modules/impl/prover/worker/job_mgr_kv.go) and its ext-prover requests. */
 import assert from 'node:assert/strict';
-import { dispatch, jsonServer } from './json-server.ts';
+import { dispatch, jsonServer } from '../../fakes/json-server.ts';
 
 const TYPE_NAMES = { 0: 'StackedDrgWinning2KiBV1', 10: 'StackedDrgWindow2KiBV1_2', 13: 'StackedDrgWindow32GiBV1_2' };
 const bytes = (hex: string) => [...Buffer.from(hex, 'hex')];

@@ -1,8 +1,8 @@
 /** The full node of a caller. Its rules are those of the Lotus daemon, whichever program calls it. */
-import { resolve } from '../../../../src/devnet/actor/apply.ts';
-import type { FullNodeHost } from '../chain.ts';
-import { submits } from '../layout.ts';
-import type { World } from '../world.ts';
+import { resolve } from '../../../src/devnet/actor/apply.ts';
+import type { FullNodeHost } from '../../sim/whole/chain.ts';
+import { submits } from '../../sim/whole/layout.ts';
+import type { World } from '../../sim/whole/world.ts';
 
 export const FIL = 10n ** 18n;
 

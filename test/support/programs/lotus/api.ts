@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { recordedCall, recording } from '../lotus-recordings.ts';
-import { dispatch, jsonServer, post } from './json-server.ts';
-import { checkWorker } from './lotus-calls.ts';
+import { dispatch, jsonServer, post } from '../../fakes/json-server.ts';
+import { recordedCall, recording } from '../../lotus-recordings.ts';
+import { checkWorker } from './worker-calls.ts';
 
 const jwt = (claims: object) =>
 	[{ alg: 'HS256', typ: 'JWT' }, claims, randomUUID()]

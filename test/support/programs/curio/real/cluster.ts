@@ -8,12 +8,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
-import { freePort } from '../../free-port.ts';
-import { CurioDatabase } from './database.ts';
+import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts';
+import { freePort } from '../../../free-port.ts';
+import { CurioDatabase } from '../database.ts';
 import { CurioMachine, type MachineOptions } from './machine.ts';
+import { WindowPost } from './site.ts';
 import { CurioWallet } from './wallet.ts';
-import { WindowPost } from './window-post.ts';
 
 export interface CurioOptions {
 	readonly miners: readonly number[];

@@ -3,16 +3,16 @@
  * time, so they are modelled in the simulator instead (test/sim/whole/programs/curio.ts).
  */
 import { join } from 'node:path';
-import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
-import { commROfSealedCid } from '../../../../src/codec/chain/cid.ts';
-import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../src/codec/chain/miner-params.ts';
-import { bitfieldFromJson } from '../../../../src/codec/chain/rle-plus.ts';
-import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { NativeChecker } from '../../../../src/io/native/proving/checker.ts';
-import { NativeProverSlot } from '../../../../src/io/native/proving/prover.ts';
-import type { PostStatement } from '../../../../src/ports/verifier.ts';
-import { nativeChild, proverChild } from '../../native-fixtures.ts';
-import { systemClock } from '../../system-clock.ts';
+import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts';
+import { commROfSealedCid } from '../../../../../src/codec/chain/cid.ts';
+import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../../src/codec/chain/miner-params.ts';
+import { bitfieldFromJson } from '../../../../../src/codec/chain/rle-plus.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { NativeChecker } from '../../../../../src/io/native/proving/checker.ts';
+import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
+import type { PostStatement } from '../../../../../src/ports/verifier.ts';
+import { nativeChild, proverChild } from '../../../native-fixtures.ts';
+import { systemClock } from '../../../system-clock.ts';
 import type { CurioMachine } from './machine.ts';
 import type { CurioWallet } from './wallet.ts';
 

@@ -3,8 +3,8 @@ import { EventEmitter, once } from 'node:events';
 import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setInterval as every } from 'node:timers/promises';
-import { checkWorker, HEARTBEAT_MS } from '../../../support/fakes/lotus-calls.ts';
-import { CALLBACK_TOKEN } from '../../../support/fakes/lotus-miner.ts';
+import { CALLBACK_TOKEN } from './api.ts';
+import { checkWorker, HEARTBEAT_MS } from './worker-calls.ts';
 
 /** StackedDrg2KiBV1_1. */
 const SEAL_PROOF = 5;

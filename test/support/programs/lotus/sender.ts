@@ -1,5 +1,5 @@
 /** How lotus-miner pays for a proof. Files are those of its storage/ folder at commit b835fab70. */
-import { type Daemon, type Message, requiredFunds, type SendSpec } from './daemon.ts';
+import { type Daemon, type Message, requiredFunds, type SendSpec } from '../daemon.ts';
 
 /** `[Addresses]` */
 interface AddressConfig {

@@ -2,9 +2,9 @@
  * How lotus-miner b835fab70 calls its PoSt workers. The caller supplies the connection, so that the simulator and the
  * tests with real sockets share these rules.
  */
-import { encodeSector } from '../../../src/compat/storage/wire.ts';
-import { proofShape } from '../../../src/domain/proof.ts';
-import type { PostStatement } from '../../../src/ports/verifier.ts';
+import { encodeSector } from '../../../../src/compat/storage/wire.ts';
+import { proofShape } from '../../../../src/domain/proof.ts';
+import type { PostStatement } from '../../../../src/ports/verifier.ts';
 
 /** `HeartbeatInterval` in storage/paths/index.go. A check of a worker may take half of it. */
 export const HEARTBEAT_MS = 10_000;
