@@ -9,6 +9,7 @@ import type { HeadChange, TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { LastingError } from '../../ports/lasting-error.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { isMissingMethod, mayFailOver, timedOut } from './errors.ts';
@@ -57,6 +58,7 @@ export async function* followHeads(
 	const polled: Polled = { last: undefined };
 	/** Notifications since the last failure. */
 	let received = 0;
+	const lost = new LastingError(log, 'head subscription lost; resubscribing');
 	let candidates = failover.fromCurrent;
 	for (let failures = 0; !signal.aborted; ) {
 		const slowLast = candidates.toSorted((a, b) => Number(failover.isSlow(a)) - Number(failover.isSlow(b)));
@@ -68,6 +70,8 @@ export async function* followHeads(
 			await raceSignal(failover.admit(endpoint), AbortSignal.any([signal, replaced]));
 			for await (const changes of subscription(components, endpoint, polled, AbortSignal.any([signal, replaced]))) {
 				received++;
+				// Some servers send one head and disconnect every time.
+				if (received > 1) lost.succeeded();
 				yield changes;
 			}
 			failures = 0;
@@ -81,7 +85,7 @@ export async function* followHeads(
 			// Reset the backoff by uptime, not by frames: some servers send one head and disconnect every time.
 			if (clock.now() - since >= HEAD_RETRY_MAX_MS) failures = 0;
 			metrics.count('poster_chain_head_subscriptions_lost_total', { reason: error.code });
-			if (failures === 0) log.warn({ url: endpoint.url, error }, 'head subscription lost; resubscribing');
+			lost.failed(error, { url: endpoint.url });
 			if (mayFailOver(error)) failover.leave(endpoint);
 			await pause(clock, Math.min(HEAD_RETRY_MS * 2 ** failures, HEAD_RETRY_MAX_MS), signal);
 			failures++;

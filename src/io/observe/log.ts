@@ -1,7 +1,9 @@
 /** Implements `Log` with pino: one JSON object per line on stderr, or readable lines on a terminal. Command output uses stdout. */
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
+import { setBounded } from '../../domain/bounded-map.ts';
 import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
 import type { Log } from '../../ports/log.ts';
 import { safeJson } from '../../text/safe-text.ts';
 import { createClock } from './clock.ts';
@@ -23,11 +25,15 @@ export interface NodeLog extends Log {
 	flush(): Promise<void>;
 	/** Also applies to the existing children. */
 	setLevel(level: LogLevel): void;
+	/** From now on, a line with the id of one of these members also has its name. */
+	addNames(members: readonly { readonly id: string; readonly name: string }[]): void;
 	/** Writes every line, whatever the level. */
 	readonly unfiltered: Log;
 }
 
 const STDERR = 2;
+/** The keys that pino puts on every line. */
+const PINO_KEYS = ['level', 'time', 'msg'];
 const RANKS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 
 export function createLog(options: LogOptions): NodeLog {
@@ -49,30 +55,52 @@ export function createLog(options: LogOptions): NodeLog {
 		writer,
 	);
 	let lowest = options.level;
-	const log = adapt(logger, (level) => RANKS[level] >= RANKS[lowest]);
+	const names = new Map<unknown, string>();
+	const taken = [...PINO_KEYS, ...Object.keys(options.base)];
+	const write: Write = (level, facts, message) => logger[level](fieldsOf(facts, taken, names), message);
+	const log = adapt((level, facts, message) => {
+		if (RANKS[level] >= RANKS[lowest]) write(level, facts, message);
+	});
 	const setLevel = (level: LogLevel): void => {
 		lowest = level;
 	};
-	return { ...log, setLevel, unfiltered: adapt(logger, () => true), flush: () => writer.flush() };
+	// A removed member keeps its name, because the lines about its departure are still to come.
+	const addNames: NodeLog['addNames'] = (members) => {
+		for (const { id, name } of members) setBounded(names, id, name, 2 * limits.rosterPeers);
+	};
+	return { ...log, setLevel, addNames, unfiltered: adapt(write), flush: () => writer.flush() };
 }
 
-function adapt(logger: pino.Logger, isShown: (level: LogLevel) => boolean): Log {
-	const at =
-		(level: LogLevel): Log['info'] =>
-		(facts, message) => {
-			if (isShown(level)) logger[level](facts, message);
-		};
+type Write = (level: LogLevel, facts: object, message: string) => void;
+
+/** A child merges its facts with those of each line. pino's own children would write a shared key twice. */
+function adapt(write: Write): Log {
 	return {
-		debug: at('debug'),
-		info: at('info'),
-		warn: at('warn'),
-		error: at('error'),
-		child: (facts) => adapt(logger.child(facts), isShown),
+		debug: (facts, message) => write('debug', facts, message),
+		info: (facts, message) => write('info', facts, message),
+		warn: (facts, message) => write('warn', facts, message),
+		error: (facts, message) => write('error', facts, message),
+		child: (context) => adapt((level, facts, message) => write(level, { ...context, ...facts }, message)),
 	};
 }
 
-/** Serializes a `PosterError` without a stack trace. Other errors are bugs and keep theirs. */
+/**
+ * Adds a name to each member's id, as `peerName` to `peer`. A fact whose key every line already has is renamed: `node`
+ * is always the writer of the line, so the `node` of an alarm becomes `nodeConcerned`.
+ */
+function fieldsOf(facts: object, taken: readonly string[], names: ReadonlyMap<unknown, string>): object {
+	const fields: Record<string, unknown> = {};
+	for (const [key, value] of Object.entries(facts)) {
+		const field = taken.includes(key) ? `${key}Concerned` : key;
+		fields[field] = value;
+		if (names.has(value)) fields[`${field}Name`] = names.get(value);
+	}
+	return fields;
+}
+
+/** Serializes a `PosterError` or a failed system call without a stack trace. Other errors may be bugs and keep theirs. */
 function errorFacts(error: unknown): unknown {
+	if (error instanceof Error && 'syscall' in error) return { ...pino.stdSerializers.err(error), stack: undefined };
 	if (!(error instanceof PosterError)) return error instanceof Error ? pino.stdSerializers.err(error) : error;
 	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause) };
 	const { code, message, advice, meta } = error;

@@ -99,6 +99,7 @@ export async function openBase(
 	settings.follow([], () => () => tasks.changed());
 	const keeper = new RosterKeeper({ home, log, enqueue, moved: fatal }, first);
 	keeper.onChange((newest) => {
+		log.addNames(newest.peers);
 		inbound.setRoster(newest);
 		wallet?.setRoster(newest);
 	});

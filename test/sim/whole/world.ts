@@ -197,7 +197,13 @@ export class World implements Disposable {
 		};
 		const child = (facts: object) => this.logOf(source, clock, { ...context, ...facts });
 		const log = { debug: () => undefined, info: at('info'), warn: at('warn'), error: at('error'), child };
-		return { ...log, unfiltered: log, flush: async () => undefined, setLevel: () => undefined };
+		return {
+			...log,
+			unfiltered: log,
+			flush: async () => undefined,
+			setLevel: () => undefined,
+			addNames: () => undefined,
+		};
 	}
 
 	#signMode(miner: number, mode: Mode, version: number, beforeCloseEpochs = limits.standbyEpochs): Uint8Array {

@@ -7,6 +7,7 @@ import { peerIdFromString } from '@libp2p/peer-id';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { isPosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import { isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import type { Membership } from './membership.ts';
@@ -29,6 +30,7 @@ export interface AddressBookComponents {
 
 export class AddressBook {
 	readonly #components: AddressBookComponents;
+	readonly #saveError: LastingError;
 	/** Non-members are removed before each write, so the roster bounds the size. */
 	readonly #known = new Map<NodeId, readonly Multiaddr[]>();
 	#written = '';
@@ -37,6 +39,7 @@ export class AddressBook {
 
 	constructor(components: AddressBookComponents) {
 		this.#components = components;
+		this.#saveError = new LastingError(components.log, 'cannot save peer addresses');
 		components.node.addEventListener('peer:identify', () => this.changed());
 	}
 
@@ -77,7 +80,7 @@ export class AddressBook {
 
 	/** Saves the addresses of the connected members if they changed. */
 	async update(): Promise<void> {
-		const { membership, file, log } = this.#components;
+		const { membership, file } = this.#components;
 		// Before the roster is loaded, an update would erase every address.
 		if (file === undefined || this.#busy || !this.#isStale || membership.size === 0) return;
 		this.#isStale = false;
@@ -89,10 +92,11 @@ export class AddressBook {
 			if (text === this.#written) return;
 			await file.write(lines);
 			this.#written = text;
+			this.#saveError.succeeded();
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.changed();
-			log.warn({ error }, 'cannot save peer addresses');
+			this.#saveError.failed(error, {});
 		} finally {
 			this.#busy = false;
 		}

@@ -12,6 +12,7 @@ import type { Severity } from '../../../domain/alarms.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -65,6 +66,7 @@ interface Channel {
 	receipts?: Receipts;
 	/** The failed requests since the last success. */
 	failures: number;
+	readonly sendError: LastingError;
 	/** When the receiver's server first answered again while this node was cut off. See `#mayBeRejoining`. */
 	answeredMs?: number | undefined;
 	/** What `alerts` shows. Each request updates it. */
@@ -163,6 +165,7 @@ export class Alerts {
 		const channel: Channel = {
 			receiver,
 			failures: 0,
+			sendError: new LastingError(this.#options.log, `cannot deliver a notification to ${receiver.label}`),
 			row: { receiver: receiver.label, error: null, deliveredWallMs: null },
 		};
 		if (receiver.kind === 'heartbeat') return channel;
@@ -234,12 +237,12 @@ export class Alerts {
 	}
 
 	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
-		const { clock, log, metrics, latest } = this.#options;
+		const { clock, metrics, latest } = this.#options;
 		const { kind, label } = channel.receiver;
 		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, latest())));
 		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
-		if (error !== null && error !== channel.row.error)
-			log.warn({ receiver: label, reason: error }, 'cannot deliver a notification to a receiver');
+		if (error === null) channel.sendError.succeeded();
+		else channel.sendError.failed(error, { receiver: label, reason: error });
 		channel.failures = error === null ? 0 : channel.failures + 1;
 		channel.row = { ...channel.row, error, ...(error === null && { deliveredWallMs: clock.wallMs() }) };
 		return error;

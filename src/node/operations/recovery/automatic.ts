@@ -4,17 +4,20 @@ import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.ts';
 import { undeclared } from '../../proving/chain/recovery-batch.ts';
 import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 
 export class AutomaticRecovery {
 	readonly #ports: RecoveryPorts;
+	readonly #checkError: LastingError;
 	/** The epoch of the next check, by miner and deadline index. */
 	readonly #nextCheck = new Map<string, number>();
 
 	constructor(ports: RecoveryPorts) {
 		this.#ports = ports;
+		this.#checkError = new LastingError(ports.log, 'failed to check faulty sectors');
 	}
 
 	/** Call at each head. Calls for one miner must not overlap. */
@@ -32,10 +35,11 @@ export class AutomaticRecovery {
 				// Bad sectors are checked more often towards the cutoff, so that a late repair still counts.
 				this.#nextCheck.set(key, epoch + Math.min(challengeWindow, deadline.faultCutoff - epoch) / 3);
 			}
+			this.#checkError.succeeded(miner);
 		} catch (error) {
 			if (signal.aborted) return;
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, miner: minerAddress(miner) }, 'failed to check faulty sectors');
+			this.#checkError.failed(error, { code: error.code, miner: minerAddress(miner) }, miner);
 		}
 	}
 

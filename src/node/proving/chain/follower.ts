@@ -15,6 +15,7 @@ import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { type Followed, type HeadReads, SenderReads } from './sender-reads.ts';
@@ -83,8 +84,8 @@ export class ChainFollower {
 	#refreshes = 0;
 	#lost = true;
 	#lastError: string | undefined;
-	/** The error of the last read of the market. It is logged when it changes. */
-	#marketCode: string | undefined;
+	readonly #readError: LastingError;
+	readonly #marketError: LastingError;
 	#tasks: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
@@ -92,6 +93,8 @@ export class ChainFollower {
 		this.#options = options;
 		this.#senders = new SenderReads(options.hasMessages ?? (() => false));
 		this.#mpool = new SharedMpool(ports.chain);
+		this.#readError = new LastingError(ports.log, 'cannot follow the chain');
+		this.#marketError = new LastingError(ports.log, 'failed to read what other messages pay');
 		this.#lastContactAt = ports.clock.now();
 	}
 
@@ -273,9 +276,8 @@ export class ChainFollower {
 		await this.#attempt('MpoolPending', async () => {
 			pool = await readPool(this.#ports.chain, senders, head, busy, this.#mpool.read({ addresses, busy, head }));
 			const { marketError: error } = pool;
-			if (error !== undefined && error.code !== this.#marketCode)
-				this.#ports.log.warn({ code: error.code, error }, 'failed to read what other messages pay');
-			this.#marketCode = error?.code;
+			if (error === undefined) this.#marketError.succeeded();
+			else this.#marketError.failed(error, { code: error.code });
 		});
 		if (pool === null) this.#forgetPool();
 		return pool;
@@ -287,15 +289,14 @@ export class ChainFollower {
 			// A hung full node must not block the release of leases at shutdown.
 			await raceSignal(run(), this.#abort.signal);
 			this.#errors.delete(what);
+			this.#readError.succeeded(what);
 			return true;
 		} catch (error) {
 			if (this.#abort.signal.aborted) return true;
 			if (!isPosterError(error)) throw error;
 			this.#ports.metrics.count('poster_chain_failed_total', { code: error.code });
 			setBounded(this.#errors, what, error.message.slice(0, limits.errorChars), 2 * limits.rosterMiners);
-			const isDisk = error.code.startsWith('store-');
-			const message = isDisk ? 'failed to store chain state' : 'failed to read from the full node';
-			this.#ports.log.warn({ what, code: error.code, error }, message);
+			this.#readError.failed(error, { what, code: error.code }, what);
 			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost(error.message);
 			return false;
 		}
@@ -306,6 +307,8 @@ export class ChainFollower {
 			this.#ports.log.info({ epoch: this.#latest?.height }, 'following the chain');
 			this.#wake.resolve();
 		}
+		// The poll does not run again while heads arrive, so it cannot end its own error.
+		this.#readError.succeeded('ChainHead');
 		this.#lost = false;
 		this.#lastContactAt = this.#ports.clock.now();
 	}

@@ -9,6 +9,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../../domain/message.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 
 interface Reading {
@@ -21,12 +22,12 @@ interface Reading {
 
 export class PendingPosts {
 	readonly #chain: Chain;
-	readonly #log: Log;
+	readonly #readError: LastingError;
 	readonly #last = new Map<ActorId, Reading>();
 
 	constructor(chain: Chain, log: Log) {
 		this.#chain = chain;
-		this.#log = log;
+		this.#readError = new LastingError(log, 'cannot read the pending proofs of a miner in standby mode');
 	}
 
 	/**
@@ -49,10 +50,11 @@ export class PendingPosts {
 			const last = this.#last.get(miner);
 			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
 			this.#last.set(miner, { close, epoch, pending, before });
+			this.#readError.succeeded(miner);
 			return pending.union(before);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#log.warn({ miner, code: error.code, error }, 'cannot read the pending proofs of a miner in standby mode');
+			this.#readError.failed(error, { miner, code: error.code }, miner);
 			return undefined;
 		}
 	}

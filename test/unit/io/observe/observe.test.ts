@@ -49,6 +49,20 @@ test('log lines are JSON with level, base facts and message; a coded error shows
 	assert.match(second.error.stack, /observe\.test/);
 });
 
+test('a line has each key once, and the name of each member that it mentions', async () => {
+	const file = join(root, 'members');
+	const fd = openSync(file, 'w');
+	const log = createLog({ level: 'info', base: { node: 'n1' }, destination: fd });
+	log.addNames([{ id: 'id-2', name: 'n2' }]);
+	log.child({ work: 'a' }).warn({ work: 'b', node: 'n3', peer: 'id-2', level: 7 }, 'lost');
+	await log.flush();
+	closeSync(fd);
+	const text = readFileSync(file, 'utf8').trim();
+	const line = JSON.parse(text);
+	assert.equal(JSON.stringify(line), text, 'parsing drops no key');
+	assert.partialDeepStrictEqual(line, { level: 'warn', node: 'n1', nodeConcerned: 'n3', peerName: 'n2', work: 'b' });
+});
+
 test('a terminal gets the sentence first and the advice below it, without secrets or control characters', async (t) => {
 	const file = join(root, 'terminal');
 	const fd = openSync(file, 'w');

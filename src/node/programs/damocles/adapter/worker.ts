@@ -9,6 +9,7 @@ import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { LastingError } from '../../../../ports/lasting-error.ts';
 import { MANAGER_API } from '../manager-api.ts';
 import { proveBatch, splitPartitions } from './partitions.ts';
 import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
@@ -35,6 +36,7 @@ type Outcome = readonly [output: object | null, errorReason: string];
 export class DamoclesWorker {
 	readonly #ports: CompatPorts;
 	readonly #rpc: RpcClient;
+	readonly #callError: LastingError;
 	readonly #name: string;
 	readonly #adapter: Adapter;
 	/** The number of partitions of each running job. */
@@ -46,6 +48,7 @@ export class DamoclesWorker {
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
+		this.#callError = new LastingError(ports.log, 'a call to the Damocles manager failed');
 		this.#rpc = new RpcClient(manager, ports.http, MANAGER_API);
 		this.#name = `poster-node-${name}`;
 		this.#adapter = ports.adapters.add('damocles', `damocles/${new URL(manager.label).host}`, ['window']);
@@ -146,10 +149,11 @@ export class DamoclesWorker {
 	async #report(method: string, params: readonly unknown[], signal: AbortSignal): Promise<boolean> {
 		try {
 			await this.#rpc.call(method, params, z.unknown(), signal);
+			this.#callError.succeeded();
 			return true;
 		} catch (error) {
 			if (!isPosterError(error) || error.message.includes('key not found')) throw error;
-			this.#ports.log.warn({ method, reason: error.message }, 'a call to the Damocles manager failed');
+			this.#callError.failed(error, { method, reason: error.message });
 			return false;
 		}
 	}
