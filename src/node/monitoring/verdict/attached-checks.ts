@@ -6,8 +6,11 @@
  * Example: the only adapter of f01000 is down. With Curio the check fails, because Curio requests every proof there.
  * With a lotus-miner whose own prover is on, it is unknown, because the mesh cannot test that prover.
  */
+
+import { lacksFallback } from '../../programs/common/setup.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
+import { softwareOf } from './miner-software.ts';
 import type { AttachedSoftware } from './path/attached-software.ts';
 import { anyOf, type Check, failedBy } from './path/checks.ts';
 import { unknown } from './path/evidence.ts';
@@ -59,12 +62,8 @@ function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
 		);
 	}
 	const { address } = path;
-	const canShadow = path.isIndependent() && path.members('storage').length > 0;
-	const shadow = canShadow
-		? ` If your miner software proves by itself, run \`poster-node mode ${address} shadow\`.`
-		: '';
 	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
-	return unknown('no-adapter', reason, `Connect your miner software as docs/guides/attach.md describes.${shadow}`);
+	return unknown('no-adapter', reason, 'Connect your miner software as docs/guides/attach.md describes.');
 }
 
 /**
@@ -97,10 +96,12 @@ export function deadSoftwareFaults(path: MinerPath): readonly Incident[] {
 	});
 }
 
-/** True if the mesh makes a proof only when the miner software asks for it. */
+/** True if the miner needs the mesh's proofs, and the mesh makes one only when the miner software asks for it. */
 export function provesOnRequest(path: MinerPath): boolean {
 	const { situation, miner } = path;
 	if (isSubmitting(situation, miner) || path.isOnlyWatched()) return false;
+	// A prover in the mesh does not make the miner depend on it, unless the miner software is known to have none.
+	if (path.isIndependent() && !lacksFallback(softwareOf(path).setup, 'window')) return false;
 	if (situation.modeOf(miner) !== 'shadow') return true;
 	// Shadow proofs need a chain node and a storage node.
 	return isUnfollowed(situation, miner) || path.members('storage').length === 0;

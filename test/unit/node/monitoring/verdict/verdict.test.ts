@@ -318,6 +318,17 @@ test('the warning of release 0.6 about a silent lotus-miner leaves the verdict u
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
 });
 
+test('a watched lotus-miner without a prover of its own needs an adapter', () => {
+	const mesh = meshOf();
+	const { setupOf, members } = mesh.state;
+	mesh.state.modeOf = () => 'watch';
+	for (const { profile } of members) profile.adapters = [];
+	members[0].profile.software = [{ program: 'lotus', miners: [1000], probes: [] }];
+	assert.equal(mesh.verdict().state, 'safe');
+	mesh.state.setupOf = () => ({ ...setupOf(), window: { hasBuiltin: false, otherWorkers: 0 } });
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
+});
+
 test('the time left runs down while no full node delivers heads', () => {
 	const mesh = meshOf();
 	mesh.raise('chain', 'chain-lost', 'chain');

@@ -210,16 +210,17 @@ test('a miner is not safe before its only slot has made a proof', async () => {
 	await world.untilHealthy();
 });
 
-test('a mesh that has no adapter and sends nothing is never safe', async () => {
-	for (const [mode, roles, cause] of [
-		['watch', ['chain', 'storage', 'prover'], 'no-adapter'],
-		['shadow', ['storage', 'prover'], 'role-missing'],
-	] as const) {
-		const miners = minersOf(1000).map((miner) => ({ ...miner, mode }));
-		using world = await World.start(layoutOf([{ ...ALONE, roles }], { miners }));
-		assert.equal(await world.find(async () => (await statesOf(world)).includes('safe'), NOTICE_EPOCHS), undefined);
-		assert.partialDeepStrictEqual(await world.verdicts(), [{ cause }]);
-	}
+test('a mesh without a chain node or an adapter is never safe', async () => {
+	const miners = minersOf(1000).map((miner) => ({ ...miner, mode: 'shadow' as const }));
+	using world = await World.start(layoutOf([{ ...ALONE, roles: ['storage', 'prover'] }], { miners }));
+	assert.equal(await world.find(async () => (await statesOf(world)).includes('safe'), NOTICE_EPOCHS), undefined);
+	assert.partialDeepStrictEqual(await world.verdicts(), [{ cause: 'role-missing' }]);
+});
+
+test('a watched miner that proves by itself is safe although the mesh has an idle prover', async () => {
+	const miners = minersOf(1000).map((miner) => ({ ...miner, mode: 'watch' as const }));
+	using world = await startHealthy([{ ...ALONE, roles: ['chain', 'storage', 'prover'] }], { miners });
+	assert.partialDeepStrictEqual(await world.verdicts(), [{ state: 'safe', independent: true }]);
 });
 
 test('the remaining copy is checked again when its mirror is lost', LONG, async () => {
