@@ -5,6 +5,10 @@
 
 export const LAST_RESORT = 'Last resort:';
 
+/** For a miner that no slot accepts. The verdict, `claims` and `compute` all say this. */
+export const SLOT_FIX =
+	"On a prover, run `poster-node params fetch --size SIZE` with the miner's sector size, allow the miner in any `miners` and `proof_types` of its slots, and restart it.";
+
 /** `lastResort` starts with its label, and is empty if the fix has none. */
 export function splitFix(fix: string): { readonly repair: string; readonly lastResort: string } {
 	const start = fix.indexOf(LAST_RESORT);

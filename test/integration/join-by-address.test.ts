@@ -1,11 +1,12 @@
 /** Joins without an invitation, against a real libp2p host in this process. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { promisify } from 'node:util';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
 import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
@@ -204,4 +205,37 @@ test('an interrupted wait keeps only its identity, and the flags decide the prin
 	});
 	assert.deepEqual(await readdir(home), ['pending.key']);
 	await assert.rejects(openHome(home), { code: 'home-missing', advice: /where you created the mesh/ });
+});
+
+test('after init, start --bootstrap warns, and its commands join the mesh and keep the old keys', async (t) => {
+	const host = await startHost(t);
+	const home = join(host.root, 'own mesh');
+	const env = { ...process.env, ...NOTHING_TO_DISCOVER };
+	const type = (line) => {
+		const script = line.replace(/^ *poster-node/, `exec '${process.execPath}' '${CLI_MAIN}'`);
+		return promisify(execFile)('sh', ['-c', script], { env });
+	};
+	const nextEvent = async ({ child }) => JSON.parse((await once(child.stdout, 'data'))[0]);
+	const flags = '--roles bootstrap --listen 127.0.0.1:0 --json';
+	await type(`poster-node init --home '${home}' --miner f01000 --network test ${flags}`);
+	const key = await readFile(join(home, 'operator.key'));
+	const alone = type(`poster-node start --home '${home}' --bootstrap ${host.addresses[0]} --json`);
+	t.after(() => alone.child.kill());
+	await Promise.race([alone, nextEvent(alone)]);
+	const { stdout: status } = await type(`poster-node status --home '${home}'`);
+	const [stop, makeFolder, move, start] = status.trimEnd().split('\n').slice(-4);
+	assert.ok((await type(`poster-node doctor --home '${home}'`).catch((failure) => failure)).stdout.includes(move));
+	for (const line of [stop, makeFolder, move]) await type(line);
+	assert.ok((await alone).stderr.includes(move));
+
+	const joining = type(`${start} ${flags}`);
+	t.after(() => joining.child.kill());
+	const machine = await Promise.race([joining, nextEvent(joining)]);
+	await host.edit((roster) => withPeer(roster, { ...entryOf(machine), roles: ['bootstrap'], slots: 0 }));
+	await Promise.race([joining, nextEvent(joining)]);
+	await until('it connects', () => host.node.mesh.peers().includes(machine.id));
+	await type(stop);
+	assert.doesNotMatch((await joining).stderr, /does not join/);
+	const kept = (await readdir(home)).find((name) => name.startsWith('old-mesh-'));
+	assert.deepEqual(await readFile(join(home, kept, 'operator.key')), key);
 });

@@ -1,13 +1,16 @@
 /** `compute` proves a deadline across the mesh and shows the time of each step. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ComputeState } from '../../node/entry/reports.ts';
+import { phaseText } from '../../text/phases.ts';
 import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
 import { liveText } from '../progress-line.ts';
+import { waitNotes } from '../render/claims.ts';
 import { renderCompute } from '../render/compute.ts';
 
 export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute']['body']> {
@@ -17,6 +20,8 @@ export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute'
 
 /** These signals cancel the run. Otherwise the mesh would keep proving after the command exits. */
 const CANCELLING = ['SIGINT', 'SIGTERM'] as const;
+/** A healthy mesh claims a partition within this time, so earlier reasons are not worth showing. */
+const CLAIM_MS = 3_000;
 
 export async function compute(options: ComputeOptions): Promise<void> {
 	const node = await connectControl(options.home);
@@ -41,11 +46,11 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 	try {
 		const asked = { deadline, partition, miner, submit, includeFaulty };
 		const { id } = await node.post('/compute', asked, limits.computeStartMs);
-		const show = options.json ? () => undefined : progressTable();
+		const show = options.json ? undefined : progressTable();
 		for (;;) {
 			const state = await node.get(`/compute/${id}`);
 			if (state.state !== 'running') return state;
-			show(state);
+			show?.(state, await waitsOf(node, state));
 			if (cancelled) await node.delete(`/compute/${id}`);
 			await sleep(limits.watchMs);
 		}
@@ -54,17 +59,32 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 	}
 }
 
-/** Shows progress on stderr if it is a terminal. */
-function progressTable(): (state: ComputeState) => void {
+/** Why the run's partitions wait, in the words of `claims`. The run goes on if the node cannot say. */
+async function waitsOf(node: ControlClient, { partitions, wallMs, check }: ComputeState): Promise<readonly string[]> {
+	if (wallMs - (check?.ms ?? 0) < CLAIM_MS) return [];
+	if (partitions.length === 0) return ['Waiting for the announced partitions. If this lasts, run `poster-node nodes`.'];
+	const report = await node.get('/claims', { waits: true }).catch(expected);
+	if (report instanceof Error) return [];
+	const rows = report.claims.filter((row) => partitions.some(({ work }) => work === row.work));
+	return waitNotes(rows, 'If this lasts, run `poster-node status`.');
+}
+
+/** Shows progress on stderr. A terminal gets a table that is redrawn, and a file gets each line once. */
+function progressTable(): (state: ComputeState, waits: readonly string[]) => void {
 	if (!process.stderr.isTTY) {
-		let isAnnounced = false;
-		return () => {
-			if (!isAnnounced) printRemark('Proving. Press Ctrl-C to cancel.');
-			isAnnounced = true;
+		const shown = new Set<string>();
+		return ({ submit, wallMs, partitions }, waits) => {
+			// A dry run reports no time until it has read its sectors.
+			const step = !submit && wallMs === 0 ? 'Reading the sectors' : 'Proving';
+			const phases = partitions.map(({ partition, phase }) => `Partition ${partition}: ${phaseText(phase)}`);
+			for (const line of [`${step}. Press Ctrl-C to cancel.`, ...phases, ...waits]) {
+				if (!shown.has(line)) printRemark(line);
+				shown.add(line);
+			}
 		};
 	}
 	const update = liveText(process.stderr);
-	return (state) => update(safeScreen(renderCompute(state, process.stderr.columns)));
+	return (state, waits) => update(safeScreen([renderCompute(state, process.stderr.columns), ...waits].join('\n')));
 }
 
 function proofsOf({ miner, deadline, randomness, proofType, partitions }: ComputeState) {

@@ -20,7 +20,7 @@ import {
 	missingParameters,
 	verifies,
 } from '../../node/entry/config.ts';
-import { commandFor, createHome, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
+import { createHome, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
 import { PROGRAMS } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
@@ -48,6 +48,8 @@ export interface InitOptions extends NewHomeOptions {
 }
 
 const MESH_KEY_BYTES = 32;
+const JOIN_INSTEAD =
+	'init creates a new mesh. To join one, skip init and run the `start --bootstrap` line that its first node prints.';
 
 export async function init(options: InitOptions): Promise<void> {
 	await requireNewHome(options.home);
@@ -137,7 +139,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
 	printText(renderChoices(chosen, notes));
 	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
-	printText(`A spare key can replace it: ${commandFor(root)} roster operator add spare --out FILE`);
+	printText('A spare key can replace it: poster-node roster operator add spare --out FILE');
 	printText(`Next: ${nextStep(options, config)}${startText(root)}`);
 	if (attachment !== undefined) printText(renderSteps(attachment.steps));
 }
@@ -189,9 +191,7 @@ function nextStep({ home, roles }: InitOptions, config: Config | undefined): str
 	const { root, config: file } = homePaths(home);
 	if (config === undefined || roles?.join() === 'bootstrap') return '';
 	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
-	return mustFetch(config) && !config.proofs.fetchOnStart
-		? `${commandFor(root)} params fetch${homeFlag(root)} && `
-		: '';
+	return mustFetch(config) && !config.proofs.fetchOnStart ? `poster-node params fetch${homeFlag(root)} && ` : '';
 }
 
 function mustFetch(config: Config): boolean {
@@ -204,8 +204,10 @@ export function minersOf(survey: Survey, command = 'init'): RosterMiner[] {
 	const { sender = [], wallet } = survey.flags;
 	const miner = findings.get('miners') ?? [];
 	if (miner.length === 0) {
+		// A machine without miner software is more often a further member than the first one.
+		const join = command === 'init' ? [JOIN_INSTEAD] : [];
 		throw usageError(
-			[`${command} found no miner`, ...findings.notes].join('\n  '),
+			[`${command} found no miner`, ...join, ...findings.notes].join('\n  '),
 			missingLayers(survey)?.advice ??
 				`Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node ${command} --miner f01000`,
 		);

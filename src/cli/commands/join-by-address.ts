@@ -4,8 +4,8 @@ import { PosterError } from '../../domain/errors.ts';
 import type { Role } from '../../domain/roster.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles } from '../../node/entry/config.ts';
-import { commandFor, homePaths, lockHome, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
-import { awaitAdmission, namedPeer, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';
+import { commandFor, homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
+import { awaitAdmission, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hostName } from '../new-home.ts';
@@ -40,7 +40,7 @@ export async function joinByAddress(options: JoinOptions & CommonOptions, signal
 	try {
 		const identity = await asOwner(() => pendingIdentity(paths));
 		const rosterAdd = `poster-node roster add --id ${identity.id} --name ${name} --roles ${roles.join()} --slots ${machine.slots}`;
-		const text = `To admit this machine, run this where you created the mesh:\n  ${rosterAdd.replace('poster-node', commandFor(paths.root))}`;
+		const text = `To admit this machine, run this where you created the mesh:\n  ${rosterAdd}`;
 		printResult(options.json, { event: 'waiting', id: identity.id, rosterAdd }, () => text);
 		await notify(text);
 		const welcome = await awaitAdmission({ identity, bootstrap, clock: createClock(), signal, onWait: printRemark });

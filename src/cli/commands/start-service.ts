@@ -6,7 +6,7 @@ import { printRemark, printResult } from '../output.ts';
 import { askRoot, becomeOwner } from '../privileges/index.ts';
 import { requireRootAndSystemd, unitType } from '../service/install.ts';
 import { setUpService } from './service.ts';
-import { ensureHome, runningText, type StartCommandOptions } from './start.ts';
+import { checkJoinAddresses, ensureHome, runningText, type StartCommandOptions } from './start.ts';
 
 /** The unit passes no other flag to the node. */
 const UNIT_FLAGS = ['home', 'config', 'service', 'json'];
@@ -22,6 +22,7 @@ export async function startService(options: StartCommandOptions): Promise<void> 
 	}
 	await becomeOwner();
 	const home = await openHome(options.home);
+	await checkJoinAddresses(home, options.bootstrap ?? []);
 	const { root } = home.paths;
 	const flags = { home: root, config: options.config, install: true };
 	const { report, state, isChanged } = await setUpService(flags);

@@ -32,6 +32,7 @@ import {
 	type Home,
 	homePaths,
 	isHome,
+	namedPeer,
 	openHome,
 	parsePeerAddress,
 	programVersion,
@@ -39,7 +40,7 @@ import {
 	servedMiners,
 	startCommandFor,
 } from '../../node/entry/home.ts';
-import { loadRoster, ownEntry } from '../../node/entry/roster.ts';
+import { foreignBootstrap, loadRoster, ownEntry } from '../../node/entry/roster.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
 import { hasOwnConfig } from '../new-home.ts';
@@ -255,13 +256,26 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.
 		printRemark(`${error.message}.\n  ${error.advice}\n  Waiting for a roster that lists this node.`);
 	}
+	const given = options.bootstrap ?? [];
 	const bootstrap = [
-		...(options.bootstrap ?? []),
-		...config.network.bootstrap,
-		...(await savedAddresses(home.paths.addresses)),
+		...new Set([...given, ...config.network.bootstrap, ...(await savedAddresses(home.paths.addresses))]),
 	];
+	// A config that a fleet shares may give the first node its own address, without a peer id.
+	const joinAddresses = await checkJoinAddresses(home, [...given, ...config.network.bootstrap.filter(namedPeer)]);
 	const configSource = { ...sourceOf(flags, home), origins };
-	return { home, config, configSource, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
+	return { home, config, configSource, bootstrap, joinAddresses, version: programVersion(), signal };
+}
+
+/**
+ * Warns if an address is outside the home's mesh, and returns those that it has checked. An address through which this
+ * node joined is never one of another mesh, even if its member was removed since.
+ */
+export async function checkJoinAddresses(home: Home, addresses: readonly string[]): Promise<readonly string[]> {
+	const joinedAt = await readAddresses(home.paths.addresses, limits.inviteBytes);
+	const others = addresses.filter((address) => !joinedAt.includes(address));
+	const foreign = foreignBootstrap(home, (await loadRoster(home)).roster, others);
+	if (foreign !== undefined) printRemark(`${foreign.reason}\n${foreign.advice}`);
+	return others;
 }
 
 function sourceOf(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {

@@ -57,7 +57,7 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 		yield* run('rescue', checkRescue(member, running));
 		yield* run('slots', checkSlots(running.status, nodes));
 	}
-	yield* run('peers', checkPeers(nodes));
+	yield* run('peers', checkPeers(nodes, running?.status.foreignBootstrap));
 	yield* run('clock', checkClock(roster.network, head, nodes));
 	yield* run('alarms', checkAlarms(member));
 }

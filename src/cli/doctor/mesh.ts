@@ -15,6 +15,7 @@ import {
 	minersOf,
 	type NodeRow,
 	ok,
+	type StatusReport,
 	severityOf,
 	skip,
 	warn,
@@ -51,7 +52,8 @@ export function checkProcess({ home, running, whySilent }: Member): Finding {
 		: warn(`the running node is version ${version}, and this command is ${programVersion()}`, 'Restart the node.');
 }
 
-export function* checkPeers(nodes: readonly NodeRow[]): Findings {
+export function* checkPeers(nodes: readonly NodeRow[], foreign?: StatusReport['foreignBootstrap']): Findings {
+	if (foreign !== undefined) yield warn(foreign.reason, foreign.advice);
 	const peers = nodes.filter(({ self }) => !self);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const fix = 'Start that node. If it runs, check its --bootstrap address and the firewalls between the machines.';

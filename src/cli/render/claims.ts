@@ -1,6 +1,7 @@
 /** The table of `poster-node claims`. */
 
-import type { Attempt, ClaimRow, ClaimsReport, Incident } from '../../node/entry/reports.ts';
+import { type Attempt, type ClaimRow, type ClaimsReport, type Incident, UNSUITED } from '../../node/entry/reports.ts';
+import { SLOT_FIX } from '../../text/fix.ts';
 import { countOf, duration, epochText } from '../../text/format.ts';
 import { phaseText } from '../../text/phases.ts';
 import { safeText } from '../../text/safe-text.ts';
@@ -75,6 +76,20 @@ export const UNSENT: Readonly<Record<string, string>> = {
 	'being-checked': "checking another node's message",
 };
 
+/** What to do about the reasons that time alone does not end. */
+const ADVICE: readonly (readonly [reasons: readonly string[], advice: string])[] = [
+	[['proof-type', 'slot-filter'], SLOT_FIX],
+	[['no-member', 'not-my-miner'], 'Give a member that role for this miner, in the roster and in its config.'],
+	[['members-down'], 'Start one that works for this miner. `poster-node nodes` lists them.'],
+	[['not-held-here'], "Mount all of the miner's sectors on that prover, or give it a built-in slot."],
+	[['too-late'], 'Add a faster prover. `poster-node plan` shows what fits.'],
+	[['quarantined', 'failed-recently'], 'Read the error in `poster-node claims --detail`.'],
+	[['incomplete', 'nothing-left-to-prove', 'doubtful-skips'], '`poster-node alerts` says which storage to restore.'],
+	[['announcement-differs', 'no-full-node', 'no-pool'], 'Check that your full nodes run and are in sync.'],
+	[['refused-lately', 'key-cloned'], '`poster-node alerts` has the cause and its fix.'],
+	[['watch-mode', 'watch', 'shadow', 'standby'], 'In this mode, your miner software sends the proofs.'],
+];
+
 const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 	open: 'yellow',
 	missed: 'red',
@@ -137,10 +152,24 @@ export function renderClaims(report: ClaimsReport, width?: number, incidents?: r
 		safeText(heading(report)),
 		claims.length === 0 ? '' : renderTable(claimColumns(minersWithoutChain(incidents)), claims, width),
 		attempts.length === 0 ? '' : renderTable(attemptColumns, attempts),
-		isIdle ? idleText(report) : '',
+		isIdle ? idleText(report) : waitNotes(claims).join('\n'),
 		(incidents ? renderIncidents(incidents, Date.now()) : renderAlarms(report.alarms)).join('\n'),
 	];
 	return parts.filter((part) => part !== '').join('\n\n');
+}
+
+/**
+ * Says once for each reason why partitions wait, and what to do. `compute` prints these lines too. A wait that usually
+ * ends by itself is left out, unless the caller has `defaultAdvice` for it.
+ */
+export function waitNotes(rows: readonly ClaimRow[], defaultAdvice?: string): readonly string[] {
+	const waiting = rows.filter((row) => ['open', 'proven'].includes(row.phase) && !isFinished(row));
+	const notes = waiting.flatMap((row) => {
+		const code = row.meshWait?.reason ?? (row.result && row.submission?.reason) ?? row.why;
+		const advice = ADVICE.find(([reasons]) => reasons.includes(code))?.[1] ?? defaultAdvice;
+		return advice === undefined ? [] : safeText(`Waiting (${reason(row)}). ${advice}`);
+	});
+	return [...new Set(notes)];
 }
 
 /** `3fa9c1d2 (f01000, deadline 7, partition 0)` */
@@ -165,7 +194,7 @@ function heading(report: ClaimsReport): string {
 
 function idleText(report: ClaimsReport): string {
 	const why = notReadyReason(report);
-	if (why !== null) return `This node cannot say what is due: ${why}.`;
+	if (why !== null) return `This node cannot say what is due: ${why}. If this lasts, run \`poster-node doctor\`.`;
 	if (report.chainNodes === 0) return 'No request is open. The mesh has no chain node, so it proves only on request.';
 	if (!report.next) return 'Nothing is due. No chain node has reported a later deadline with sectors to prove.';
 	const { miner, deadline, partitions, challengeInMs, openInMs } = report.next;
@@ -205,16 +234,15 @@ function closesIn({ kind, miner, leftMs, phase, result }: ClaimRow, blindMiners:
 
 /** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
 function reason({ phase, result, submission, why, meshWait }: ClaimRow): string {
-	if (typeof result?.heldUntil === 'number' && !SENT.includes(phase)) {
+	if (SENT.includes(phase)) return '-';
+	if (typeof result?.heldUntil === 'number') {
 		const until = result.heldFor === 'sectors-arriving' ? 'their files finish arriving' : 'they return';
 		return `held: skips ${result.skipped}, sent at epoch ${result.heldUntil} unless ${until}`;
 	}
 	if (meshWait !== undefined) return meshWaitText(meshWait);
-	if (result !== null && submission !== null && !SENT.includes(phase)) {
-		return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
-	}
-	// Once a partition has a prover, it does not matter that this node is none.
-	if (why === 'no-prover-role' && phase !== 'open') return '-';
+	if (result !== null) return submission === null ? '-' : `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
+	// Once a partition has a prover, it does not matter that this node could not prove it.
+	if (UNSUITED.includes(why) && phase !== 'open') return '-';
 	return WHY[why] ?? why;
 }
 

@@ -27,7 +27,7 @@ const MODES: Readonly<Record<MinerMode['mode'], string>> = {
 type Line = readonly [name: string, value: string];
 
 export function renderStatus(report: StatusReport, wallMs: number, scope: Scope = {}): string {
-	const { verdicts = [], miners = [], meshAlarms } = report;
+	const { verdicts = [], miners = [], meshAlarms, foreignBootstrap: foreign } = report;
 	const brief = isBrief(scope, verdicts.length);
 	const some = (name: string, values: readonly string[], most: number): Line[] =>
 		(brief ? firstLines(values, most) : values).map((value) => [name, value]);
@@ -59,7 +59,11 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 		: renderAlarms(report.alarms);
 	const texts = (lines: readonly Line[]): string[] => lines.map(([name, value]) => `${name.padEnd(11)}${value}`);
 	const rest = brief ? [...alarms, ...texts(facts), DETAIL_HINT] : [...texts(facts), ...alarms];
-	return [...texts(verdictLines(report, scope)), ...rest].join('\n');
+	return [
+		...texts(verdictLines(report, scope)),
+		...rest,
+		...(foreign ? ['', foreign.reason, foreign.advice] : []),
+	].join('\n');
 }
 
 function syncText({ chain, chainStalled }: StatusReport): string {

@@ -8,6 +8,7 @@ import type { RunningNode, StartOptions } from '../base/config/reload/start-opti
 import { eventRoute } from '../base/control/events.ts';
 import { followDirectoryPeers } from '../base/membership/directory-peers.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
+import { foreignBootstrap } from '../base/membership/foreign-bootstrap.ts';
 import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
@@ -204,8 +205,9 @@ export async function runNode(
 	const claims = tasks.optional('claims', () => startClaims(node, monitors, requests));
 	if (blocks && claims)
 		await tasks.optional('dashboard', () => startDashboard(node, { ...monitors, health, blocks }, claims));
+	const foreign = () => foreignBootstrap(node.home, node.roster(), options.joinAddresses);
 	await tasks.optional('status', () =>
-		startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower }),
+		startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower, foreign }),
 	);
 	const finishAndStop = tasks.optional('stop', () => startStop(node, requests, stop));
 	tasks.optional('doctor', () => startDoctor(node, health));

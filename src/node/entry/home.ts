@@ -3,7 +3,7 @@
 export { MESH_SOURCE, parseParameterSource, parseWallet } from '../base/config/schema/fields.ts';
 export { chooseMiner, servedMinerIds, servedMiners, walletsOf } from '../base/config/served-miners.ts';
 export { parsePath } from '../base/config/values/paths.ts';
-export { parseListenAddress, parsePeerAddress } from '../base/config/values/peer-address.ts';
+export { namedPeer, parseListenAddress, parsePeerAddress } from '../base/config/values/peer-address.ts';
 export { ControlErrorBody, ControlFile } from '../base/control/bodies.ts';
 export {
 	fileError,

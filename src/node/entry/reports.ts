@@ -53,6 +53,7 @@ export {
 	type ControlEvent,
 	type StatusReport,
 	type StepMs,
+	UNSUITED,
 } from '../operations/control/api.ts';
 export type { AdapterRow, Connection } from '../operations/control/connections.ts';
 export {

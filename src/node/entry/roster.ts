@@ -10,6 +10,7 @@ export {
 } from '../base/home/operator-keys.ts';
 export { requireCaughtUp } from '../base/home/restored.ts';
 export { openEditJournal } from '../base/membership/edit-journal.ts';
+export { foreignBootstrap } from '../base/membership/foreign-bootstrap.ts';
 export { type Invite, inviteText, requireInviteTarget } from '../base/membership/invite.ts';
 export { editsOf, lostEdits, undoCommands } from '../base/membership/lost-edits.ts';
 export {

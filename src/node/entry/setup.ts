@@ -15,7 +15,7 @@ export {
 } from '../setup/discovery/survey.ts';
 export { tokenNotes } from '../setup/discovery/token-notes.ts';
 export { findWorkerLists, saveWorkerLists } from '../setup/discovery/workers.ts';
-export { awaitAdmission, namedPeer } from '../setup/join/await-admission.ts';
+export { awaitAdmission } from '../setup/join/await-admission.ts';
 export { readInviteArgument } from '../setup/join/invite-argument.ts';
 export { MAX_SLOTS } from '../setup/join/messages.ts';
 export { redeem, type Welcome } from '../setup/join/redeem.ts';

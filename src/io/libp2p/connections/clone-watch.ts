@@ -80,7 +80,8 @@ export class CloneWatch {
 	#report(meta: { readonly seenBy: string }): void {
 		this.#onCloned(
 			new PosterError('mesh-cloned', "another process is using this node's identity", {
-				advice: 'Stop one of the two processes, or create a separate home for it with `poster-node init`.',
+				advice:
+					'Stop one of the two processes. To make it a member of its own, run `poster-node start --bootstrap ADDRESS` with an empty --home.',
 				meta,
 			}),
 		);

@@ -41,6 +41,7 @@ const REFUSED_AFTER = 3;
 const REFUSED_MS = 4 * REDIAL_LAST_MS;
 /** Consecutive failed dials after which one warning is logged. */
 const WARN_AFTER = 6;
+const UNREACHABLE = 'peer cannot be reached, still retrying; check that it runs in this mesh and that its port is open';
 /** Pause between DHT lookups of neighbours without any address. Peer exchange is cheaper and usually finds them. */
 const LOOK_UP_MS = 30_000;
 
@@ -344,7 +345,7 @@ export class Dialer {
 			error: error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error,
 		};
 		this.#components.log.debug(facts, 'cannot connect to a peer');
-		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, 'peer cannot be reached, still retrying');
+		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, UNREACHABLE);
 	}
 
 	#connectionTo(id: NodeId): Connection | undefined {

@@ -9,8 +9,9 @@
  * store-2. The provers' check fails. It passes once either of the two broken links works again.
  */
 import type { Role } from '../../../domain/roster.ts';
+import { SLOT_FIX } from '../../../text/fix.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import type { Member } from '../observations/members/members.ts';
+import { hasOnlyOtherSlots, type Member } from '../observations/members/members.ts';
 import { areHoldersWithheld } from '../observations/sectors/holders.ts';
 import { adapterChecks, mountDoubt, paymentDoubt, provesOnRequest } from './attached-checks.ts';
 import { probeDoubt, proxyDoubt } from './miner-software.ts';
@@ -148,12 +149,16 @@ function anyProver(path: MinerPath, { countsReserves, countsSoftware }: ProverOp
 	// Checking every link of every prover is slow in a large mesh. So we start with the freshest evidence, and stop at
 	// the first prover that passes.
 	for (const { member, own } of provers.sort((a, b) => ageOf(a.own) - ageOf(b.own))) {
+		// A prover for other miners never rehearses for this one. Waiting for that would hide the faults of the others.
+		const isUntested = own.state === 'unknown' && own.doubt === 'rehearsal-pending';
+		if (isUntested && hasOnlyOtherSlots(member, path.miner, path.summary?.proofType)) continue;
 		const check =
 			member.state === 'up' ? allOf(own, doubtIfMaybeCopied(path, linksCheck(path, member, countsSoftware))) : own;
 		if (check.state === 'passed') return check;
 		checks.push(check);
 	}
-	return anyOf(checks);
+	if (checks.length > 0 || provers.length === 0) return anyOf(checks);
+	return unknown('role-missing', `No prover has a slot for ${path.address} and its sector size.`, SLOT_FIX);
 }
 
 /** Passes if the member works and has one slot that proves for the miner. Its links are checked separately. */

@@ -24,7 +24,7 @@ import type { ComputeRequest } from './wire.ts';
 export const COMPUTE_RUNS = 16;
 /** Time allowed for an announced dry run to reach this node by gossip or sync. */
 const COMPUTE_SEEN_MS = 60_000;
-/** A run fails after this long without any proving slot in the mesh. A restarted prover is back by then. */
+/** A run fails after this long without a slot that accepts it. A restarted prover is back by then. */
 const COMPUTE_OFFERED_MS = 90_000;
 /** Refresh interval of a `compute` run's state. */
 const COMPUTE_POLL_MS = 250;
@@ -36,6 +36,8 @@ export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roste
 	readonly hasFullNode: boolean;
 	/** True if a member has the prover role for the miner, even one that is down and may be restarting. */
 	readonly hasProver: (miner: ActorId) => boolean;
+	/** False if the prover works only for other miners or sector sizes. */
+	readonly isSuited: (prover: NodeId, work: WorkId) => boolean;
 	/** Returns a unique run number. */
 	readonly nonce: () => number;
 }
@@ -59,9 +61,10 @@ interface Run {
 	offeredMs: number;
 }
 
-const NO_PROVER = 'no prover in the mesh has a slot in service; run `poster-node status` on each prover to see why';
+const NO_PROVER =
+	'no prover in the mesh has a slot in service for this miner and its sector size; run `poster-node status` on each prover to see why';
 export const EXPIRED = 'the run expired before it finished';
-const SENT: readonly string[] = ['included', 'done'];
+const SENT: readonly string[] = ['posted', 'included', 'done'];
 
 export class ComputeRuns {
 	readonly #parts: ComputeParts;
@@ -234,6 +237,7 @@ export class ComputeRuns {
 	#lacksProver(run: Run, { items, slots }: View): boolean {
 		const offered = this.#parts.core
 			.members('prover')
+			.filter(({ id }) => items.some(({ work }) => this.#parts.isSuited(id, work)))
 			.some(({ self, isUp, record }) => isUp && (self ? slots.length : (record?.slots ?? 0)) > 0);
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
 		if (offered || !isWaiting) run.offeredMs = run.wallMs;
@@ -252,9 +256,11 @@ export class ComputeRuns {
 			const prover = item.result?.prover;
 			if (prover !== undefined && prover !== view.self) await this.#fetchTimes(run, item.work, prover);
 			partitions.push({
+				work: row.work,
 				partition: row.partition,
 				sectors: row.sectors,
-				phase: row.phase,
+				// A node that is no submitter never sees its copy of the message land, but it does see the miner's state.
+				phase: item.posted && !SENT.includes(row.phase) ? 'posted' : row.phase,
 				holder: row.result?.prover ?? row.holders[0]?.name ?? null,
 				permille: result === undefined ? (row.holders[0]?.permille ?? 0) : 1000,
 				stepMs: run.remoteTimes.get(item.work) ?? this.#parts.times.get(item.work),

@@ -7,7 +7,7 @@ import { accepted, serve, withBody } from '../../base/control/routes.ts';
 import { type ControlServer, errorBody } from '../../base/control/server.ts';
 import type { RequestOf } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { MemberDirectory, serves } from '../../monitoring/observations/members/members.ts';
+import { hasOnlyOtherSlots, MemberDirectory, serves } from '../../monitoring/observations/members/members.ts';
 import { notFollowed } from '../../monitoring/observations/sectors/local-miners.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { checkDeadline } from '../../monitoring/observations/sectors/reports.ts';
@@ -45,6 +45,12 @@ export function startCompute(
 		checkDeadline: (check) => checkDeadline(health, check),
 		hasFullNode: chain !== undefined,
 		hasProver: (miner) => members.list().some((member) => serves(member, 'prover', miner)),
+		isSuited(prover, work) {
+			const member = members.list().find(({ id }) => id === prover);
+			const item = core.partition(work)?.item;
+			if (member === undefined || item === undefined) return false;
+			return serves(member, 'prover', item.miner) && !hasOnlyOtherSlots(member, item.miner, item.proofType);
+		},
 		nonce: () => 1 + node.random.below(2 ** 32 - 1),
 	});
 	node.stack.defer(() => runs.stop());

@@ -2,6 +2,7 @@ import type { View } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import type { OwnRoles } from '../../base/config/resolve/roles.ts';
+import type { ForeignBootstrap } from '../../base/membership/foreign-bootstrap.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
@@ -58,6 +59,8 @@ interface MeshFacts {
 export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections> {
 	readonly id: NodeId;
 	readonly rosterVersion: number;
+	/** Set if the node was started with the address of a node outside its mesh. */
+	readonly foreignBootstrap?: ForeignBootstrap | undefined;
 	readonly modes?: readonly ModeRow[];
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
@@ -68,6 +71,15 @@ export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections>
 	readonly ignored: View['ignored'];
 	readonly counters: View['counters'];
 }
+
+/** These reasons describe one prover, and do not explain why the other provers leave the partition. */
+export const UNSUITED: readonly string[] = [
+	'no-prover-role',
+	'not-my-miner',
+	'proof-type',
+	'slot-filter',
+	'not-held-here',
+];
 
 /** Why the members with a role have not done a partition's next step (docs/development/decisions.md). */
 export interface MeshWait {
@@ -143,6 +155,8 @@ export { COMPUTE_STEPS, type ComputeStep } from '../../base/runtime/step-times.t
 export type { ControlEvent, StepMs };
 
 export interface ComputePartition {
+	/** As `ClaimRow.work`. Absent for a partition without a good sector, and before release 0.13. */
+	readonly work?: string;
 	readonly partition: number;
 	readonly sectors: number;
 	/** As `ClaimRow.phase`. */

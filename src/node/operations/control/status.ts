@@ -35,6 +35,7 @@ export interface StatusParts
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
 	/** Undefined without a full node. */
 	readonly follower: Pick<ChainFollower, 'status' | 'follows'> | undefined;
+	readonly foreign?: () => StatusReport['foreignBootstrap'];
 }
 
 export async function startStatus(
@@ -67,6 +68,7 @@ export async function startStatus(
 		loop,
 		proofTimes,
 		follower,
+		foreign,
 	}: StatusParts,
 ) {
 	const { config, clock, roster, core, alarms, stack } = node;
@@ -121,6 +123,7 @@ export async function startStatus(
 			return {
 				...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 				modes: modes.rows(roster()),
+				foreignBootstrap: foreign?.(),
 				verdicts,
 				meshAlarms: incidents,
 				...connectionsOf(members.list(), incidents),

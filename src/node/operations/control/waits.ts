@@ -5,20 +5,18 @@
 import { z } from 'zod';
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import { expected } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
+import { type NodeId, workIdOf } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { list, text } from '../../base/messaging/bounds.ts';
 import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { type Member, serves } from '../../monitoring/observations/members/members.ts';
-import type { ClaimRow, MeshWait } from './api.ts';
+import { hasOnlyOtherSlots, type Member, serves } from '../../monitoring/observations/members/members.ts';
+import { type ClaimRow, type MeshWait, UNSUITED } from './api.ts';
 
 /** `claims --watch` repeats its queries, so it asks only a few of a miner's provers or submitters. */
 const MEMBERS_ASKED = 3;
 /** Keeps an answer within one response. */
 const REPORTED_ROWS = 8192;
-/** These reasons describe one prover, and do not explain why the other provers leave the partition. */
-const UNSUITED: readonly string[] = ['no-prover-role', 'not-my-miner', 'proof-type', 'slot-filter', 'not-held-here'];
 
 const Reported = z.object({ work: text, prover: text, submitter: text.nullable() });
 type Reported = z.infer<typeof Reported>;
@@ -51,7 +49,12 @@ export function explainWaits(
 		}
 		const serving = members.filter((member) => serves(member, role, miner));
 		if (serving.length === 0) return { role, node: null, reason: 'no-member' };
-		const asked = serving.filter(({ state }) => state !== 'down').slice(0, MEMBERS_ASKED);
+		// A prover for other miners is asked only if there is no other kind, because only then is its reason the cause.
+		const proofType = core.partition(workIdOf(row.work))?.item.proofType;
+		const suited = serving.filter((member) => role !== 'prover' || !hasOnlyOtherSlots(member, miner, proofType));
+		const asked = (suited.length > 0 ? suited : serving)
+			.filter(({ state }) => state !== 'down')
+			.slice(0, MEMBERS_ASKED);
 		if (asked.length === 0) return { role, node: null, reason: 'members-down' };
 		for (const { id } of asked) if (!answers.has(id)) answers.set(id, ask(id));
 		let fallback: MeshWait = { role, node: null, reason: 'no-answer' };

@@ -3,10 +3,11 @@
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { type MeshKey, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { type NodeId, nodeId } from '../../../domain/ids.ts';
+import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Ed25519Identity } from '../../../io/identity/ed25519.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { namedPeer } from '../../base/config/values/peer-address.ts';
 import { verifyRoster } from '../../base/membership/roster-file.ts';
 import { KeylessResponse } from './messages.ts';
 import type { Welcome } from './redeem.ts';
@@ -28,12 +29,6 @@ export interface AwaitOptions {
 type Answer =
 	| { readonly kind: 'admitted'; readonly welcome: Welcome & MeshKey }
 	| { readonly kind: 'wait' | 'older-release'; readonly reason: string };
-
-/** The peer that an address names, if any. */
-export function namedPeer(address: string): NodeId | undefined {
-	const id = /\/p2p\/(\w+)$/.exec(address)?.[1];
-	return id === undefined ? undefined : nodeId(id);
-}
 
 /** Waits without a time limit. Rejects with the signal's reason, or `home-missing` if every member needs an invitation. */
 export async function awaitAdmission(options: AwaitOptions): Promise<Welcome & MeshKey> {

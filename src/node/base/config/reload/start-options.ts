@@ -20,6 +20,8 @@ export interface StartOptions {
 	readonly configSource?: ConfigSource;
 	/** Bootstrap multiaddrs from the command line, the config and the invitation. */
 	readonly bootstrap: readonly string[];
+	/** Those of them that the operator may have meant as a mesh to join. `status` warns if one is no member. */
+	readonly joinAddresses?: readonly string[];
 	/** Program version, for records and logs. */
 	readonly version: string;
 	/**

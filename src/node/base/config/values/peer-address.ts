@@ -3,6 +3,7 @@
 import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
 import type * as multiaddrs from '@multiformats/multiaddr';
+import { type NodeId, nodeId } from '../../../../domain/ids.ts';
 import { badValue, unquote } from '../../../../input/values.ts';
 import { publicKeyOf } from '../../../../io/identity/ed25519.ts';
 
@@ -34,6 +35,12 @@ export function parseListenAddress(text: string): string {
 			.replace(/^:?(?=\d+$)/, '0.0.0.0:')
 			.replace(/^localhost:/i, '127.0.0.1:'),
 	);
+}
+
+/** The peer that an address names, if any. */
+export function namedPeer(address: string): NodeId | undefined {
+	const id = /\/p2p\/(\w+)$/.exec(address)?.[1];
+	return id === undefined ? undefined : nodeId(id);
 }
 
 function toMultiaddr(text: string): multiaddrs.Multiaddr | undefined {

@@ -148,6 +148,13 @@ export function serves(member: Member, role: Role, miner: ActorId): boolean {
 	return effectiveRoles(member).includes(role);
 }
 
+/** True if the member has slots in service, but all of them are for other miners or sector sizes. */
+export function hasOnlyOtherSlots({ profile }: Member, miner: ActorId, proofType: number | undefined): boolean {
+	if (!profile?.slots.length || proofType === undefined) return false;
+	const slots = [...profile.slots, ...(profile.reserves ?? [])];
+	return slots.every(({ miners, proofTypes }) => miners?.includes(miner) === false || !proofTypes.includes(proofType));
+}
+
 /** The roles that the roster grants and the member's config enables. The bootstrap role needs no config. */
 export function effectiveRoles({ roles, profile }: Member): readonly Role[] {
 	return roles.filter((role) => role === 'bootstrap' || (profile?.roles.includes(role) ?? true));

@@ -36,6 +36,7 @@ function runsWith(miners, { view: shown = () => view([]), members = [], announce
 		times: new StepTimes(),
 		hasFullNode: announce !== undefined,
 		hasProver: () => true,
+		isSuited: () => true,
 		nonce: () => 1,
 		...change,
 	};

@@ -15,6 +15,7 @@ import {
 	untilLanded,
 	wasRaised,
 } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { isLogged } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
 
 const MINER = 1000;
@@ -68,4 +69,20 @@ test('a deadline lands although the first full node moves to a fork of equal hei
 	await world.until('the alarm is raised', () => wasRaised(world, 'full-nodes-disagree'), 26);
 	await untilLanded(world, [MINER], 1);
 	await assertPaidOnce(world, 1, 2);
+});
+
+test('the outage of the only full node is logged when it begins and ends, and not in between', async () => {
+	const machines = [{ ...LAYOUT.machines[0], fullNodes: [0] }];
+	using world = await World.start({ ...LAYOUT, machines, startEpoch: open - 15 });
+	const warnings = () => world.logs.filter(({ level }) => level === 'warn').map(({ message }) => message);
+	await world.epochs(2);
+	const [fullNode] = world.chain.fullNodes;
+	fullNode.kill();
+	await world.epochs(3);
+	const first = warnings();
+	assert.ok(first.includes('cannot follow the chain'));
+	await world.epochs(25);
+	assert.deepEqual(warnings(), first);
+	fullNode.start();
+	await world.until('the end is logged', () => isLogged(world, 'resolved: cannot follow the chain'), 3);
 });
