@@ -4,7 +4,7 @@ import { PosterError } from '../../domain/errors.ts';
 import type { Role } from '../../domain/roster.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles } from '../../node/entry/config.ts';
-import { commandFor, homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
+import { homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
 import { awaitAdmission, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';

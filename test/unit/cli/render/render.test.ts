@@ -42,10 +42,12 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 		'abababab  f01000             7          0     2349  -            waiting           -     20m00s  no free slot',
 		'abababab  f01000             7          1     2349  prover-1     reading   1200/2349     20m00s  in progress',
 		'abababab  f01000             7          2     2349  prover-2 +1  proving         62%     20m00s  another prover has it',
-		'abababab  f01000             7          3        1  prover-2     proven         100%      1m00s  already proven',
-		'abababab  f01000             7          4     2349  prover-2     included       100%     20m00s  already on chain',
+		'abababab  f01000             7          3        1  prover-2     proven         100%      1m00s  -',
+		'abababab  f01000             7          4     2349  prover-2     included       100%     20m00s  -',
 		'abababab  f01000             7          5     2349  -            missed            -     closed  deadline is closed',
 		'abababab  f01000 dry        31          0     2349  -            waiting           -      1h40m  no time left for a proof',
+		'',
+		'Waiting (no time left for a proof). Add a faster prover. `poster-node plan` shows what fits.',
 	]);
 });
 
@@ -70,7 +72,7 @@ test('an unsent proof shows its reason, and a late one shows as missed', () => {
 			['proven', '100%', 'closed', 'not sent: not a submitter'],
 			['missed', '100%', 'closed', 'not sent: the deadline is closed'],
 			['missed', '100%', 'closed', 'not sent: exit-16'],
-			['included', '100%', 'closed', 'already proven'],
+			['included', '100%', 'closed', '-'],
 		],
 	);
 });
