@@ -12,16 +12,17 @@ jobs:
     # CUDA 12.8 is the first with code for RTX 50 cards, and CUDA 13 drops the V100.
     container: nvidia/cuda:12.8.1-devel-ubuntu20.04
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: .ci/install-tools
+      # No Rust build is restored here, so the published workers come from the tag's sources alone.
       - run: .ci/release "$GITHUB_REF_NAME"
         env:
           DEBFULLNAME: ${{ github.actor }}
           DEBEMAIL: ${{ github.actor_id }}+${{ github.actor }}@users.noreply.github.com
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release/
@@ -35,8 +36,8 @@ jobs:
         image: ['ubuntu:20.04', 'ubuntu:22.04', 'ubuntu:24.04', 'debian:12']
     container: ${{ matrix.image }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: release/
@@ -51,8 +52,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v5
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: release/

@@ -12,28 +12,31 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [package, nodes, prover, core, formats, processes]
+        stage: [simulations, processes, long, core, whole, native, gpu, interop, service, properties, mutants, bench]
     container:
       image: node:24-bookworm
       # The harnesses create namespaces, boot systemd in them, and mount FUSE file systems.
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The harnesses run earlier releases from the history.
           fetch-depth: 0
       - run: .ci/install-tools
-      - uses: actions/setup-go@v6
+      # The build that CI has saved. The paths and the key must be those in ci.yml.
+      - uses: actions/cache/restore@v5
+        with:
+          path: |
+            ~/.cargo/registry
+            ~/.cache/poster-node/native
+            ~/.cache/poster-node/target
+          key: rust-${{ hashFiles('.ci/install-tools', 'native/Cargo.*') }}-${{ hashFiles('native/**') }}
+          restore-keys: rust-${{ hashFiles('.ci/install-tools', 'native/Cargo.*') }}-
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           environment-name: gate
           create-args: --channel conda-forge actionlint cuda-nvcc-impl=12.6
       - run: .ci/weekly ${{ matrix.stage }}
-      - if: failure()
-        uses: actions/upload-artifact@v4
-        with:
-          name: logs-${{ matrix.stage }}
-          path: .cache/gate/
-          include-hidden-files: true
