@@ -1,17 +1,22 @@
-/** `npm run gate`: the checks before a release that `npm test -- --all` omits. scripts/gate/harnesses.ts lists them. */
+/**
+ * `npm run gate`: the checks before a release that CI omits. scripts/gate/harnesses.ts lists them.
+ *
+ * With `--json`, the last line is {"ok","commit","seed","stages"}. Each stage has {"ok","seconds"}, and a "reason" if it
+ * could not run. The seed is null without `--long`.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Argument, Command, InvalidArgumentError } from 'commander';
-import { HARNESSES, STAGE_NAMES } from './gate/harnesses.ts';
+import { HARNESSES } from './gate/harnesses.ts';
 import { type Plan, planOf, SEEDS, seedOf } from './gate/plan.ts';
 import { PassRecord } from './gate/record.ts';
-import { runPlan, stageOutcomes } from './gate/run.ts';
+import { runPlan } from './gate/run.ts';
 import { type Outcomes, REPOSITORY, runStages, WORKER } from './stages.ts';
 
 const FOLDER = join(REPOSITORY, '.cache/gate');
 /** When one of these runs alone, it gets `--json`, and its own line of JSON comes last. */
-const WITH_OWN_JSON = ['conformance', 'service', 'gpu'];
+const WITH_OWN_JSON = ['service', 'gpu'];
 
 function git(...args: readonly string[]): string | undefined {
 	const { status, stdout } = spawnSync('git', args, { cwd: REPOSITORY, encoding: 'utf8' });
@@ -26,30 +31,22 @@ function parseSeed(text: string): number {
 	throw new InvalidArgumentError(`Give a whole number from 1 to ${SEEDS.most}.`);
 }
 
-function stageList(): string {
-	const namesOf = (stage: string): string[] => Object.keys(HARNESSES).filter((name) => HARNESSES[name].stage === stage);
-	return STAGE_NAMES.map((stage) => `  ${stage.padEnd(10)} ${namesOf(stage).join(', ')}`).join('\n');
-}
-
-const names = [...new Set([...STAGE_NAMES, ...Object.keys(HARNESSES)])];
 const program = new Command('npm run gate --')
-	.addArgument(new Argument('[name]', 'run only this stage or harness').choices(names))
-	.argument('[option...]', "the harness's own options, in place of the gate's")
-	.option('--long', 'also run the long sweeps, the mutants and the short forms of the benchmarks')
-	.option('--seed <number>', 'the first seed (default: drawn from the commit)', parseSeed)
+	.addArgument(new Argument('[stage]', 'run only this stage').choices(Object.keys(HARNESSES)))
+	.argument('[option...]', "the stage's own options, in place of the gate's")
+	.option('--long', 'explore drawn seeds in place of the fixed ones, and add the mutants and the benchmarks')
+	.option('--seed <number>', 'the seed of --long (default: drawn from the commit)', parseSeed)
 	.option('--fresh', 'forget what has passed on this commit')
 	.option('--json', 'end with a line of JSON')
 	.passThroughOptions()
-	.addHelpText('after', `\nStages and their harnesses:\n${stageList()}`)
 	.parse(process.argv.filter((word) => word !== '--json'));
 const wantsJson = process.argv.includes('--json');
 const commit = git('rev-parse', 'HEAD');
-const { long: isLong = false, fresh: isFresh = false, seed = seedOf(commit ?? '0') } = program.opts();
+const { long: isLong, fresh: isFresh = false, seed = isLong ? seedOf(commit ?? '0') : undefined } = program.opts();
+if (!isLong && seed !== undefined) program.error('error: --seed needs --long. Without it, the seeds are fixed.');
 const [name, ...args] = program.args;
-const plan = planOf(HARNESSES, { seed, isLong, name });
-const isHarness = name !== undefined && name in HARNESSES;
+const plan = planOf(HARNESSES, { seed, name });
 const hasOwnJson = wantsJson && WITH_OWN_JSON.includes(name);
-if (!isHarness && args.length > 0) program.error(`error: put the gate's options before the stage's name.`);
 
 /** A harness that is named writes to the terminal, and runs even if it has passed. */
 async function runHarness(record: PassRecord): Promise<Outcomes> {
@@ -66,17 +63,14 @@ async function runWithWorker(steps: Plan, record: PassRecord): Promise<Outcomes>
 	return runPlan(steps, record, FOLDER);
 }
 
-const gateCommand = `npm run gate -- ${isLong ? '--long ' : ''}--seed ${seed}`;
-if (args.length === 0) console.log(`The seed is ${seed}.`);
+if (isLong) console.log(`The seed is ${seed}.`);
 mkdirSync(FOLDER, { recursive: true });
 const record = new PassRecord(join(FOLDER, 'passes.json'), cleanCommit, isFresh);
-const harnesses = await (isHarness ? runHarness(record) : runWithWorker(plan, record));
-const stages = stageOutcomes(plan, harnesses);
-if (!isHarness) {
-	console.log('');
-	for (const [stage, { ok }] of Object.entries(stages)) console.log(`${ok ? 'passed' : 'FAILED'}  stage ${stage}`);
-	for (const [known, { ok }] of Object.entries(harnesses)) if (!ok) console.log(`Repeat: ${gateCommand} ${known}`);
+const stages = await (name === undefined ? runWithWorker(plan, record) : runHarness(record));
+const failed = Object.keys(stages).filter((known) => !stages[known].ok);
+if (name === undefined) {
+	for (const known of failed) console.log(`Repeat: npm run gate -- ${isLong ? `--long --seed ${seed} ` : ''}${known}`);
 }
-const hasPrinted = hasOwnJson && harnesses[name].reason === undefined;
-const ok = Object.values(stages).every((stage) => stage.ok);
-if (wantsJson && !hasPrinted) console.log(JSON.stringify({ ok, commit: commit ?? null, seed, stages, harnesses }));
+const hasPrinted = hasOwnJson && stages[name].reason === undefined;
+const report = { ok: failed.length === 0, commit: commit ?? null, seed: seed ?? null, stages };
+if (wantsJson && !hasPrinted) console.log(JSON.stringify(report));

@@ -1,10 +1,11 @@
 /** Runs a table of stages. A failed stage does not stop the later ones, so one run shows every failure. */
-import { type StdioOptions, spawn, spawnSync } from 'node:child_process';
+import { type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { withoutHost } from '../test/support/host.ts';
+import { isMet, type Need } from './needs.ts';
 import { FULL_OUTPUT, failedTests, type Outcome, type Output, slowTests, testCounts } from './stage-output.ts';
 
 export interface Stage {
@@ -17,14 +18,6 @@ export interface Stage {
 	readonly needs?: Need | undefined;
 	/** It has the machine to itself: the stages before it end first, and those after it wait. */
 	readonly isAlone?: boolean;
-}
-
-/** What a stage needs beyond `npm ci` and Rust. */
-export interface Need {
-	/** A shell command that succeeds if the need is met. */
-	readonly probe: string;
-	/** Completes the sentence "It needs …". */
-	readonly what: string;
 }
 
 export type Stages = Readonly<Record<string, Stage>>;
@@ -40,12 +33,22 @@ export const LANES = 2;
 export const TEST_PROCESSES = Math.min(availableParallelism(), 4);
 export const WORKER: Stage = { command: 'npm run --silent build:native --', isAlone: true };
 
-/** A stage of Node's test runner. Only a hung test reaches the timeout. */
+/** The options of Node's test runner. Only a hung test reaches the timeout. */
+export const RUNNER = [
+	'--test',
+	'--test-force-exit',
+	'--test-timeout=1800000',
+	'--test-reporter=./scripts/test-reporter.ts',
+];
+
+/** A stage that gives each file a process. */
 export function tests(files: string, concurrency = 1): Stage {
-	return {
-		command: `node --test --test-force-exit --test-timeout=1800000 --test-concurrency=${concurrency}`,
-		files: [files],
-	};
+	return { command: `node ${RUNNER.join(' ')} --test-concurrency=${concurrency}`, files: [files] };
+}
+
+/** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
+export function unitTests(files: readonly string[]): Stage {
+	return { command: 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-shards.ts', files };
 }
 
 /** A stage of tests in virtual time. */
@@ -130,7 +133,7 @@ async function run(
 	onLine?: (text: string) => void,
 ): Promise<Outcome> {
 	const { command, options = [], files = [], needs } = stage;
-	if (needs !== undefined && spawnSync('sh', ['-c', needs.probe], { cwd: REPOSITORY, stdio: 'ignore' }).status !== 0) {
+	if (needs !== undefined && !isMet(needs)) {
 		const reason = `It needs ${needs.what}.`;
 		console.error(`The stage ${name} cannot run. ${reason}`);
 		return { ok: false, seconds: 0, reason };

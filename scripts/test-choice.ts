@@ -14,6 +14,7 @@ const MOST_IMPORTERS = 8;
 
 const find = (pattern: string): string[] => globSync(pattern, { cwd: REPOSITORY }).sort();
 const isTest = (path: string): boolean => path.endsWith('.test.ts');
+const hasOneSubject = (folder: string): boolean => !['.', 'src', 'test', 'test/long'].includes(folder);
 
 /** The tests of src/a are in test/unit/a and test/whole/a. Test code has its own tests beside it. */
 function mirrored(path: string): string {
@@ -43,7 +44,7 @@ function* choicesFor(path: string): Generator<Choice> {
 	const simulated = importers.filter((file) => matchesGlob(file, 'test/{unit,whole,compliance}/**'));
 	const files = simulated.length > 0 ? simulated : importers;
 	if (files.length <= MOST_IMPORTERS) yield { files, reason: 'the tests that import it' };
-	for (let folder = dirname(path); folder.includes('/'); folder = dirname(folder)) {
+	for (let folder = dirname(path); hasOneSubject(folder); folder = dirname(folder)) {
 		const reason = `the tests in the nearest folder, ${mirrored(folder)}`;
 		yield { files: find(`${mirrored(folder)}/*.test.ts`), reason };
 		yield { files: find(`${mirrored(folder)}/**/*.test.ts`), reason };
@@ -58,6 +59,8 @@ export function chooseTests(path: string): Choice | undefined {
 			if (files.length > 0) return { files, reason: user === path ? reason : `${user} uses it, so ${reason}` };
 		}
 		for (const importer of importersOf(user)) users.add(importer);
+		// Nothing imports the program of a child process, but something imports its folder.
+		if (hasOneSubject(dirname(user))) users.add(dirname(user));
 	}
 	return undefined;
 }

@@ -1,7 +1,8 @@
 /** Turns the arguments of `npm test -- PATH… [OPTION…]` into stages, and prints what it chose. */
 import { existsSync } from 'node:fs';
 import { basename, matchesGlob, relative, resolve } from 'node:path';
-import { REPOSITORY, type Stage, type Stages, tests, WORKER } from './stages.ts';
+import { HARNESSES } from './gate/harnesses.ts';
+import { REPOSITORY, type Stage, type Stages, WORKER } from './stages.ts';
 import { chooseTests } from './test-choice.ts';
 
 const STORIES = 'test/stories/stories.test.ts';
@@ -50,11 +51,12 @@ export function stagesFor(args: readonly string[], known: Stages): Stages {
 			for (const file of testFilesOf(path)) files.add(file);
 		}
 	}
-	const kinds = Object.entries({ ...known, other: tests('test/**') });
-	for (const [name, { command, files: patterns = [] }] of kinds) {
+	const kinds = Object.entries({ ...known, long: HARNESSES['long'], gpu: HARNESSES['gpu'] });
+	for (const [name, { command, needs, files: patterns = [] }] of kinds) {
 		const own = [...files].filter((file) => patterns.some((pattern) => matchesGlob(file, pattern)));
 		for (const file of own) files.delete(file);
-		if (own.length > 0) stages[name] = { command: `env GATE_SWEEPS=all ${command}`, options, files: own };
+		if (own.length > 0) stages[name] = { command: `env GATE_SWEEPS=all ${command}`, needs, options, files: own };
 	}
+	if (files.size > 0) refuse(`No stage runs ${[...files].join(', ')}. See docs/development/testing.md.`);
 	return Object.keys(stages).every((name) => WITHOUT_WORKER.includes(name)) ? stages : { worker: WORKER, ...stages };
 }

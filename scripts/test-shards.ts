@@ -5,27 +5,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync } from 'node:fs';
-import { TEST_PROCESSES } from './stages.ts';
+import { RUNNER, TEST_PROCESSES } from './stages.ts';
 
-/** Only a hung test reaches this timeout. */
-const HUNG_MS = 1_800_000;
 const files = globSync(process.argv.slice(2).filter((word) => !word.startsWith('-')));
 const shards = Math.max(1, Math.min(TEST_PROCESSES, files.length));
 
 async function run(shard: number): Promise<boolean> {
-	const options = [
-		'--max-semi-space-size=32',
-		'--test-isolation=none',
-		'--test-force-exit',
-		`--test-timeout=${HUNG_MS}`,
-	];
-	const child = spawn(
-		process.execPath,
-		['--test', ...options, `--test-shard=${shard}/${shards}`, ...process.argv.slice(2)],
-		{
-			stdio: 'inherit',
-		},
-	);
+	const options = ['--max-semi-space-size=32', '--test-isolation=none', `--test-shard=${shard}/${shards}`];
+	const child = spawn(process.execPath, [...RUNNER, ...options, ...process.argv.slice(2)], { stdio: 'inherit' });
 	const [code] = await once(child, 'exit');
 	return code === 0;
 }

@@ -2,20 +2,19 @@
 import { globSync } from 'node:fs';
 import { CATCHERS, testOf } from '../test/long/mutants/catalogue.ts';
 import { QuietOutput } from './stage-output.ts';
-import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, WORKER } from './stages.ts';
+import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, unitTests, WORKER } from './stages.ts';
 import { stagesFor } from './test-paths.ts';
 
-/** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
-const UNIT = 'env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters node scripts/test-shards.ts';
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
 
 /**
  * The stages with real timeouts run alone. Of the others, the longest comes first. The unit tests need no worker, so CI
- * builds it while they run.
+ * builds it while they run. `sim` cannot fill idle time at a low priority: the commands that a starved simulation runs
+ * would time out.
  */
 export const STAGES: Stages = {
-	unit: { command: UNIT, files: [UNIT_FILES], isAlone: true },
+	unit: { ...unitTests([UNIT_FILES]), isAlone: true },
 	worker: WORKER,
 	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
 	integration: { ...tests('test/integration/**/*.test.ts', 3), isAlone: true },
@@ -41,7 +40,7 @@ const sample = CATCHERS.map(testOf).filter(({ file }) => !quickFiles.includes(fi
 /** The short suite has every test that a mutant names, so it catches them all. */
 const SHORT: Stages = {
 	worker: WORKER,
-	unit: { command: UNIT, files: quickFiles, isAlone: true },
+	unit: { ...unitTests(quickFiles), isAlone: true },
 	e2e: { ...tests('test/e2e/demo.test.ts'), options: ['--test-name-pattern=survives a killed prover'], isAlone: true },
 	sim: {
 		...simulations([...new Set(sample.map(({ file }) => file))]),

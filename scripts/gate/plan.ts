@@ -3,14 +3,13 @@ import type { Stage } from '../stages.ts';
 import type { Harness } from './harnesses.ts';
 
 export interface Choice {
-	readonly seed: number;
-	readonly isLong: boolean;
-	/** A stage or a harness. Without a name, the whole gate runs. */
+	/** The drawn seed of `--long`. Without it, the gate runs its fixed cases. */
+	readonly seed?: number | undefined;
+	/** Without a name, the whole gate runs. */
 	readonly name?: string | undefined;
 }
 
 export interface Step extends Stage {
-	readonly stage: string;
 	readonly minutes: number;
 }
 
@@ -19,7 +18,7 @@ export type Plan = Readonly<Record<string, Step>>;
 /** The tests run small seeds, and the operator's harness takes none above 999,999. */
 export const SEEDS = { least: 1_000, most: 999_000 };
 
-/** Each commit has its own seed, so that the gate tries new cases as the project moves on. */
+/** Each commit has its own seed, so that `--long` tries new cases as the project moves on. */
 export function seedOf(commit: string): number {
 	return SEEDS.least + (Number.parseInt(commit.slice(0, 8), 16) % (SEEDS.most - SEEDS.least));
 }
@@ -28,15 +27,12 @@ export function seedOf(commit: string): number {
  * The harnesses that share the machine come first, from the longest to the shortest, so that the lanes end together.
  * Those that run alone follow in the table's order.
  */
-export function planOf(harnesses: Readonly<Record<string, Harness>>, { seed, isLong, name }: Choice): Plan {
+export function planOf(harnesses: Readonly<Record<string, Harness>>, { seed, name }: Choice): Plan {
 	const steps: [string, Step][] = [];
-	for (const [known, { usual, long, ...harness }] of Object.entries(harnesses)) {
-		const isNamed = name === known;
-		if (name !== undefined && !isNamed && name !== harness.stage) continue;
-		const form = isLong ? (long ?? usual) : (usual ?? (isNamed ? long : undefined));
-		if (form === undefined) continue;
-		const options = form.args?.replace('SEED', String(seed)).split(' ') ?? [];
-		steps.push([known, { ...harness, options, minutes: form.minutes }]);
+	for (const [known, { explore, isLongOnly, ...step }] of Object.entries(harnesses)) {
+		const isChosen = name === undefined ? seed !== undefined || !isLongOnly : name === known;
+		const exploring = seed === undefined ? undefined : explore?.replace('$SEED', String(seed));
+		if (isChosen) steps.push([known, { ...step, command: exploring ?? step.command }]);
 	}
 	const shared = steps.filter(([, { isAlone }]) => !isAlone).sort(([, a], [, b]) => b.minutes - a.minutes);
 	return Object.fromEntries([...shared, ...steps.filter(([, { isAlone }]) => isAlone)]);

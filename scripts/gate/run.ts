@@ -1,4 +1,4 @@
-/** Runs the harnesses of a plan that have not passed yet, and reports each stage. */
+/** Runs the harnesses of a plan that have not passed yet. */
 import type { Outcome } from '../stage-output.ts';
 import { LANES, type Outcomes, runStages } from '../stages.ts';
 import { GateOutput } from './output.ts';
@@ -18,14 +18,4 @@ export async function runPlan(plan: Plan, record: PassRecord, folder: string): P
 	const output = new GateOutput(rest, folder, (name, outcome) => record.add(rest[name], outcome));
 	console.log(`${output.summary()}. The logs are in ${folder}.`);
 	return { ...earlier, ...(await runStages(rest, [], LANES, output)) };
-}
-
-/** A stage passes if all its harnesses do. Its time is the sum of theirs. */
-export function stageOutcomes(plan: Plan, outcomes: Outcomes): Outcomes {
-	const stages: Record<string, Outcome> = {};
-	for (const [name, { stage }] of Object.entries(plan)) {
-		const { ok, seconds } = stages[stage] ?? { ok: true, seconds: 0 };
-		stages[stage] = { ok: ok && outcomes[name].ok, seconds: seconds + outcomes[name].seconds };
-	}
-	return stages;
 }

@@ -1,10 +1,9 @@
 /**
  * Divides costly tests between CI and the gate, so that each case runs in exactly one of them. `npm test -- PATH` runs
  * both parts. A case or test that a mutant names must stay in CI's part.
- * The gate runs these files with `--test-only`, so that it repeats none of their other tests.
+ * The gate runs these files with `--test-only`, so that it repeats none of their other tests. So the options below
+ * work only on top-level tests.
  */
-import { getCallSites } from 'node:util';
-
 const IS_GATE = process.env['GATE_SWEEPS'] === '1';
 const RUNS_ALL = process.env['GATE_SWEEPS'] === 'all';
 
@@ -20,17 +19,5 @@ export function sweep<Case>(sampleSize: number, cases: readonly Case[]): readonl
 /** Where files share a process, Node silently drops a test that has `only: false`. */
 export const SWEPT = IS_GATE ? { only: true } : {};
 
-/** The message of a skipped test. It ends with the command that runs the calling test file. */
-export function skipped(reason: string): string {
-	const caller = getCallSites(30).find(({ scriptName }) => scriptName.endsWith('.test.ts'));
-	return `${reason}: npm test -- ${caller?.scriptName.replace(/.*\/test\//, 'test/') ?? 'FILE'}`;
-}
-
-const SKIPPED_AS_LONG = {
-	get skip(): string {
-		return skipped('long');
-	},
-};
-
 /** The options of a long test. CI reports it as skipped, and the gate runs it. */
-export const LONG = IS_GATE || RUNS_ALL ? SWEPT : SKIPPED_AS_LONG;
+export const LONG = IS_GATE || RUNS_ALL ? SWEPT : { skip: 'long' };

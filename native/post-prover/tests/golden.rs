@@ -125,7 +125,7 @@ fn rerandomized_proofs_verify_and_share_no_point() {
 }
 
 #[test]
-#[ignore = "25 CPU seconds"]
+#[ignore = "25 CPU seconds; run: npm run gate -- native"]
 fn full_32_gib_paths_in_chunks_of_several_sectors() {
     is_bit_equal_without_setup(&window(5, 1, shape(9, true, false), 4));
 }
@@ -185,14 +185,15 @@ fn winning_merges_the_hashes_that_its_blocks_share() {
 }
 
 #[test]
-#[ignore = "over 30 CPU seconds; the worker's self-test also compares a 2 KiB partition"]
+// The worker's self-test also compares a 2 KiB partition.
+#[ignore = "over 30 CPU seconds; run: npm run gate -- native"]
 fn partitions_of_2_kib() {
     is_bit_equal(&window(2, 10, shape(2, false, false), 2));
     is_bit_equal(&window(2, 10, shape(2, false, false), 1));
 }
 
 #[test]
-#[ignore = "240 CPU seconds, 220 MB"]
+#[ignore = "240 CPU seconds, 220 MB; run: npm run gate -- native"]
 fn full_trees_of_every_size() {
     for (sub, top) in [(true, false), (true, true)] {
         is_bit_equal_without_setup(&window(1, 10, shape(9, sub, top), 1));
@@ -204,14 +205,14 @@ fn full_trees_of_every_size() {
 }
 
 #[test]
-#[ignore = "220 CPU seconds, 570 MB"]
+#[ignore = "220 CPU seconds, 570 MB; run: npm run gate -- native"]
 fn winning_with_all_challenges() {
     is_bit_equal_without_setup(&Sample::winning(shape(2, false, false), 66));
     is_bit_equal_without_setup(&Sample::winning(shape(9, true, false), 66));
 }
 
 #[test]
-#[ignore = "390 CPU seconds, 720 MB"]
+#[ignore = "390 CPU seconds, 720 MB; run: npm run gate -- native"]
 fn enlarged_partitions() {
     is_bit_equal_without_setup(&window(47, 10, shape(2, false, false), 47));
     is_bit_equal_without_setup(&window(47, 10, shape(2, false, false), 20));

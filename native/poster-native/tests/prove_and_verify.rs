@@ -369,7 +369,7 @@ fn without_its_key_a_proof_is_neither_good_nor_bad() {
 }
 
 #[test]
-#[ignore = "repeats the library's setup: 30 CPU seconds"]
+#[ignore = "repeats the library's setup: 30 CPU seconds; run: npm run gate -- native"]
 fn parameters_are_equal_for_equal_seeds_and_kept() {
     let folder = tempfile::tempdir().unwrap();
     let made = params("window");
@@ -408,7 +408,7 @@ fn parameters_are_equal_for_equal_seeds_and_kept() {
 }
 
 #[test]
-#[ignore = "makes winning parameters: 40 CPU seconds the first time"]
+#[ignore = "makes winning parameters: 40 CPU seconds the first time; run: npm run gate -- native"]
 fn a_winning_post_is_proven_and_verifies() {
     let setup = Setup::new(WINNING);
     let mut prover = setup.prover();

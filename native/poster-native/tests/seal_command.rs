@@ -103,7 +103,7 @@ fn wrong_arguments() {
 }
 
 #[test]
-#[ignore = "over 25 CPU seconds"]
+#[ignore = "over 25 CPU seconds; run: npm run gate -- native"]
 fn an_eight_mib_sector_opens() {
     let folder = tempfile::tempdir().unwrap();
     let words = [

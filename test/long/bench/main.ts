@@ -3,7 +3,8 @@
  * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works: a
  * wrong result fails one, and a missed performance target does not. They need the git history, Go and FUSE.
  */
-import { type Need, runStages, type Stage } from '../../../scripts/stages.ts';
+import type { Need } from '../../../scripts/needs.ts';
+import { runStages, type Stage } from '../../../scripts/stages.ts';
 
 const GO: Need = { probe: 'command -v go', what: 'Go' };
 

@@ -1,6 +1,21 @@
 /**
  * The steps of the guides, from `evaluate` to the take-over. Each step ends when a deadline's proofs have landed, which
  * leaves the next step about two minutes before the following challenge.
+ *
+ * Each line says what the operator does, and where the proofs must come from:
+ * - evaluate: runs `evaluate`, whose four steps must pass. From lotus-miner.
+ * - watch and shadow: types the `init` that it printed, and adds a webhook and the prover. From lotus-miner.
+ * - rescue: waits for the page about a killed lotus-miner, and types its command. From the mesh, with the borrowed key.
+ * - the way back: starts lotus-miner, and returns to shadow mode. From lotus-miner.
+ * - restart: keeps lotus-miner down until the window of `maintenance` ends. From lotus-miner.
+ * - standby alone: creates a sender, stands by, and kills lotus-miner. From the mesh.
+ * - a late batch: sets `--before-close 50`, and starts lotus-miner after that epoch, with a partition that the mesh
+ *   cannot read. From lotus-miner.
+ * - idle standby: stands by beside a healthy lotus-miner. From lotus-miner.
+ * - a dead worker: adds PoSt workers, and a storage server with a worker and a second node; kills that worker, which
+ *   the page must name. From the mesh.
+ * - attach: adds the adapter, and stops the WindowPoSt worker. From lotus-miner, which can get them only from the mesh.
+ * - take over: sets active mode, and turns off lotus-miner's WindowPoSt. From the mesh.
  */
 import assert from 'node:assert/strict';
 import { copyFile, mkdir, readFile, rename, writeFile } from 'node:fs/promises';

@@ -1,4 +1,28 @@
-/** `POSTER_TEST_LOTUS=DIR npm run gate -- lotus`: climbs the guides beside the real Lotus programs in that folder. */
+/**
+ * `POSTER_TEST_LOTUS=DIR npm run gate -- lotus`: climbs the guides beside the real Lotus programs in that folder.
+ *
+ * It uses only their commands and API, so it is tied to no version. `lotus-worker` needs a hard limit of 100,000 open
+ * files. An epoch takes 4 s of real time. The miner has three partitions in each deadline, which lotus-miner sends in
+ * one message. ladder.ts has the steps.
+ *
+ * The chain judges each deadline: every partition lands, no sector is skipped or faulty, and every proof survives a
+ * dispute. As a control, a second miner sends a well-formed proof of something else, which must lose its dispute.
+ * Only the five steps in which lotus-miner or its worker is down for long may page, and only about that outage or the
+ * hidden sectors. A failed run keeps the repos and logs.
+ *
+ * The stage differs from a provider's site in these ways:
+ *
+ * - The harness mines the blocks through the daemon's API, because the chain must go on while lotus-miner is dead. So
+ *   lotus-miner's own mining is off, and `[winning]` is not tested.
+ * - The first node has all roles, and both run as plain processes on one host. The stage `service` tests them under
+ *   systemd.
+ * - The node's delays in seconds do not shrink with the epoch. It always has under 20 minutes to act, so it pages
+ *   without its usual wait.
+ *
+ * A stock build needs the internet, for the drand beacon and for the parameters, which the stage has it download into
+ * `DIR/proof-parameters`. If the build downloads none, Lotus and the mesh share test parameters instead, and the
+ * blocks' WinningPoSt is forged to save CPU time. The stage has run only in that second way.
+ */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

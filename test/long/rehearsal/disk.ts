@@ -1,4 +1,15 @@
-/** The stages of `--lose-disk`: a disk disappears, returns in the next proving period, and its sectors regain their power. */
+/**
+ * `npm run rehearsal -- --lose-disk` unmounts a disk before the challenge. It holds the only copy of scattered runs of
+ * sectors, about a tenth of each partition. Every partition must land with exactly those skips and survive a dispute.
+ * The disk then returns, the mesh declares the recovery, and the deadline's next proof must restore the starting power.
+ * Filecoin's Rust libraries decode every message, so the run needs cargo. At least one skip list and one recovery list
+ * are sets whose encodings for the mesh and for the chain differ.
+ *
+ * This mode kills no node and skips the benchmarks. Sectors that are not due are indexed but not on the chain, because
+ * the run crosses their deadlines.
+ * `recovered` counts the sectors whose power returned. The JSON also has `"powerBytes":{"atStart","afterLoss","atEnd"}`
+ * and `"messages":{"decoded","trimmedSkips","trimmedRecoveries","mismatches"}`.
+ */
 import { mkdir, rename } from 'node:fs/promises';
 import { minerAddress } from '../../../src/codec/chain/address.ts';
 import { bitfieldFromJson } from '../../../src/codec/chain/rle-plus.ts';

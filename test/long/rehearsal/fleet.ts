@@ -1,4 +1,23 @@
-/** The stages of `--fleet` before the deadline: what an idle fleet costs the full node, and how fast its reports are. */
+/**
+ * `npm run rehearsal -- --fleet` runs 40 miners in all four modes, with 6.5 million sectors on 400 paths of four
+ * storage nodes. Every path holds sectors of every miner. This file has the first two of its stages:
+ *
+ * - Four idle epochs of 30 s. The target is 60 full node calls per epoch, one of which may execute a message.
+ * - Twelve reports, each as a new process. The targets are 2 s each, and 30 lines of `status`. A report without output
+ *   fails the run, and `--keep` keeps their text.
+ * - Eight full partitions of active and standby miners are due together, and one of two provers is killed. No sector
+ *   may be skipped or missed.
+ *
+ * Throughout, a node that does not prove should stay within 1 GB with its workers, and a turn of an event loop within
+ * 100 ms of CPU time.
+ *
+ * All sectors are provable, so the pre-check and the continuous rehearsal stay on. They have one discarded row, which
+ * shortens the run. The miners in watch mode have no adapter. The storage nodes start with their copies of `p_aux`, so
+ * the cost of first making them is not measured.
+ *
+ * The sectors are 13 million hard links, which take minutes to create. `--sector-cache DIR` keeps them for the next
+ * run. To look at reports and the dashboard, `node test/support/fleet.ts` keeps a small fleet running.
+ */
 import { link, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,18 @@
-/** `--machines`: what an idle mesh with old trouble costs, and whether it proves after an overload and a lost rack. */
+/**
+ * `npm run rehearsal -- --machines 48` runs one process per machine, with 4 miners and 30 s epochs. Every miner has
+ * faulty sectors, and one further server is dead.
+ *
+ * - The processes are suspended after their start, and all resume at once.
+ * - The idle mesh is measured, and then starved for two minutes with four busy loops per node.
+ * - The bootstrap node and a quarter of the machines are killed. A WinningPoSt is requested before and after that.
+ * - The provers and chain nodes get no gossiped holdings, and must prove a block and a deadline with the DHT alone.
+ *
+ * After each of the two overloads, the run counts the epochs until the mesh is whole: every node has caught up and sees
+ * all others, and both chain nodes know a holder of every healthy sector. `recoveredEpochs` is the worse count.
+ *
+ * A stand-in makes each SNARK, and the storage nodes run at nice 4. The run needs `ss` and 200 MB of memory per
+ * machine.
+ */
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { availableParallelism, setPriority } from 'node:os';

@@ -1,4 +1,30 @@
-/** `npm run rehearsal`: proves one deadline of a mainnet-size miner, of a fleet or of many machines. See `--help`. */
+/**
+ * `npm run rehearsal` proves a mainnet-size deadline with real processes on the embedded chain: one chain and submitter
+ * node, four storage nodes and two provers. The miner has 1.3 million indexed sectors of 32 GiB and four full
+ * partitions due. A storage node whose due sectors have other copies is killed midway. Vanilla proofs, streams, Merkle
+ * checks, verification, submission and disputes are real. These parts are not:
+ *
+ * - Due sectors are sparse files of zeros with real trees, so disk seeks are not measured. The other sectors are only
+ *   links, so the pre-check is off.
+ * - The deadline stays open for 900 epochs, so a slow machine still passes. The output says whether the proofs would
+ *   fit mainnet's 40 minutes.
+ * - By default, `test/support/fakes/trapdoor-prover.ts` forges the SNARK with the test setup's secrets.
+ *
+ * `npm run rehearsal -- --snark real` proves one full partition with the built-in prover. It needs 14 GB of free memory
+ * and 62 to 64 GB of disk.
+ * `--params DIR` keeps the generated parameters. Zero-filled sectors prove faster than sealed data, so the time is a
+ * lower bound.
+ * `--size 64GiB` runs either form with sectors of 64 GiB, in partitions of 2,300.
+ *
+ * A skip, miss, duplicate message or lost dispute exits with 1 and keeps the logs. A missed performance target only
+ * prints `MISSED`.
+ * The last line of `--json` includes these fields, with null for anything not measured:
+ *
+ *     {"ok","snark","sectorSize","miners","indexedSectors","partitions","provenSectors","skipped","missed","recovered",
+ *      "stageMs":{},"peakRssMb":{},"eventLoopP99Ms","idleCallsPerEpoch","targets":[],"failures":[]}
+ *
+ * disk.ts, fleet.ts and machines.ts describe the other forms, and main.test.ts runs a small version of each.
+ */
 
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';

@@ -4,6 +4,9 @@
  * and `playbook` runs the Ansible playbook (fleet.ts). A given archive needs its package beside it.
  *
  *     npm run gate -- service [--json] [--only PART] [--archive FILE] [--keep]
+ *
+ * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.9 while deadlines land, then in
+ * shadow mode, and then until a new alarm stops it. With `--json`, the last line is {"ok","landed"}.
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';

@@ -1,4 +1,20 @@
-/** Both sides of the core's rules that count sectors or partitions. docs/development/testing.md lists them all. */
+/**
+ * Both sides of the core's rules that count sectors or partitions. A 2 KiB partition has two sectors, so most tests
+ * reach only one side. Further thresholds are tested in these files:
+ *
+ * test/stories/full-partition.test.ts
+ * - a proof with refused skips is held: over 10 or 1% of the sectors
+ * - arriving sectors get the wait of a lost disk: the same
+ * - a partition is not proven: no readable sector
+ * test/unit/core/sectors/holdings-pages.test.ts
+ * - holdings are not published: over 1,024 pages
+ * test/unit/core/deadlines/announcements.test.ts
+ * - an announcer's partitions are ignored: over 4,096
+ * test/unit/core/submission/schedule/skip-checks.test.ts
+ * - a submitter asks for skipped sectors in turns: over 16
+ * test/unit/core/leases/gathering/gather.test.ts
+ * - a holder waits for a stream: over 8 holders
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeArrivals, encodeArrivals } from '../../../src/codec/mesh/arrivals.ts';

@@ -4,9 +4,10 @@ import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { HARNESSES, STAGE_NAMES } from '../../../scripts/gate/harnesses.ts';
+import { HARNESSES } from '../../../scripts/gate/harnesses.ts';
 import { STAGES as TESTS } from '../../../scripts/test.ts';
 import { program } from '../../../src/cli/program.ts';
+import { namesIn, rowsOf } from '../../support/pages.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 const pages = globSync('{*,docs/**/*,bootstrap/*,native/*}.md', { cwd: repository });
@@ -132,19 +133,17 @@ test('mentioned npm scripts exist', () => {
 	}
 });
 
-test('mentioned stages and harnesses exist, and the page on testing lists them all', () => {
-	for (const [command, heading, columns] of [
-		['npm test', 'The tests', [Object.keys(TESTS)]],
-		['npm run gate', 'The gate', [STAGE_NAMES, Object.keys(HARNESSES)]],
+test('mentioned stages exist, and the page on testing lists them all', () => {
+	for (const [command, heading, stages] of [
+		['npm test', 'CI', TESTS],
+		['npm run gate', 'The gate', HARNESSES],
 	] as const) {
 		for (const page of withCommands) {
-			for (const [, name = ''] of read(page).matchAll(new RegExp(`${command} -- ([a-z][\\w-]*)`, 'g')))
-				assert.ok(columns.flat().includes(name), `${page}: ${command} -- ${name}`);
+			for (const [, name = ''] of read(page).matchAll(new RegExp(`${command} -- ([a-z][\\w./-]*)`, 'g')))
+				assert.ok(name in stages || existsSync(join(repository, name)), `${page}: ${command} -- ${name}`);
 		}
-		const table = read('docs/development/testing.md').split(`## ${heading}\n\n`)[1]?.split('\n\n')[0] ?? '';
-		const listedIn = (column: number) =>
-			table.split('\n').flatMap((row) => row.split('|')[column + 1]?.match(/(?<=`)[\w-]+(?=`)/g) ?? []);
-		for (const [column, names] of columns.entries()) assert.deepEqual(listedIn(column), names);
+		const listed = rowsOf(read('docs/development/testing.md'), heading).flatMap(([stage]) => namesIn(stage));
+		assert.deepEqual(listed, Object.keys(stages));
 	}
 });
 

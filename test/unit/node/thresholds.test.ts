@@ -1,4 +1,19 @@
-/** Both sides of the node's rules that count sectors or paths. docs/development/testing.md lists them all. */
+/**
+ * Both sides of the node's rules that count sectors or paths. A 2 KiB partition has two sectors, so most tests reach
+ * only one side. Further thresholds are tested in these files:
+ *
+ * test/unit/node/proving/gather/gatherer.test.ts
+ * - a stream is dropped: 16 invalid sectors
+ * test/unit/node/operations/recovery/recovery.test.ts
+ * - a recovery is split: `[recovery]` limits
+ * native/poster-native/tests/vanilla_mode.rs
+ * - a path gets no further reads: 32 hung sectors
+ * native/poster-native/tests/vanilla_paths.rs
+ * - a scan lists new sectors without checking their files: over 1,056
+ * - a sector's further copies are not tried: 16 pairs of replica and cache
+ * - a scan omits the list of paths: over 40 KiB, about 330 paths
+ * - a scan omits failed paths: a 64 KiB header, about 200 paths
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';

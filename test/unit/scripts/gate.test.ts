@@ -4,18 +4,19 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, matchesGlob } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { HARNESSES, STAGE_NAMES } from '../../scripts/gate/harnesses.ts';
-import { minutesLeft } from '../../scripts/gate/output.ts';
-import { planOf, SEEDS, seedOf } from '../../scripts/gate/plan.ts';
-import { PassRecord } from '../../scripts/gate/record.ts';
-import { REPOSITORY } from '../../scripts/stages.ts';
-import { STAGES as TESTS } from '../../scripts/test.ts';
-import { until } from '../support/until.ts';
+import { HARNESSES } from '../../../scripts/gate/harnesses.ts';
+import { minutesLeft } from '../../../scripts/gate/output.ts';
+import { planOf, SEEDS, seedOf } from '../../../scripts/gate/plan.ts';
+import { PassRecord } from '../../../scripts/gate/record.ts';
+import { REPOSITORY } from '../../../scripts/stages.ts';
+import { STAGES as TESTS } from '../../../scripts/test.ts';
+import { stagesFor } from '../../../scripts/test-paths.ts';
+import { until } from '../../support/until.ts';
 
 const PASSED = { ok: true, seconds: 1 };
-const namesOf = (choice) => Object.keys(planOf(HARNESSES, { seed: 1, isLong: false, ...choice }));
+const namesOf = (choice) => Object.keys(planOf(HARNESSES, choice));
 
 function temporaryFolder(t) {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-gate-'));
@@ -23,37 +24,52 @@ function temporaryFolder(t) {
 	return folder;
 }
 
-test('every harness in test/long belongs to the gate', () => {
-	const { scripts } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
-	const commands = Object.values(HARNESSES).map(({ command, files }) =>
-		(files?.[0] ?? command).replace(/^npm run (\S+)/, (_, name) => scripts[name]),
-	);
-	const harnesses = globSync('test/long/*', { cwd: REPOSITORY });
-	assert.ok(harnesses.length > 0);
-	assert.deepEqual(
-		harnesses.filter((path) => !commands.some((command) => command.includes(path) || matchesGlob(path, command))),
-		[],
-	);
+const find = (patterns = []) => globSync(patterns, { cwd: REPOSITORY }).sort();
+const read = (file) => readFileSync(join(REPOSITORY, file), 'utf8');
+const GATE = planOf(HARNESSES, {});
+
+test('CI or the gate runs each test file, and no file runs twice', () => {
+	const stages = [...Object.values(TESTS), GATE.long, GATE.gpu];
+	assert.deepEqual(stages.flatMap(({ files }) => find(files)).sort(), find('{src,scripts,test}/**/*.test.ts'));
 });
 
-test('the stages add up to the gate, and only --long or its name runs a long harness', () => {
-	assert.deepEqual(STAGE_NAMES.flatMap((name) => namesOf({ name })).toSorted(), namesOf({}).toSorted());
-	assert.deepEqual(namesOf({ isLong: true }).toSorted(), Object.keys(HARNESSES).toSorted());
+test('the gate runs every case that CI leaves out', () => {
+	const divided = find('test/**/*.ts').filter((file) => /^import .*\/sweep\.ts';$/m.test(read(file)));
+	assert.deepEqual([...GATE.simulations.files, ...GATE.processes.files].sort(), divided);
+	for (const file of divided) {
+		const count = (pattern) =>
+			read(file)
+				.replace(/^import .*/gm, '')
+				.match(pattern)?.length ?? 0;
+		assert.ok(count(/ of sweep\(/g) <= count(/\bSWEPT\b/g), `${file}: each sweep needs a test with the option SWEPT`);
+		assert.equal(count(/\.test\(.*\b(LONG|SWEPT)\b/g), 0, `${file}: only a top-level test can be LONG or SWEPT`);
+	}
+});
+
+test('everything in test/long belongs to a stage', () => {
+	const used = Object.values(HARNESSES).flatMap(({ command, files }) => [command, ...find(files)]);
+	for (const path of find('test/long/*')) assert.ok(used.join().includes(path), path);
+});
+
+test('only --long or its name runs a long stage', () => {
+	assert.deepEqual(namesOf({ seed: 1 }).toSorted(), Object.keys(HARNESSES).toSorted());
 	assert.ok(!namesOf({}).includes('mutants'));
 	assert.deepEqual(namesOf({ name: 'mutants' }), ['mutants']);
 });
 
 test('the weekly workflow runs every stage but the one that needs Lotus', () => {
-	const workflow = readFileSync(join(REPOSITORY, '.github/workflows/weekly.yml'), 'utf8');
-	assert.deepEqual([.../stage: \[(.*)\]/.exec(workflow)[1].split(', '), 'lotus'], STAGE_NAMES);
+	const listed = /stage: \[(.*)\]/.exec(read('.github/workflows/weekly.yml'))[1].split(', ');
+	assert.deepEqual(new Set([...listed, 'lotus']), new Set(Object.keys(HARNESSES)));
 });
 
-test('the seed follows the commit, and reaches the harnesses', () => {
+test('only --long has a drawn seed, which follows the commit', () => {
 	const seeds = ['00000000', 'ba7a3a09', '70d5ed3d', 'ffffffff'].map(seedOf);
 	assert.equal(new Set(seeds).size, seeds.length);
 	assert.ok(seeds.every((seed) => seed >= SEEDS.least && seed <= SEEDS.most));
-	const { whole } = planOf(HARNESSES, { seed: 4711, isLong: false });
-	assert.match(whole.options.join(' '), /--first-seed 4711\b/);
+	const { whole, properties } = planOf(HARNESSES, { seed: 4711 });
+	assert.match(whole.command, /--explore 4711$/);
+	assert.match(properties.command, /TEST_SEED=4711 /);
+	for (const { command } of Object.values(GATE)) assert.doesNotMatch(command, /seed|explore/i);
 });
 
 test('a stopped gate runs only what had not passed', async (t) => {
@@ -88,31 +104,14 @@ test('a pass counts only for its commit and its arguments, and until the harness
 	const path = join(temporaryFolder(t), 'passes.json');
 	const step = { command: 'play', options: ['--seed', '1'] };
 	const open = (commit, isFresh = false) => new PassRecord(path, () => commit, isFresh);
-	const afterPass = (then) => {
+	for (const [commit, isFresh] of [['b'], [undefined], ['a', true]]) {
 		open('a').add(step, PASSED);
-		return then();
-	};
-	assert.deepEqual(
-		afterPass(() => open('a').passOf(step)),
-		PASSED,
-	);
-	assert.equal(
-		afterPass(() => open('a').passOf({ ...step, options: ['--seed', '2'] })),
-		undefined,
-	);
-	assert.equal(
-		afterPass(() => open('b').passOf(step)),
-		undefined,
-	);
-	assert.equal(
-		afterPass(() => open(undefined).passOf(step)),
-		undefined,
-	);
-	assert.equal(
-		afterPass(() => open('a', true).passOf(step)),
-		undefined,
-	);
-	afterPass(() => open('a').add(step, { ok: false, seconds: 1 }));
+		assert.equal(open(commit, isFresh).passOf(step), undefined);
+	}
+	open('a').add(step, PASSED);
+	assert.deepEqual(open('a').passOf(step), PASSED);
+	assert.equal(open('a').passOf({ ...step, options: ['--seed', '2'] }), undefined);
+	open('a').add(step, { ok: false, seconds: 1 });
 	assert.equal(open('a').passOf(step), undefined);
 });
 
@@ -130,45 +129,40 @@ test('the time left shares work between two lanes, but cannot divide one harness
 	assert.equal(minutesLeft([of(5, 9)]), 1);
 });
 
-test("the gate's JSON and its exit code report the outcome of a harness and of its stage", () => {
+test("the gate's JSON and its exit code report the outcome of a stage", () => {
 	for (const [word, ok] of [
 		['--help', true],
-		['no-such-scenario', false],
+		['no-such-benchmark', false],
 	] as const) {
-		const args = ['scripts/gate.ts', 'scenarios', word, '--json'];
+		const args = ['scripts/gate.ts', 'bench', word, '--json'];
 		const { status, stdout } = spawnSync(process.execPath, args, { cwd: REPOSITORY, encoding: 'utf8' });
 		const report = JSON.parse(stdout.trimEnd().split('\n').at(-1));
-		assert.deepEqual(Object.keys(report), ['ok', 'commit', 'seed', 'stages', 'harnesses']);
-		assert.deepEqual([status === 0, report.ok, report.stages.core.ok, report.harnesses.scenarios.ok], [ok, ok, ok, ok]);
+		assert.deepEqual(Object.keys(report), ['ok', 'commit', 'seed', 'stages']);
+		assert.deepEqual([status === 0, report.ok, report.stages.bench.ok], [ok, ok, ok]);
 	}
 });
 
-test('the tests and the gate divide the cases of a file between them', (t) => {
+test('CI and the gate divide the cases of a file, and a path runs them all', (t) => {
 	const file = join(temporaryFolder(t), 'a.test.mjs');
 	writeFileSync(
 		file,
 		`import { test } from 'node:test';
-		import { LONG, SWEPT, sweep } from '${import.meta.resolve('../support/sweep.ts')}';
+		import { LONG, SWEPT, sweep } from '${import.meta.resolve('../../support/sweep.ts')}';
 		const print = (word) => () => console.log('ran ' + word);
 		test('plain', print('plain'));
 		test('long', LONG, print('long'));
 		for (const one of sweep(1, ['first', 'second'])) test(one, SWEPT, print(one));`,
 	);
-	const ran = ({ command }) => {
-		const line = `env -u NODE_TEST_CONTEXT ${command} ${file}`;
-		return spawnSync('sh', ['-c', line], { cwd: REPOSITORY, encoding: 'utf8' }).stdout.match(/(?<=ran )\w+/g);
+	const outputOf = ({ command }) => {
+		const line = `env -u NODE_TEST_CONTEXT -u GATE_SWEEPS ${command} ${file}`;
+		return spawnSync('sh', ['-c', line], { cwd: REPOSITORY, encoding: 'utf8' }).stdout;
 	};
-	assert.deepEqual(ran(TESTS.e2e), ['plain', 'first']);
-	assert.deepEqual(ran(TESTS.sim), ['plain', 'first']);
-	assert.deepEqual(ran(HARNESSES.releases), ['long', 'second']);
-	assert.deepEqual(ran(HARNESSES.sweeps), ['long', 'second']);
-});
-
-test('every sweep has a test with the option SWEPT, without which nothing would run its later cases', () => {
-	const lacking = [...HARNESSES.sweeps.files, ...HARNESSES.releases.files].filter((file) => {
-		const source = readFileSync(file, 'utf8').replace(/^import .*/gm, '');
-		const loops = source.match(/ of sweep\(/g) ?? [];
-		return loops.length > (source.match(/\bSWEPT\b/g) ?? []).length;
-	});
-	assert.deepEqual(lacking, []);
+	const ran = (output) => output.match(/(?<=ran )\w+/g);
+	for (const output of [TESTS.e2e, TESTS.sim].map(outputOf)) {
+		assert.deepEqual(ran(output), ['plain', 'first']);
+		assert.match(output, /long; run it with: npm test -- \S+a\.test\.mjs$/m);
+	}
+	for (const stage of [GATE.processes, GATE.simulations]) assert.deepEqual(ran(outputOf(stage)), ['long', 'second']);
+	t.mock.method(console, 'log', () => undefined);
+	assert.deepEqual(ran(outputOf(stagesFor(['test/whole'], TESTS).sim)), ['plain', 'long', 'first', 'second']);
 });

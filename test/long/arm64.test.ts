@@ -1,4 +1,4 @@
-/** `npm run gate -- arm64`: cross-builds the worker, and proves with it under qemu-user. The host's worker verifies the proof. */
+/** Cross-builds the worker, and proves with it under qemu-user. The host's worker verifies the proof. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { IN_WORKSPACE, TARGET } from '../../scripts/cargo.ts';
+import { ARM64, assertMet } from '../../scripts/needs.ts';
 import { NativeProverSlot } from '../../src/io/native/proving/prover.ts';
 import { makeSample } from '../../src/io/native/proving/sample.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
@@ -14,6 +15,8 @@ import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtu
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { UNOPTIMIZED } from '../support/unoptimized.ts';
+
+assertMet(ARM64);
 
 const TRIPLE = 'aarch64-unknown-linux-gnu';
 const WINDOW_2KIB = 10;

@@ -5,6 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
+import { assertMet, PROMETHEUS } from '../../scripts/needs.ts';
+
+assertMet(PROMETHEUS);
 
 const RULES = ['alerts', 'alerts-mesh'].map((name) => resolve(import.meta.dirname, `../../bootstrap/${name}.yaml`));
 const DISK = 'id="d",code="storage-unavailable",severity="critical",node="store-1",summary="Lost"';

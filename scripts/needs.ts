@@ -1,5 +1,21 @@
-/** What the gate's harnesses need beyond `npm ci` and Rust. */
-import type { Need } from '../stages.ts';
+/** What the gate's stages and tests need beyond `npm ci` and Rust. */
+import { spawnSync } from 'node:child_process';
+
+export interface Need {
+	/** A shell command that succeeds if the need is met. */
+	readonly probe: string;
+	/** Completes the sentence "It needs …". */
+	readonly what: string;
+}
+
+export function isMet({ probe }: Need): boolean {
+	return spawnSync('sh', ['-c', probe], { stdio: 'ignore' }).status === 0;
+}
+
+/** A test of the gate fails without its tools. If it were skipped, a release could go out without it. */
+export function assertMet(need: Need): void {
+	if (!isMet(need)) throw new Error(`This test needs ${need.what}.`);
+}
 
 export const PROMETHEUS: Need = {
 	probe: 'command -v prometheus && command -v promtool && command -v prometheus-alertmanager',

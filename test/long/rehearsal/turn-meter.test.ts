@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { meterTurns, TURN_HEADER } from '../../long/rehearsal/turn-meter.ts';
+import { meterTurns, TURN_HEADER } from './turn-meter.ts';
 
 test('a scrape reports the CPU time of the longest turn since the previous scrape', async (t) => {
 	const usage = { user: 9_000_000, system: 0 };

@@ -1,4 +1,4 @@
-/** `npm run gate -- install`: installs the last commit in each documented way and uses it outside the checkout. */
+/** Installs the last commit in each documented way and uses it outside the checkout. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';

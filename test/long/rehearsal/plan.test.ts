@@ -6,9 +6,10 @@ import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { makeGenesis } from '../../../src/devnet/genesis.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { differences } from '../../long/rehearsal/chain-messages.ts';
-import { hadTrailingZero } from '../../long/rehearsal/lost-sectors.ts';
-import { parseOptions } from '../../long/rehearsal/options.ts';
+import { fleetGenesis, fleetMiners } from '../../support/fleet.ts';
+import { differences } from './chain-messages.ts';
+import { hadTrailingZero } from './lost-sectors.ts';
+import { parseOptions } from './options.ts';
 import {
 	DEADLINE,
 	dueSectors,
@@ -19,9 +20,8 @@ import {
 	lostSectors,
 	MINER,
 	proverNames,
-} from '../../long/rehearsal/plan.ts';
-import { makeReport } from '../../long/rehearsal/report.ts';
-import { fleetGenesis, fleetMiners } from '../../support/fleet.ts';
+} from './plan.ts';
+import { makeReport } from './report.ts';
 
 const defaults = parseOptions([]);
 const chain = { provenSectors: 9396, skipped: 0, missed: 0, paidTwice: 0, disputes: { made: 4, survived: 4, lost: 0 } };

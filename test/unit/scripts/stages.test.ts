@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Outcomes, REPOSITORY, type Stages, simulations } from '../../scripts/stages.ts';
+import { type Outcomes, REPOSITORY, type Stages, simulations } from '../../../scripts/stages.ts';
 
 const SAMPLE: Stages = {
 	failing: { command: 'false' },

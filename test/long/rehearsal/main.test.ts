@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 
-const MAIN = join(import.meta.dirname, 'rehearsal/main.ts');
+const MAIN = join(import.meta.dirname, 'main.ts');
 
 /** What each report must say about the small fleet, by node and command. */
 const FLEET_REPORTS: Readonly<Record<string, RegExp>> = {

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
+import { assertMet, PROMETHEUS } from '../../scripts/needs.ts';
 import { createMetrics } from '../../src/io/observe/metrics.ts';
 import { METRICS } from '../../src/ports/metric-catalogue.ts';
 import { cli } from '../support/cli.ts';
@@ -11,6 +12,8 @@ import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
 import { MeshBench, prepareStandInKey } from '../support/mesh-bench.ts';
 import { page } from '../support/pages.ts';
+
+assertMet(PROMETHEUS);
 
 /** A node waits some epochs before it notifies of a path without sectors. */
 const EPOCH_MS = 1_000;
