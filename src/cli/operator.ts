@@ -3,7 +3,7 @@
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import type { Roster } from '../domain/roster.ts';
 import { Ed25519Identity } from '../io/identity/ed25519.ts';
-import { commandFor, type Home, homeFlag, homePaths, openHome } from '../node/entry/home.ts';
+import { forOperator, type Home, homeFlag, homePaths, openHome } from '../node/entry/home.ts';
 import { type Delivery, loadRoster, type OperatorCommand, readSigningKey, signCommand } from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
 import { countOf } from '../text/format.ts';
@@ -60,7 +60,7 @@ export function commandToPaste({ home, operatorKey }: SigningOptions, args: stri
 	const { root } = homePaths(home);
 	const needsKey = operatorKey !== undefined && kind !== 'unsigned';
 	const key = needsKey ? ` ${shellCommand(['--operator-key', operatorKey])}` : '';
-	return `${commandFor(root)} ${args}${key}${homeFlag(root)}`;
+	return forOperator(`poster-node ${args}${key}${homeFlag(root)}`, root);
 }
 
 export function deliveryText({ applied, unreached }: Delivery): string {

@@ -1,8 +1,6 @@
 /** Results go to stdout and diagnostics go to stderr, so a pipe carries only the result. */
-import { isSeparated } from '../node/entry/home.ts';
-import { isServiceUser } from '../node/entry/user.ts';
+import { forOperator } from '../node/entry/home.ts';
 import { escapeControls, safeLines } from '../text/safe-text.ts';
-import { withSudo } from '../text/sudo.ts';
 
 const ESCAPE = '\u001b';
 const COLOR = new RegExp(`(${ESCAPE}\\[\\d{1,2}m)`);
@@ -51,12 +49,6 @@ export function printRemark(text: string): void {
 /** For text that bypasses the functions above, such as a view that is redrawn. */
 export function safeScreen(text: string): string {
 	return keepingColors(forOperator(text), safeLines);
-}
-
-/** Whoever needed `sudo` for this command needs it for the commands that it prints. */
-function forOperator(text: string): string {
-	const isUnderSudo = process.getuid?.() === 0 && process.env['SUDO_USER'] !== undefined;
-	return isUnderSudo || isServiceUser() || isSeparated() ? withSudo(text) : text;
 }
 
 /** Cleans the text between the sequences that `styleText` writes. Without a terminal, those are not ours either. */

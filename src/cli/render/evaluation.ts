@@ -4,7 +4,7 @@ import { styleText } from 'node:util';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import { STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
-import { callersFolder, defaultHome, SERVICE_HOME } from '../../node/entry/home.ts';
+import { defaultHome, forOperator, SERVICE_HOME } from '../../node/entry/home.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';
 import { shellCommand } from '../../text/shell.ts';
@@ -113,11 +113,10 @@ export function nextCommand(flags: SurveyFlags, steps: readonly StepResult[]): s
 	const words = Object.entries({ ...own, ...setup }).flatMap(([name, values]) =>
 		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
 	);
-	const sudo = callersFolder() === undefined ? [] : ['sudo'];
 	// The home of the packaged service gets weak tokens without the flag.
 	const weak =
 		command === 'init' && !(process.getuid?.() === 0 && defaultHome() === SERVICE_HOME) ? ['--weak-tokens'] : [];
-	return shellCommand([...sudo, 'poster-node', command, ...words, ...weak]);
+	return forOperator(shellCommand(['poster-node', command, ...words, ...weak]));
 }
 
 function withoutSecret(apiInfo: string): string {

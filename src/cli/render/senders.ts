@@ -1,9 +1,7 @@
 /** The output of `roster miner senders`. */
 
-import { dirname } from 'node:path';
 import type { Tool } from '../../domain/program-kinds.ts';
 import { PROGRAM_KINDS, TOOLS } from '../../domain/program-kinds.ts';
-import { commandFor } from '../../node/entry/home.ts';
 import { firstFundsFil, type OwnerSteps } from '../../node/entry/miners.ts';
 import { PROGRAMS } from '../../node/entry/programs.ts';
 import { countOf } from '../../text/format.ts';
@@ -38,7 +36,7 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 	return [
 		...(created > 0 ? [`Created ${countOf(created, 'key file')} in ${keys}. Back them up before they get funds.`] : []),
 		...changes,
-		...ownerLines(miners, commandFor(dirname(keys))),
+		...ownerLines(miners),
 		...(steps.length > 0 ? ['', 'On this node:', ...steps.map((step) => `  ${step}`)] : []),
 		'',
 		waiting.length > 0
@@ -50,7 +48,7 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 		.trimStart();
 }
 
-function ownerLines(rows: readonly SenderRow[], posterNode: string): string[] {
+function ownerLines(rows: readonly SenderRow[]): string[] {
 	const funds = rows.flatMap(({ fund, miner }) => (fund ? `${fund}    # ${miner}` : []));
 	const byOwner = [...Map.groupBy(rows, ({ owner }) => owner).values()].flat();
 	const controls = byOwner.flatMap(({ control, owner }) => (control ? `${control}    # owner ${owner}` : []));
@@ -59,7 +57,7 @@ function ownerLines(rows: readonly SenderRow[], posterNode: string): string[] {
 	);
 	const programSteps = PROGRAM_KINDS.flatMap((kind) => {
 		const senders = rows.filter(({ tool, control }) => tool === TOOLS[kind] && control);
-		return PROGRAMS[kind].senderSteps?.(senders, posterNode) ?? [];
+		return PROGRAMS[kind].senderSteps?.(senders) ?? [];
 	});
 	const totalFil = rows.reduce((sum, { fund, tool }) => sum + (fund ? firstFundsFil(tool) : 0), 0);
 	return [

@@ -27,9 +27,9 @@ export {
 	requireNewHome,
 } from '../base/home/home.ts';
 export {
-	callersFolder,
 	commandFor,
 	defaultHome,
+	forOperator,
 	hasOwnUser,
 	homeFlag,
 	isSeparated,

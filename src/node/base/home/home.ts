@@ -9,7 +9,7 @@ import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
 import { Ed25519Identity, publicKeyOf } from '../../../io/identity/ed25519.ts';
 import { readSecretFile, readSmallFile, unlessMissing, writeFileAtomic } from './files.ts';
-import { commandFor, homeFlag, startCommandFor } from './location.ts';
+import { forOperator, homeFlag, startCommandFor } from './location.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
 import { identityAdvice, sharedFileAdvice } from './repair-advice.ts';
 
@@ -81,10 +81,10 @@ export function emptyHomeAdvice(root: string): string {
 		return 'This machine has not finished joining a mesh. If it printed a `roster add` line, run that on the machine where you created the mesh. If the join has stopped here, repeat its command.';
 	}
 	const flag = homeFlag(root);
-	const command = commandFor(root);
+	const init = forOperator(`poster-node init${flag}`, root);
 	const start = startCommandFor(root) + flag;
 	return [
-		`To create a mesh for your miner, run \`${command} init${flag}\`, then \`${start}\`.`,
+		`To create a mesh for your miner, run \`${init}\`, then \`${start}\`.`,
 		`To join a mesh, run \`${start} --bootstrap ADDRESS\` with the address that its first node prints.`,
 		'To try it without a miner, run `poster-node demo --keep` for a whole mesh, or `poster-node devnet` for a chain.',
 		'If your node has another home, pass it with --home.',

@@ -1,9 +1,10 @@
 /** Where the home is when a command has no --home, and how a printed command reaches it. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { homedir, userInfo } from 'node:os';
+import { homedir, type UserInfo, userInfo } from 'node:os';
 import { join, relative } from 'node:path';
 import { shellCommand } from '../../../text/shell.ts';
+import { withSudo } from '../../../text/sudo.ts';
 
 /** The Debian package and `service --install --own-user` create this user and its home. */
 export const SERVICE_USER = 'poster-node';
@@ -42,7 +43,7 @@ export function defaultHome(): string {
 	if (existsSync(own)) return own;
 	const caller = callersFolder();
 	// A script that points HOME at a scratch directory must not reach the machine's real node.
-	if (![accountFolder(), caller].includes(homedir())) return own;
+	if (![ownAccount()?.homedir, caller].includes(homedir())) return own;
 	return [personalHome(caller), SERVICE_HOME].find((root) => existsSync(root)) ?? own;
 }
 
@@ -76,12 +77,26 @@ function accountFields(user: string): readonly string[] {
 }
 
 /** Undefined for a user id without an account, as in a container. */
-function accountFolder(): string | undefined {
+function ownAccount(): UserInfo<string> | undefined {
 	try {
-		return userInfo().homedir;
+		return userInfo();
 	} catch {
 		return undefined;
 	}
+}
+
+export function isServiceUser(): boolean {
+	return ownAccount()?.username === SERVICE_USER;
+}
+
+/**
+ * Puts `sudo` before the commands in a text, if the operator of this machine needs it: because this command needed it, or
+ * because nobody logs in as the service's user. All printed text passes through here. Call it yourself only for a command
+ * in JSON, or to name the home, `root`, that the commands are for.
+ */
+export function forOperator(text: string, root?: string): string {
+	const isUnderSudo = process.getuid?.() === 0 && process.env['SUDO_USER'] !== undefined;
+	return isUnderSudo || isSeparated() || isServiceUser() || root === SERVICE_HOME ? withSudo(text) : text;
 }
 
 /** The first words of a printed command for this home. Nobody logs in as the service's user. */

@@ -1,7 +1,7 @@
 /** Connects the configured receivers, and serves `alerts`. */
 import type { Config } from '../../base/config/config.ts';
+import { isServiceUser } from '../../base/home/location.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { isServiceUser } from '../../base/runtime/service-user.ts';
 import { Alerts, type AlertsOptions } from './alerts.ts';
 import { forService } from './notification.ts';
 import { httpReceivers, type Receiver } from './receivers.ts';

@@ -115,8 +115,8 @@ export interface KnownProgram extends Program, SoftwareTexts {
 	storagePaths?(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[];
 	/** What a new sender of the mesh must hold, if that is more than usual. */
 	readonly firstFundsFil?: number;
-	/** What it needs before the owner adds these senders. `posterNode` is how the operator calls our own command. */
-	senderSteps?(senders: readonly NewSender[], posterNode: string): SenderStep[];
+	/** What it needs before the owner adds these senders. */
+	senderSteps?(senders: readonly NewSender[]): SenderStep[];
 	/** Its files that a service with its own user must not read, whatever their permissions. */
 	secretFiles?(repos: readonly string[]): string[];
 }

@@ -15,8 +15,7 @@ import { isWithin, SERVICE_HOME } from '../../base/home/location.ts';
 import type { NewSender, SenderStep } from '../common/program.ts';
 import { GET_BASE_LAYER, withLogin } from './login.ts';
 
-/** `posterNode` is how the operator calls our own command. */
-export function senderSteps(senders: readonly NewSender[], posterNode: string): SenderStep[] {
+export function senderSteps(senders: readonly NewSender[]): SenderStep[] {
 	if (senders.length === 0) return [];
 	// One [[Addresses]] block can have several miners, and another miner's address in the list changes nothing.
 	const addresses = senders.map(({ sender }) => `"${sender}"`).join(', ');
@@ -41,7 +40,7 @@ export function senderSteps(senders: readonly NewSender[], posterNode: string): 
 		{
 			title:
 				'Restart each Curio machine that runs WindowPoSt, one at a time. Before each, wait until this command says that the miner software "can be down from now". If it finds no interval, let the mesh send during the restarts, as in a rescue (docs/guides/stand-by.md#rescue-a-deadline):',
-			lines: [`${posterNode} maintenance --software --minutes 5`],
+			lines: ['poster-node maintenance --software --minutes 5'],
 		},
 	];
 }

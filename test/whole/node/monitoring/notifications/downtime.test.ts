@@ -127,11 +127,11 @@ test('the restart that `senders` prints loses no sector of such a Curio', LONG, 
 	const miners = [{ id: 1000, mode: 'shadow' as const, deadlines: { 1: [1, 2], 2: [3, 4] } }];
 	using world = await besideEqualMachines({ miners, startEpoch: epochsOf(1).open - 25 });
 	const curio = world.callers[0] as Curio;
-	const [command] = senderSteps([{ sender: 'f3new', keyFile: null }], '').at(-1).lines;
+	const [command] = senderSteps([{ sender: 'f3new', keyFile: null }]).at(-1).lines;
 	// The mesh has timed Curio by now, and knows that a late start would still land the proof.
 	await world.runTo(open - 4);
 	const isAllowed = async () =>
-		/can be down from now/.test(await run(world.machine('one'), command.replace('5', '1').trim()));
+		/can be down from now/.test(await run(world.machine('one'), command.replace(/poster-node (.*) 5/, '$1 1')));
 	for (const machine of curio.machines.toReversed()) {
 		await world.until('a time for the restart', isAllowed, 60);
 		machine.kill();

@@ -1,3 +1,0 @@
-/** Who runs this process. */
-
-export { isServiceUser } from '../base/runtime/service-user.ts';
