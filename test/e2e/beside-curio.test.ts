@@ -97,7 +97,7 @@ async function meshProves(site: Site, deadline: number): Promise<void> {
 
 async function curioProves({ bench, curio }: Site, deadline: number): Promise<void> {
 	await bench.mineTo(epochsOf(deadline).open + 1);
-	assert.equal(await curio.prove(), 1);
+	assert.equal(await curio.site.proveOpenDeadline(1000), 1);
 	await bench.mineTo(epochsOf(deadline).open + 10);
 }
 
@@ -190,7 +190,7 @@ async function createSender({ chain, curio, first }: Site): Promise<string> {
 
 	await curio.wallet.importKey(printed(/lotus wallet import (\S+)/)[0]);
 	const [reserved] = printed(/TerminateControl = \["(\w+)"/);
-	curio.wallet.reserved.add(reserved);
+	curio.site.sender.reserved.add(reserved);
 
 	const control = printed(/sptool .*control set --really-do-it (\w+)/);
 	await chain.call('Devnet.SetAddresses', ['f01000', chain.started.miners[0].sender, control]);

@@ -9,6 +9,7 @@ import type { Answer, RpcServer } from '../../../src/devnet/rpc/server.ts';
 import type { DeadlineInfo } from '../../../src/domain/chain.ts';
 import type { Log } from '../../../src/ports/log.ts';
 import { TagVerifier, tagProof } from '../../support/fakes/tag-verifier.ts';
+import { chunksOf } from '../../support/programs/site.ts';
 import { drawHeads } from '../common/mainnet.ts';
 import { Random } from '../common/random.ts';
 import { commROf, SEAL_TYPE, WINDOW_TYPE } from './fakes/disk.ts';
@@ -253,9 +254,4 @@ export class FullNodeHost {
 		const current = [{ Type, Val: JSON.parse(this.#stalledHead.body).result }];
 		return Type === 'current' ? JSON.stringify({ ...frame, params: [channel, current] }) : undefined;
 	}
-}
-
-/** The sectors of each proof in a message. */
-export function chunksOf(sectors: readonly number[], partitionSectors: number): number[][] {
-	return [...Map.groupBy(sectors, (_, i) => Math.floor(i / partitionSectors)).values()];
 }

@@ -1,10 +1,14 @@
 /** The full node of a caller. Its rules are those of the Lotus daemon, whichever program calls it. */
-import { resolve } from '../../../src/devnet/actor/apply.ts';
-import type { FullNodeHost } from '../../sim/whole/chain.ts';
-import { submits } from '../../sim/whole/layout.ts';
-import type { World } from '../../sim/whole/world.ts';
+import { encodeSubmitWindowedPoSt, minerMethod } from '../../../src/codec/chain/miner-params.ts';
+import type { Post } from './site.ts';
 
 export const FIL = 10n ** 18n;
+/** A `DomainSeparationTag` of go-state-types. */
+const CHAIN_COMMIT_TAG = 9;
+const NO_GAS = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
+
+export type Account = { readonly key: string; readonly nonce: number; readonly balance: bigint };
+export type Addresses = { readonly owner: string; readonly worker: string; readonly control: string[] };
 
 export interface Message {
 	readonly From?: string;
@@ -34,42 +38,30 @@ const withSpec = (message: Message, { maxFee, maximizesCap }: SendSpec): [Messag
 	{ MaxFee: `${maxFee}` },
 ];
 
-export class Daemon {
+export abstract class Daemon {
 	/** Its remote wallet does not sign. */
 	isLocked = false;
-	readonly #world: World;
 
-	constructor(world: World) {
-		this.#world = world;
-	}
-
-	/** A test can also give it to the mesh, by its URL in a machine's `config`. */
-	get host(): FullNodeHost {
-		return this.#world.chain.fullNodes.at(-1);
-	}
-
-	call(method: string, ...params: readonly unknown[]) {
-		return this.#world.chain.call(`Filecoin.${method}`, ...params);
-	}
-
-	/** The state after the head's messages. */
-	account(address: string): { readonly key: string; readonly nonce: number; readonly balance: bigint } {
-		return resolve(this.#world.chain.parts.node.chain.head.after, address);
-	}
-
+	abstract call(method: string, ...params: readonly unknown[]);
+	abstract account(address: string): Account | Promise<Account>;
 	/** The miner's addresses, as keys. */
-	addressesOf(miner: number): { readonly owner: string; readonly worker: string; readonly control: string[] } {
-		const { owner, worker, control } = this.#world.chain.miner(miner);
-		const keyOf = (id: number): string => this.account(`f0${id}`).key;
-		return { owner: keyOf(owner), worker: keyOf(worker), control: control.map(keyOf) };
+	abstract addressesOf(miner: number): Addresses | Promise<Addresses>;
+	/** Whether its wallet has the key. */
+	abstract holds(key: string): boolean | Promise<boolean>;
+
+	async draw(source: 'Beacon' | 'Tickets', tag: number, epoch: number, entropy: string | null): Promise<Buffer> {
+		const { Cids } = await this.call('ChainHead');
+		return Buffer.from(await this.call(`StateGetRandomnessFrom${source}`, tag, epoch, entropy, Cids), 'base64');
 	}
 
-	/** Its wallet lacks the senders that were made for the mesh. */
-	holds(key: string): boolean {
-		const { chain, layout } = this.#world;
-		return (
-			chain.parts.node.holdsKey(key) && !layout.miners.some((one) => submits(one) && chain.senderOf(one.id) === key)
-		);
+	/** SubmitWindowedPoSt without a sender, a nonce or gas. */
+	async messageOf({ miner, info, partitions, proofType, proof }: Post): Promise<Message> {
+		const ticket = await this.draw('Tickets', CHAIN_COMMIT_TAG, info.challenge, null);
+		const commit = { commitEpoch: info.challenge, commitRandomness: ticket.toString('hex') };
+		const proofs = [{ type: proofType, bytes: proof }];
+		const params = encodeSubmitWindowedPoSt({ deadline: info.index, partitions, proofs, ...commit });
+		const Method = minerMethod.submitWindowedPoSt;
+		return { ...NO_GAS, To: `f0${miner}`, Method, Params: Buffer.from(params).toString('base64') };
 	}
 
 	estimate(message: Message, spec: SendSpec): Promise<Message> {
@@ -84,17 +76,17 @@ export class Daemon {
 	}
 
 	async sign(message: Message): Promise<Signed> {
-		this.#requireKey(message.From);
+		await this.#requireKey(message.From);
 		return await this.call('WalletSignMessage', message.From, message);
 	}
 
 	/** The full node assigns the nonce. */
 	async pushMessage(message: Message, spec: SendSpec): Promise<void> {
-		this.#requireKey(message.From);
+		await this.#requireKey(message.From);
 		await this.call('MpoolPushMessage', ...withSpec(message, spec));
 	}
 
-	#requireKey(key: string): void {
-		if (this.isLocked || !this.holds(key)) throw new Error(`the wallet cannot sign for ${key}`);
+	async #requireKey(key: string): Promise<void> {
+		if (this.isLocked || !(await this.holds(key))) throw new Error(`the wallet cannot sign for ${key}`);
 	}
 }

@@ -1,4 +1,8 @@
-/** What a model of an outside system gives to a fault case, and what it gets. */
+/** Connects the models of test/support/programs to a fault case. */
+import { raceSignal } from 'race-signal';
+import { sectorsOf } from '../../../support/lotus-recordings.ts';
+import { type Answer, type Partition, Site, type Window } from '../../../support/programs/site.ts';
+import { systemClock } from '../../../support/system-clock.ts';
 import type { Rig } from './rig.ts';
 
 /** One deadline or one block. */
@@ -28,17 +32,80 @@ export interface Caller {
 }
 
 export const EPOCH_MS = 30_000;
-/** From a deadline's challenge to its close. */
-export const CHALLENGE_TO_CLOSE_EPOCHS = 80;
+/** The deadline of every duty. */
+export const DEADLINE = { challenge: 0, open: 20, close: 80 };
+/** The answer of the program's own prover, which is taken on trust. */
+export const OWN_PROOF: Answer = { proof: new Uint8Array(), skipped: [] };
 
-/** Splits ascending sectors into partitions of two, the size at 2 KiB. */
-export function partitionsOf(wanted) {
-	return Array.from({ length: Math.ceil(wanted.sectors.length / 2) }, (_, index) => ({
-		...wanted,
-		sectors: wanted.sectors.slice(2 * index, 2 * index + 2),
-	}));
+interface Options {
+	/** The height at which the program begins to prove. */
+	readonly startHeight: number;
+	/** The most sectors in one request. Default: a partition of 2 KiB sectors. */
+	readonly requestSectors?: number;
+	ask(wanted, partition: number): Promise<Answer>;
+	/** Whether the program gives up after it has reported this error. Default: yes. */
+	isFinal?(error: Error): boolean;
 }
 
-export function without(wanted, skipped: readonly number[]) {
-	return { ...wanted, sectors: wanted.sectors.filter(({ number }) => !skipped.includes(number)) };
+/** Gives a model one deadline in real time. The program can read every sector, and there is no chain to send to. */
+export class DutySite extends Site {
+	readonly clock = { ...systemClock, sleep: (ms: number) => systemClock.sleep(ms, this.#duty.signal) };
+	height: number;
+	readonly #duty: Duty;
+	readonly #options: Options;
+	readonly #end = Promise.withResolvers<void>();
+	/** The sectors that are proven or reported. */
+	readonly #done = new Set<number>();
+
+	constructor(duty: Duty, options: Options) {
+		super();
+		this.#duty = duty;
+		this.#options = options;
+		this.height = options.startHeight;
+	}
+
+	/** Resolves when the program has its proofs, and rejects when it gives up. */
+	async run(program: { onHead(miner: number): void }): Promise<void> {
+		const { wanted, signal } = this.#duty;
+		using _heads = setInterval(() => {
+			this.height++;
+			program.onHead(wanted.miner);
+		}, EPOCH_MS);
+		program.onHead(wanted.miner);
+		await raceSignal(this.#end.promise, signal);
+	}
+
+	windowsOf = (miner: number): Window[] => [{ miner, info: DEADLINE }];
+	partitionsOf = (window: Window): Partition[] => [0, 1, 2].map((index) => ({ ...window, index }));
+	dueSectors = ({ index }: Partition): number[] => [2 * index, 2 * index + 1];
+	canRead = (): boolean => true;
+	send = async (): Promise<void> => undefined;
+	protected partitionSectors = (): number => this.#options.requestSectors ?? 2;
+	protected statementOf = (_window: Window, sectors: number[]) => ({
+		...this.#duty.wanted,
+		sectors: sectorsOf(...sectors),
+	});
+
+	readonly warn = (error: Error): void => {
+		if (this.#options.isFinal?.(error) ?? true) this.#end.reject(error);
+	};
+
+	protected async prove(wanted, partition: number): Promise<Answer> {
+		const answer = await this.#options.ask(wanted, partition);
+		if (answer.skipped.length > 0) this.#duty.skip(answer.skipped);
+		else if (answer !== OWN_PROOF) await this.#duty.accept(wanted, answer.proof);
+		this.#finish(answer.skipped);
+		return answer;
+	}
+
+	/** The program keeps this proof. An invalid one has already ended the case. */
+	protected isValid({ sectors }): boolean {
+		this.#finish(sectors.map(({ number }) => number));
+		return true;
+	}
+
+	#finish(sectors: readonly number[]): void {
+		for (const sector of sectors) this.#done.add(sector);
+		if (this.#done.size === this.#duty.wanted.sectors.length) this.#end.resolve();
+	}
 }

@@ -2,32 +2,27 @@
  * How damocles-manager 4235a895 gets its WindowPoSt proofs. Paths are relative to damocles-manager/. Every sector passes
  * the manager's own check, and neither mode falls back to its prover.
  */
+
 import { EventEmitter, once } from 'node:events';
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-	CHALLENGE_CONFIDENCE,
-	fakeDamoclesManager,
-	outputOf,
-	RETRY_MS,
-	SWEEP_MS,
-} from '../../../support/programs/damocles/manager.ts';
+import { fakeDamoclesManager, outputOf, SWEEP_MS } from '../../../support/programs/damocles/manager.ts';
+import { CHALLENGE_CONFIDENCE, DamoclesPoster } from '../../../support/programs/damocles/window-post.ts';
 import { openExtProver } from '../damocles.ts';
-import { type Caller, CHALLENGE_TO_CLOSE_EPOCHS, type Duty, without } from './caller.ts';
+import { type Caller, DEADLINE, type Duty, DutySite } from './caller.ts';
 
-const EPOCHS = CHALLENGE_TO_CLOSE_EPOCHS - CHALLENGE_CONFIDENCE;
+const EPOCHS = DEADLINE.close - CHALLENGE_CONFIDENCE;
 
-/** `generatePoStForPartitionBatch` in modules/poster/runner.go. It gives up on an error, and repeats after faults. */
-async function runBatch(duty: Duty, ask): Promise<void> {
-	for (let good = duty.wanted; good.sectors.length > 0; ) {
-		// `sectorsForProof` puts the first good sector in the place of each skipped one.
-		const sectors = duty.wanted.sectors.map((sector) => (good.sectors.includes(sector) ? sector : good.sectors[0]));
-		const { proofs, faults } = await ask({ ...good, sectors });
-		if (faults.length === 0) return duty.accept(good, Buffer.from(proofs[0] ?? '', 'base64'));
-		duty.skip(faults);
-		good = without(good, faults);
-		await sleep(RETRY_MS, undefined, { signal: duty.signal });
-	}
+/** One request has the whole batch. `sectorsForProof` puts the first good sector in the place of each skipped one. */
+function runBatch(duty: Duty, request): Promise<void> {
+	const ask = async (good) => {
+		const isGood = ({ number }) => good.sectors.some((sector) => sector.number === number);
+		const sectors = duty.wanted.sectors.map((sector) => (isGood(sector) ? sector : good.sectors[0]));
+		const { proofs, faults } = await request({ ...good, sectors });
+		return { proof: Buffer.from(proofs[0] ?? '', 'base64'), skipped: faults };
+	};
+	const site = new DutySite(duty, { startHeight: CHALLENGE_CONFIDENCE, requestSectors: Infinity, ask });
+	return site.run(new DamoclesPoster(site));
 }
 
 /** modules/impl/prover/ext/prover.go. The manager starts its ext-prover once and waits without a timeout. */

@@ -108,7 +108,7 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 	),
 	'curio-database-stopped': needing(
 		hasRecord,
-		onCaller((curio: Curio) => set(curio, 'hasDatabase', false), 'curio'),
+		onCaller((curio: Curio) => set(curio.database, 'isRunning', false), 'curio'),
 	),
 	'curio-window-post-off': needing(
 		hasRecord,

@@ -2,6 +2,7 @@
  * damocles-manager in its two modes. With an adapter, neither falls back to a prover of its own.
  * Files are those of damocles-manager/modules at commit 4235a895.
  */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
@@ -10,21 +11,15 @@ import { limits } from '../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import { retryUntilLate } from '../../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
-import {
-	CHALLENGE_CONFIDENCE,
-	fakeDamoclesManager,
-	outputOf,
-	RETRY_MS,
-	SWEEP_MS,
-} from '../../../support/programs/damocles/manager.ts';
+import { fakeDamoclesManager, outputOf, SWEEP_MS } from '../../../support/programs/damocles/manager.ts';
 import { MESSAGER_MAX_FEE, Messager } from '../../../support/programs/damocles/messager.ts';
+import { DamoclesPoster } from '../../../support/programs/damocles/window-post.ts';
+import type { Answer, Post } from '../../../support/programs/site.ts';
 import type { Disk } from '../fakes/disk.ts';
 import { submits } from '../layout.ts';
-import { type Answer, Caller, type Partition, type Post, type Window } from './program.ts';
+import { Caller } from './program.ts';
 
 const PORT = 1789;
-/** poster/poster.go:24 */
-const SUBMIT_CONFIDENCE = 4;
 
 export abstract class Damocles extends Caller {
 	/** `GasFeeCap` and `MaxFeeCap`, in attoFIL per gas. The second counts only if the first is zero (config.go:325-345). */
@@ -42,8 +37,7 @@ export abstract class Damocles extends Caller {
 	/** The miners with `Enabled = false`, which a take-over sets. */
 	readonly disabled = new Set(this.miners.map(({ id }) => id)).difference(new Set(this.attached));
 	readonly #messager = new Messager(this.daemon, this.warn);
-	/** The unsent proofs of each started runner, by miner and opening. They are only in memory. */
-	readonly #runners = new Map<string, Post[]>();
+	#poster = new DamoclesPoster(this);
 
 	/** An adapter's node with disks reads sector-manager.cfg, as after `init --attach`. */
 	adapterConfig(): object {
@@ -70,7 +64,7 @@ export abstract class Damocles extends Caller {
 
 	override kill(): void {
 		super.kill();
-		this.#runners.clear();
+		this.#poster = new DamoclesPoster(this);
 	}
 
 	/** Its index names one store (impl/sectors/tracker.go:120-128). Here the copies of a layout count as one replicated store. */
@@ -78,43 +72,15 @@ export abstract class Damocles extends Caller {
 		return this.index.sectors(miner, path).includes(sector);
 	}
 
-	/** A miner needs `Enabled` and a valid sender (poster/poster.go:216-220). The times are those of poster/scheduler.go:28-57. */
-	protected onHead(height: number): void {
+	/** A miner needs `Enabled` and a valid sender (poster/poster.go:216-220). */
+	protected onHead(): void {
 		const enabled = this.miners.filter(({ id }) => !this.disabled.has(id) && this.#senderOf(id) !== undefined);
-		for (const window of enabled.flatMap(({ id }) => this.windowsOf(id))) {
-			const { challenge, open } = window.info;
-			const key = `${window.miner}/${open}`;
-			// A runner starts once (poster/runner.go:115), and hands each proof over once (:129-130).
-			if (height >= challenge + CHALLENGE_CONFIDENCE && !this.#runners.has(key)) {
-				const posts: Post[] = [];
-				this.#runners.set(key, posts);
-				void this.#generate(window, posts);
-			}
-			if (height >= open + SUBMIT_CONFIDENCE)
-				for (const post of this.#runners.get(key).splice(0)) this.#publish(post).catch(this.warn);
-		}
+		for (const { id } of enabled) this.#poster.onHead(id);
 		this.#messager.select(this.maxFee);
 	}
 
-	/** `generatePoSt` in poster/runner.go. It proves one batch after another, and each can be sent as soon as it is done. */
-	async #generate(window: Window, posts: Post[]): Promise<void> {
-		for (const batch of this.batchesOf(window)) await this.#proveBatch(window, batch, posts).catch(this.warn);
-	}
-
-	/** poster/runner.go:281-474. It repeats an invalid proof and one with skipped sectors, but gives up after an error (:429). */
-	async #proveBatch({ miner, info }: Window, batch: readonly Partition[], posts: Post[]): Promise<void> {
-		let wanted = batch.flatMap((partition) => this.dueSectors(partition));
-		for (; this.world.chain.height < info.close; await this.clock.sleep(RETRY_MS)) {
-			const good = wanted.filter((sector) => this.canRead(miner, sector));
-			if (good.length === 0) return;
-			const { post, skipped } = await this.attempt(batch, good);
-			if (post !== undefined) return void posts.push(post);
-			wanted = wanted.filter((sector) => !skipped.includes(sector));
-		}
-	}
-
 	/** poster/runner.go:859-888 */
-	async #publish(post: Post): Promise<void> {
+	async send(post: Post): Promise<void> {
 		const From = this.#senderOf(post.miner);
 		const GasFeeCap = `${this.gasFeeCap || this.maxFeeCap}`;
 		this.#messager.add({ ...(await this.messageOf(post)), From, GasFeeCap });

@@ -8,12 +8,13 @@ import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { dispatch } from '../../../support/fakes/json-server.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { CALLBACK_TOKEN, READ_TOKEN } from '../../../support/programs/lotus/api.ts';
-import { HEARTBEAT_MS } from '../../../support/programs/lotus/worker-calls.ts';
+import { ConnectionError, HEARTBEAT_MS } from '../../../support/programs/lotus/worker-calls.ts';
+import type { Answer } from '../../../support/programs/site.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { WebRequest, WebResponse } from '../fakes/web.ts';
 import type { SoftwareMachine } from '../layout.ts';
 import type { LotusMiner } from './lotus.ts';
-import { type Answer, OWN_BLOCK_MS, type Part, START_MS } from './program.ts';
+import { OWN_BLOCK_MS, type Part, START_MS } from './program.ts';
 
 const TASKS = { window: 'post/v0/windowproof', winning: 'post/v0/winningproof', sealing: 'seal/v0/fetch' };
 
@@ -92,7 +93,7 @@ export class LotusWorker implements Part {
 	/** It reads all sectors first, and proves only if it has them all (storage/sealer/worker_local.go:694-718). */
 	async prove(wanted: PostStatement): Promise<Answer> {
 		const { clock } = this;
-		if (!this.isServing) throw new Error('RPCConnectionError');
+		if (!this.isServing) throw new ConnectionError('RPCConnectionError');
 		const miner = this.#miner;
 		const skipped = wanted.sectors.flatMap(({ number }) => (miner.canRead(wanted.miner, number) ? [] : number));
 		if (skipped.length > 0) return { proof: null, skipped };
@@ -143,7 +144,7 @@ export class LotusWorker implements Part {
 			Version: () => 0x01_07_00,
 			Session: () => this.#session,
 			ProcessSession: () => this.#session,
-			Info: () => ({ Hostname: this.name }),
+			Info: () => ({ Hostname: this.name, IgnoreResources: true }),
 			TaskTypes: () => ({ [TASKS[this.kind]]: {} }),
 		};
 	}

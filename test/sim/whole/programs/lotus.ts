@@ -1,7 +1,8 @@
 /**
- * One lotus-miner. Without a worker it uses its own prover, which always works unless it is disabled.
- * The wdpost files are those of storage/wdpost at commit b835fab70.
+ * One simulated lotus-miner. Without a worker it uses its own prover, which always works unless it is disabled. Files
+ * are those of Lotus at commit b835fab70.
  */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { leafChallenges } from '../../../../src/compat/storage/wire.ts';
@@ -13,24 +14,16 @@ import { FIL } from '../../../support/programs/daemon.ts';
 import { ADMIN_TOKEN, CALLBACK_TOKEN, fakeLotusMiner } from '../../../support/programs/lotus/api.ts';
 import { submitPost } from '../../../support/programs/lotus/sender.ts';
 import { declarationsOf, type Store, storeMethods } from '../../../support/programs/lotus/stores.ts';
-import { CHALLENGE_CONFIDENCE, HEARTBEAT_MS, requestProof } from '../../../support/programs/lotus/worker-calls.ts';
+import { LotusWindowPost } from '../../../support/programs/lotus/window-post.ts';
+import { HEARTBEAT_MS, requestProof, workerClient } from '../../../support/programs/lotus/worker-calls.ts';
+import type { Answer, Post } from '../../../support/programs/site.ts';
 import { commROf, type Disk, SECTOR_BYTES } from '../fakes/disk.ts';
 import { LotusWorker } from './lotus-worker.ts';
-import { type Answer, Caller, OWN_BLOCK_MS, type Partition, type Post, type Window } from './program.ts';
+import { Caller, OWN_BLOCK_MS } from './program.ts';
 
 const PORT = 2345;
 /** The default of a lotus-worker (cli/worker/worker.go:123), which the adapter also has. */
 const WORKER_PORT = 3456;
-/** wdpost_changehandler.go:16 */
-const SUBMIT_CONFIDENCE = 4;
-/** wdpost_run.go:463 */
-const VERIFY_AGAIN_MS = 5_000;
-
-/** The work on one deadline. It has posts once every partition is proven. */
-interface Cycle {
-	posts?: readonly Post[];
-	isSubmitted?: boolean;
-}
 
 export class LotusMiner extends Caller {
 	/** Each repo has its own JWT secret (`APISecret` in node/modules/core.go), so the signatures differ. */
@@ -44,9 +37,7 @@ export class LotusMiner extends Caller {
 	readonly workers = this.#workersOfLayout();
 	/** The paths of its workers, which its own prover does not read (storage/sealer/manager.go:103). */
 	#workerStores: readonly string[] = this.workers.flatMap(({ stores }) => stores);
-	#hasScheduler = false;
-	/** By opening. They are only in memory. */
-	readonly #cycles = new Map<number, Cycle>();
+	#windowPost: LotusWindowPost | undefined;
 	server: Awaited<ReturnType<typeof fakeLotusMiner>>;
 	/** The proofs that it waits for. */
 	readonly #open = new Set<PostStatement>();
@@ -135,70 +126,20 @@ export class LotusMiner extends Caller {
 		return this.workers.find(({ stores }) => stores.includes(path));
 	}
 
-	/** It proves one deadline at a time, and does not look at what has landed (wdpost_changehandler.go:212-244). */
-	protected onHead(height: number): void {
-		if (!this.#hasScheduler) return;
-		const windows = this.windowsOf(this.miners[0].id);
-		const next = windows.find(({ info }) => this.#cycles.get(info.open)?.posts === undefined);
-		if (next && !this.#cycles.has(next.info.open) && height >= next.info.challenge + CHALLENGE_CONFIDENCE)
-			void this.#generate(next);
-		for (const window of windows) void this.#submitIfReady(window);
+	override get hasFullNode(): boolean {
+		return !this.daemon.host.clock.ended.aborted;
 	}
 
-	/**
-	 * It proves one batch after another, and sends none before the last. One failure discards all (wdpost_run.go:482), and
-	 * the next head starts again (wdpost_changehandler.go:261).
-	 */
-	async #generate(window: Window): Promise<void> {
-		const cycle: Cycle = {};
-		this.#cycles.set(window.info.open, cycle);
-		try {
-			const posts: Post[] = [];
-			for (const batch of this.batchesOf(window)) posts.push(...(await this.#proveBatch(window, batch)));
-			cycle.posts = posts;
-		} catch (error) {
-			this.warn(error);
-			this.#cycles.delete(window.info.open);
-		}
-		await this.#submitIfReady(window);
+	protected onHead(): void {
+		this.#windowPost?.onHead(this.miners[0].id);
 	}
 
-	/** wdpost_run.go:329-506. A partition without a readable sector counts as done (:393), so only a restart tries it again. */
-	async #proveBatch({ miner, info }: Window, batch: readonly Partition[]): Promise<Post[]> {
-		const refused = new Set<number>();
-		while (this.world.chain.height < info.close) {
-			const good = batch
-				.flatMap((partition) => this.dueSectors(partition))
-				.filter((sector) => this.canRead(miner, sector) && !refused.has(sector));
-			if (good.length === 0) break;
-			const { post, skipped } = await this.attempt(batch, good);
-			// It draws the challenge again from its full node, before it accepts the proof.
-			if (this.daemon.host.clock.ended.aborted) throw new Error('getting current head: RPCConnectionError');
-			if (post !== undefined) return [post];
-			if (skipped.length === 0) await this.clock.sleep(VERIFY_AGAIN_MS);
-			for (const sector of skipped) refused.add(sector);
-		}
-		return [];
-	}
-
-	/** wdpost_changehandler.go:454-502. After a failed send, the next head sends all the kept proofs again. */
-	async #submitIfReady({ miner, info }: Window): Promise<void> {
-		const cycle = this.#cycles.get(info.open);
-		const { height } = this.world.chain;
-		if (!cycle?.posts || cycle.isSubmitted || height < info.open + SUBMIT_CONFIDENCE || height >= info.close) return;
-		cycle.isSubmitted = true;
-		const errors: unknown[] = [];
-		for (const post of cycle.posts)
-			await submitPost(this.daemon, miner, await this.messageOf(post), this, this.server.addresses).catch(
-				(error: unknown) => errors.push(error),
-			);
-		cycle.isSubmitted = errors.length === 0;
-		for (const error of errors) this.warn(error);
+	async send(post: Post): Promise<void> {
+		await submitPost(this.daemon, post.miner, await this.messageOf(post), this, this.server.addresses);
 	}
 
 	protected async open(): Promise<void> {
-		this.#hasScheduler = !this.disablesWindowPost;
-		this.#cycles.clear();
+		this.#windowPost = this.disablesWindowPost ? undefined : new LotusWindowPost(this);
 		const [{ id }] = this.miners;
 		const call = (url: string, method: string) => this.#call(url, method, [], HEARTBEAT_MS / 2);
 		const server = await fakeLotusMiner({ serve: this.serveAt(this.#port), call });
@@ -206,7 +147,7 @@ export class LotusMiner extends Caller {
 		Object.assign(server.methods, {
 			ActorAddress: () => `f0${id}`,
 			ActorSectorSize: (_address) => {
-				if (this.daemon.host.clock.ended.aborted) throw new Error('RPCConnectionError');
+				if (!this.hasFullNode) throw new Error('RPCConnectionError');
 				return SECTOR_BYTES;
 			},
 			StorageLocal: () => ({}),
@@ -227,8 +168,7 @@ export class LotusMiner extends Caller {
 
 	protected async prove(wanted: PostStatement): Promise<Answer> {
 		const { kind } = proofShape(wanted.proofType);
-		const worker = this.server.worker(kind);
-		if (worker === undefined) {
+		if (this.server.worker(kind) === undefined) {
 			if (kind === 'window' && this.world.layout.hasNoBuiltin) throw new Error("can't find WindowPoSt post worker");
 			const local = this.stores.filter(({ path }) => !this.#workerStores.includes(path));
 			const isLocal = (sector: number): boolean => local.some((disk) => this.looksIn(disk, wanted.miner, sector));
@@ -241,14 +181,12 @@ export class LotusMiner extends Caller {
 			await this.clock.sleep(kind === 'window' ? this.drawProofMs(this.clock) : OWN_BLOCK_MS);
 			return { proof: tagProof(wanted), skipped };
 		}
-		const own = this.workers.find(({ url }) => worker.url === `${url}/rpc/v0`);
-		if (own !== undefined) return own.prove(wanted);
 		this.#open.add(wanted);
-		try {
-			return await requestProof((method, params) => this.#call(worker.url, method, params), wanted);
-		} finally {
-			this.#open.delete(wanted);
-		}
+		const ask = (url: string): Promise<Answer> => {
+			const own = this.workers.find((worker) => url === `${worker.url}/rpc/v0`);
+			return own?.prove(wanted) ?? requestProof((method, params) => this.#call(url, method, params), wanted);
+		};
+		return this.server.scheduler.schedule(kind, ask).finally(() => this.#open.delete(wanted));
 	}
 
 	/** It learns of a path's sectors when it attaches the path. So the index keeps those whose files vanish later. */
@@ -279,12 +217,8 @@ export class LotusMiner extends Caller {
 		return { status: 200, base64: Buffer.from(proof).toString('base64') };
 	}
 
-	async #call(url: string, method: string, params: readonly unknown[], timeoutMs?: number) {
-		const headers = { authorization: `Bearer ${CALLBACK_TOKEN}` };
-		const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: 1, method: `Filecoin.${method}`, params }));
-		const sent = this.world.web.send(this, new URL(url), { method: 'POST', headers, body, timeoutMs });
-		const { result, error } = JSON.parse(Buffer.from((await sent).body as Uint8Array).toString());
-		if (error) throw new Error(error.message);
-		return result;
-	}
+	readonly #call = workerClient(CALLBACK_TOKEN, async (url, request, timeoutMs?: number) => {
+		const { body } = await this.world.web.send(this, new URL(url), { ...request, timeoutMs });
+		return Buffer.from(body as Uint8Array).toString();
+	});
 }

@@ -1,19 +1,20 @@
 /**
- * The plumbing of a model caller: its process, its faults, the disks and the chain's formats. Every decision belongs to a
- * subclass, which follows its own upstream source. No model declares recoveries.
+ * A miner program's process in the simulator: its faults, and the disks, chain and clock that it sees. Each subclass
+ * connects one model of test/support/programs to them, and writes that program's config.
+ *
+ * A layout can give lotus-miner storage workers and PoSt workers, and Curio machines that each prove and store. These
+ * parts fail and start one by one, and no program waits for them. Every program reads any good copy in its index.
  */
+
 import assert from 'node:assert/strict';
 import { raceSignal } from 'race-signal';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import { addressBytes, parseAddress } from '../../../../src/codec/chain/address.ts';
-import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../src/codec/chain/miner-params.ts';
 import { beaconEntry, digestOf, draw, drawTag } from '../../../../src/devnet/chain/randomness.ts';
-import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import type { DeadlineInfo } from '../../../../src/domain/chain.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
-import { Daemon, type Message } from '../../../support/programs/daemon.ts';
-import { chunksOf } from '../chain.ts';
+import type { Message } from '../../../support/programs/daemon.ts';
+import { type Answer, type Partition, type Post, Site, type Window } from '../../../support/programs/site.ts';
 import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
@@ -21,29 +22,8 @@ import type { DrawProofMs } from '../fakes/worker.ts';
 import type { MinerLayout } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
+import { SimDaemon } from './full-node.ts';
 import { StoreIndex } from './store-index.ts';
-
-/** A proof, or the sectors that the prover could not read. */
-export interface Answer {
-	readonly proof: Uint8Array | null;
-	readonly skipped: readonly number[];
-}
-
-/** One occurrence of a miner's deadline. */
-export interface Window {
-	readonly miner: number;
-	readonly info: DeadlineInfo;
-}
-
-export interface Partition extends Window {
-	readonly index: number;
-}
-
-/** The content of one message. */
-export interface Post extends Window {
-	readonly partitions: readonly { readonly index: number; readonly skipped: Bitfield }[];
-	readonly proof: Uint8Array;
-}
 
 /** A machine of Curio, or a lotus-worker. It fails and starts by itself. */
 export interface Part extends Process {
@@ -58,13 +38,12 @@ export interface Part extends Process {
 
 export const START_MS = 1_000;
 export const OWN_BLOCK_MS = 2_000;
-const NO_GAS = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
 
-export abstract class Caller implements Process {
+export abstract class Caller extends Site implements Process {
 	readonly world: World;
 	readonly host: string;
 	readonly miners: readonly MinerLayout[];
-	readonly daemon: Daemon;
+	readonly daemon: SimDaemon;
 	clock: ProcessClock;
 	isRunning = false;
 	/** It runs, but its WindowPoSt does not. */
@@ -78,8 +57,6 @@ export abstract class Caller implements Process {
 	lostPartition: number | undefined;
 	/** Its own check fails for these sectors, although their files are whole. */
 	skipped: readonly number[] = [];
-	/** `MaxPartitionsPerPoStMessage` of lotus-miner and Damocles. The default is the miner actor's limit. */
-	batchSize = 3;
 	/** The time of a WindowPoSt in its own prover. */
 	drawProofMs: DrawProofMs = () => this.world.layout.proveMs;
 	/** Its limit for the fee of a message, in attoFIL. */
@@ -95,10 +72,11 @@ export abstract class Caller implements Process {
 	readonly sendsBlocks: boolean = true;
 
 	constructor(world: World, host: string, miners: readonly MinerLayout[]) {
+		super();
 		this.world = world;
 		this.host = host;
 		this.miners = miners;
-		this.daemon = new Daemon(world);
+		this.daemon = new SimDaemon(world);
 		this.index = new StoreIndex(world.layout);
 	}
 
@@ -111,13 +89,14 @@ export abstract class Caller implements Process {
 	/** Starts its servers and its timers. */
 	protected abstract open(): Promise<void> | void;
 
-	protected abstract onHead(height: number): void;
+	protected abstract onHead(): void;
 
 	/** Whether it would look for the sector in this store. */
 	protected abstract looksIn(store: Disk, miner: number, sector: number): boolean;
 
-	/** Gets a WindowPoSt or a WinningPoSt. */
-	protected abstract prove(wanted: PostStatement): Promise<Answer>;
+	get height(): number {
+		return this.world.chain.height;
+	}
 
 	get parts(): readonly Part[] {
 		return [];
@@ -152,7 +131,7 @@ export abstract class Caller implements Process {
 		return this.world.machines.flatMap(({ disks }) => disks).filter(({ path }) => !this.unlisted.has(path));
 	}
 
-	protected readonly warn = (error: unknown): void => this.world.logOf(this.host).warn({ error }, 'a partition failed');
+	readonly warn = (error: unknown): void => this.world.logOf(this.host).warn({ error }, 'a partition failed');
 
 	async start(): Promise<void> {
 		const clock = new ProcessClock(this.world.time);
@@ -165,7 +144,7 @@ export abstract class Caller implements Process {
 
 	protected readHead(): void {
 		this.clock.after(0, () => {
-			if (!this.isIdle && this.daemon.host.isFollowing) this.onHead(this.world.chain.height);
+			if (!this.isIdle && this.daemon.host.isFollowing) this.onHead();
 		});
 	}
 
@@ -206,85 +185,44 @@ export abstract class Caller implements Process {
 		const late = new AbortController();
 		new ProcessClock(time).after(layout.epochMs, () => late.abort());
 		const { proof } = await raceSignal(this.prove(wanted), late.signal).catch(() => ({ proof: null }));
-		if (chain.height >= height || !isValid(wanted, proof)) return false;
+		if (chain.height >= height || !this.isValid(wanted, proof)) return false;
 		await chain.call('Devnet.SetWinner', `f0${miner}`, height);
 		return true;
 	}
 
-	/** The miner's deadlines that have not closed, in order. */
-	protected windowsOf(miner: number): Window[] {
+	windowsOf(miner: number): Window[] {
 		const { deadlines } = this.miners.find(({ id }) => id === miner);
 		return Object.keys(deadlines)
 			.map((index) => ({ miner, info: this.world.chain.deadline(miner, Number(index)) }))
 			.sort((a, b) => a.info.open - b.info.open);
 	}
 
-	protected partitionsOf({ miner, info }: Window): Partition[] {
+	partitionsOf({ miner, info }: Window): Partition[] {
 		const { partitions } = this.world.chain.miner(miner).deadlines[info.index];
 		return partitions.flatMap((_, index) => (index === this.lostPartition ? [] : { miner, info, index }));
 	}
 
-	/** `BatchPartitions` in Lotus's wdpost_run.go, and `batchPartitions` in Damocles's poster/runner.go. */
-	protected batchesOf(window: Window): Partition[][] {
-		return [...Map.groupBy(this.partitionsOf(window), ({ index }) => Math.floor(index / this.batchSize)).values()];
-	}
-
-	/** The sectors for which the miner actor expects a proof. */
-	protected dueSectors({ miner, info, index }: Partition): number[] {
+	dueSectors({ miner, info, index }: Partition): number[] {
 		const { sectors, terminated, faults, recoveries } =
 			this.world.chain.miner(miner).deadlines[info.index].partitions[index];
 		return [...sectors.subtract(terminated).subtract(faults.subtract(recoveries))];
 	}
 
-	/**
-	 * Asks once for these sectors of a partition or a batch. As the chain expects, they are split into full proofs, whatever
-	 * their partitions. There is no post if a proof is invalid or the prover has skipped sectors. A killed process gets no result.
-	 */
-	protected async attempt(
-		batch: Partition | readonly Partition[],
-		sectors: readonly number[],
-	): Promise<{ post?: Post; skipped: readonly number[] }> {
-		const { clock } = this;
-		const all = [batch].flat();
-		const [{ miner, info }] = all;
-		const good = Bitfield.of(sectors);
-		const partitions = all.flatMap((partition) => {
-			const due = Bitfield.of(this.dueSectors(partition));
-			return due.intersect(good).size === 0 ? [] : { index: partition.index, skipped: due.subtract(good) };
-		});
-		const wanted = chunksOf([...good], this.world.chain.miner(miner).partitionSectors).map((chunk) =>
-			this.#statement(WINDOW_TYPE, miner, info.challenge, chunk),
-		);
-		try {
-			const calls = wanted.map((statement) => this.prove(statement));
-			await Promise.allSettled(calls);
-			const answers = await Promise.all(calls);
-			const skipped = answers.flatMap((answer) => answer.skipped);
-			if (!answers.every(({ proof }, i) => isValid(wanted[i], proof))) return { skipped };
-			return { post: { miner, info, partitions, proof: Buffer.concat(answers.map(({ proof }) => proof)) }, skipped };
-		} finally {
-			await clock.nextTurn();
-		}
+	protected partitionSectors(miner: number): number {
+		return this.world.chain.miner(miner).partitionSectors;
 	}
 
-	/** SubmitWindowedPoSt without a sender, a nonce or gas. */
-	protected async messageOf({ miner, info, partitions, proof }: Post): Promise<Message> {
-		const { chain, layout } = this.world;
-		const { index: deadline, challenge } = info;
-		while (this.isMute) await this.clock.sleep(layout.epochMs / 2);
-		const { Cids } = await chain.call('Filecoin.ChainHead');
-		const ticket = await chain.call(
-			'Filecoin.StateGetRandomnessFromTickets',
-			drawTag.postCommit,
-			challenge,
-			null,
-			Cids,
-		);
-		const commit = { commitEpoch: challenge, commitRandomness: Buffer.from(ticket, 'base64').toString('hex') };
-		const proofs = [{ type: WINDOW_TYPE, bytes: proof }];
-		const params = encodeSubmitWindowedPoSt({ deadline, partitions, proofs, ...commit });
-		const Method = minerMethod.submitWindowedPoSt;
-		return { ...NO_GAS, To: `f0${miner}`, Method, Params: Buffer.from(params).toString('base64') };
+	protected statementOf({ miner, info }: Window, sectors: readonly number[]): PostStatement {
+		return this.#statement(WINDOW_TYPE, miner, info.challenge, sectors);
+	}
+
+	protected isValid(wanted: PostStatement, proof: Uint8Array | null): boolean {
+		return proof !== null && Buffer.from(proof).equals(tagProof(wanted));
+	}
+
+	protected async messageOf(post: Post): Promise<Message> {
+		while (this.isMute) await this.clock.sleep(this.world.layout.epochMs / 2);
+		return this.daemon.messageOf(post);
 	}
 
 	#statement(proofType: number, miner: number, epoch: number, numbers: readonly number[]): PostStatement {
@@ -310,8 +248,4 @@ export abstract class Caller implements Process {
 			return { port, url: `http://${this.host}:${port}` };
 		};
 	}
-}
-
-function isValid(wanted: PostStatement, proof: Uint8Array | null): boolean {
-	return proof !== null && Buffer.from(proof).equals(tagProof(wanted));
 }

@@ -1,4 +1,5 @@
 /** The tables that the machines of a Curio cluster share. File names in comments are Curio's, at commit e0294b0f. */
+import { randomBytes } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -22,6 +23,8 @@ interface StoragePath {
 
 export class CurioDatabase {
 	isRunning = true;
+	/** `StorageRPCSecret`, decoded. */
+	readonly secret = randomBytes(32);
 	/**
 	 * `harmony_machines`: the layers of each machine, by host and port. A dead machine keeps its row for at least ten
 	 * minutes (harmony/resources/resources.go:22). Delete the row to model a later moment.

@@ -5,8 +5,12 @@ import { type Daemon, FIL, type Message, requiredFunds, type SendSpec } from '..
 const STUCK_EPOCHS = 10;
 /** `MessageReplaceMaxFee` in message/replace.go:31. No setting changes it. */
 const REPLACE_MAX_FEE = FIL / 20n;
+/** `MaxWindowPoStGasFee` and `MaximizeFeeCap` in deps/config/types.go:40,43. */
+export const DEFAULT_FEES = { maxFee: 5n * FIL, maximizesCap: true };
 
 export class CurioSender {
+	/** The key addresses that a layer lists for other messages, as in `TerminateControl`. They send no proof. */
+	readonly reserved = new Set<string>();
 	readonly #daemon: Daemon;
 	/** The messages that may be pending, with the height of their push. */
 	readonly #sent = new Map<Message, number>();
@@ -24,7 +28,7 @@ export class CurioSender {
 		const daemon = this.#daemon;
 		const message = await daemon.estimate(await this.#prepare(miner, call, spec.maxFee), spec);
 		const { From } = message;
-		if (daemon.account(From).balance < requiredFunds(message)) throw new Error('mpool push: not enough funds');
+		if ((await daemon.account(From)).balance < requiredFunds(message)) throw new Error('mpool push: not enough funds');
 		const pushed = this.#lock.then(async () => {
 			// message/sender.go:183-200
 			const Nonce = Math.max(await daemon.call('MpoolGetNonce', From), this.#nonces.get(From) ?? 0);
@@ -38,7 +42,7 @@ export class CurioSender {
 	/** message/replace.go:489-524 */
 	async replaceStuck(height: number): Promise<void> {
 		for (const [old, sentAt] of this.#sent) {
-			if (this.#daemon.account(old.From).nonce > old.Nonce) this.#sent.delete(old);
+			if ((await this.#daemon.account(old.From)).nonce > old.Nonce) this.#sent.delete(old);
 			if (!this.#sent.has(old) || height < sentAt + STUCK_EPOCHS) continue;
 			const fresh = await this.#daemon.estimate(
 				{ ...old, GasFeeCap: '0', GasPremium: '0' },
@@ -61,14 +65,14 @@ export class CurioSender {
 	 */
 	async #prepare(miner: number, call: Message, maxFee: bigint): Promise<Message> {
 		const daemon = this.#daemon;
-		const { owner, worker, control } = daemon.addressesOf(miner);
+		const { owner, worker, control } = await daemon.addressesOf(miner);
 		const message = await daemon.estimate({ ...call, From: worker }, { maxFee });
 		const frugal = requiredFunds(await daemon.priced(message, 5, 4));
-		const order = [...control.filter((key) => key !== worker && key !== owner), worker, owner];
-		return {
-			...message,
-			From: order.find((key) => daemon.account(key).balance >= frugal && daemon.holds(key)) ?? worker,
-		};
+		const free = control.filter((key) => key !== worker && key !== owner && !this.reserved.has(key));
+		for (const From of [...free, worker, owner]) {
+			if ((await daemon.account(From)).balance >= frugal && (await daemon.holds(From))) return { ...message, From };
+		}
+		return message;
 	}
 
 	async #push(message: Message, height: number): Promise<void> {

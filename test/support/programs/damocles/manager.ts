@@ -12,10 +12,6 @@ const HEARTBEAT_TIMEOUT_MS = 15_000;
 export const SWEEP_MS = 10_000;
 /** `runNotifyJobDone` in modules/impl/prover/worker. */
 const POLL_MS = 3_000;
-/** Proving starts this many epochs after the challenge (modules/poster/poster.go:25). */
-export const CHALLENGE_CONFIDENCE = 10;
-/** The pause before a batch is proven again (modules/poster/runner.go:474). */
-export const RETRY_MS = 5_000;
 
 const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
 

@@ -29,7 +29,7 @@ export class Messager {
 			// It pushes a message until any message has used its nonce (:537-553). The mpool refuses the repeats.
 			for (const signed of this.#filled) {
 				const { From, Nonce } = signed.Message;
-				if (this.#daemon.account(From).nonce > Nonce) this.#filled.delete(signed);
+				if ((await this.#daemon.account(From)).nonce > Nonce) this.#filled.delete(signed);
 				else await this.#daemon.call('MpoolPush', signed).catch(() => undefined);
 			}
 		});
@@ -37,7 +37,7 @@ export class Messager {
 
 	/** Only the chain raises its own count of nonces, and the mpool does not (:351-357, 433). It checks no balance. */
 	async #fill(message: Message, maxFee: bigint): Promise<void> {
-		const Nonce = Math.max(this.#nonces.get(message.From) ?? 0, this.#daemon.account(message.From).nonce);
+		const Nonce = Math.max(this.#nonces.get(message.From) ?? 0, (await this.#daemon.account(message.From)).nonce);
 		this.#filled.add(await this.#daemon.sign(await this.#daemon.estimate({ ...message, Nonce }, { maxFee })));
 		this.#nonces.set(message.From, Nonce + 1);
 		this.#unfilled.delete(message);

@@ -1,10 +1,14 @@
 /** The side of lotus-miner that a PoSt worker sees, after node/impl/remoteworker.go and storage/sealer/sched_post.go. */
+
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
-import { dispatch, jsonServer, post } from '../../fakes/json-server.ts';
+import { dispatch, jsonServer } from '../../fakes/json-server.ts';
 import { recordedCall, recording } from '../../lotus-recordings.ts';
-import { checkWorker } from './worker-calls.ts';
+import { PostScheduler } from './scheduler.ts';
+import { workerClient } from './worker-calls.ts';
 
 const jwt = (claims: object) =>
 	[{ alg: 'HS256', typ: 'JWT' }, claims, randomUUID()]
@@ -15,18 +19,14 @@ export const ADMIN_TOKEN = jwt({ Allow: ['read', 'write', 'sign', 'admin'] });
 export const CALLBACK_TOKEN = jwt({ Allow: ['admin'] });
 export const READ_TOKEN = jwt({ Allow: ['read'] });
 
-export async function callWorker(url: string, method: string, params: unknown[] = [], signal?: AbortSignal) {
-	const response = await post(
-		url,
-		CALLBACK_TOKEN,
-		{ jsonrpc: '2.0', id: 7, method: `Filecoin.${method}`, params },
-		signal,
-	);
-	const { id, result, error } = await response.json();
-	assert.equal(id, 7);
-	if (error) throw new Error(error.message);
-	return result;
-}
+/** Calls over a real socket. A call of Lotus has no timeout, whereas `fetch` gives up after five minutes. */
+export const callWorker = workerClient(CALLBACK_TOKEN, (url, { body, ...options }, signal?: AbortSignal) => {
+	const { promise, resolve, reject } = Promise.withResolvers();
+	request(url, { ...options, signal, agent: false }, resolve)
+		.on('error', reject)
+		.end(body);
+	return promise.then(text);
+});
 
 /** A call without a token has read permission (api/permissioned.go:17). */
 function withoutToken(methods, body) {
@@ -37,6 +37,7 @@ function withoutToken(methods, body) {
 }
 
 export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } = {}) {
+	const scheduler = new PostScheduler();
 	const methods = {
 		Session: () => miner.session,
 		ActorAddress: () => 'f01002',
@@ -53,7 +54,7 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 			const info = await call(url, 'Info');
 			const tasks = Object.keys(await call(url, 'TaskTypes'));
 			const kind = ['window', 'winning'].find((one) => tasks.includes(`post/v0/${one}proof`)) ?? 'sealing';
-			miner.workers.set(session, { url, session, info, kind, enabled: true });
+			scheduler.add({ url, session, info, kind });
 		},
 		// Lotus asks each worker for its tasks, so it lists none for a dead one (storage/sealer/stats.go:24).
 		WorkerStats: () =>
@@ -90,7 +91,8 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 		apiInfo: `${ADMIN_TOKEN}:/ip4/127.0.0.1/tcp/${server.port}/http`,
 		target: { href: `${server.url}/rpc/v0`, label: `${server.url}/rpc/v0`, token: ADMIN_TOKEN },
 		session: randomUUID(),
-		workers: new Map(),
+		scheduler,
+		workers: scheduler.workers,
 		addresses: {
 			PreCommitControl: null,
 			CommitControl: null,
@@ -108,19 +110,12 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 				.find(({ request }) => isDeepStrictEqual(request.json, body));
 			return (known ?? recording('vanilla-missing-sector')[0]).response;
 		},
-		worker: (kind: string) => [...miner.workers.values()].findLast((worker) => worker.kind === kind && worker.enabled),
+		worker: (kind: string) => scheduler.enabled(kind)[0],
 		restart: () => {
 			miner.session = randomUUID();
 			miner.workers.clear();
 		},
-		/** One round of `poStScheduler.watch`. */
-		heartbeat: async () => {
-			for (const worker of miner.workers.values()) {
-				const state = await checkWorker(worker, call(worker.url, 'Session'));
-				worker.enabled = state !== 'disabled';
-				if (state === 'removed') miner.workers.delete(worker.session);
-			}
-		},
+		heartbeat: () => scheduler.watch((url) => call(url, 'Session')),
 	};
 	return miner;
 }

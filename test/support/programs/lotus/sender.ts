@@ -19,17 +19,17 @@ export async function submitPost(
 	spec: SendSpec,
 	config: AddressConfig,
 ): Promise<void> {
-	const { worker } = daemon.addressesOf(miner);
+	const { worker } = await daemon.addressesOf(miner);
 	const message = await daemon.estimate({ ...call, From: worker }, spec);
 	const good = requiredFunds(message);
 	const frugal = requiredFunds(await daemon.priced(message, 5, 4));
 	// ctladdr/addresses.go:88-158. It does not ask whether the wallet has the key of a second choice.
 	let From = worker;
 	let available = frugal < good ? frugal : good;
-	for (const key of candidates(daemon, miner, config)) {
-		const { balance } = daemon.account(key);
+	for (const key of await candidates(daemon, miner, config)) {
+		const { balance } = await daemon.account(key);
 		const isGood = balance >= good;
-		if (isGood && !daemon.holds(key)) continue;
+		if (isGood && !(await daemon.holds(key))) continue;
 		if (isGood || balance > available) [From, available] = [key, balance];
 		if (isGood) break;
 	}
@@ -39,10 +39,11 @@ export async function submitPost(
 }
 
 /** ctladdr/addresses.go:48-82. There the control addresses come from a map, in any order. */
-function candidates(daemon: Daemon, miner: number, config: AddressConfig): string[] {
-	const { owner, worker, control } = daemon.addressesOf(miner);
+async function candidates(daemon: Daemon, miner: number, config: AddressConfig): Promise<string[]> {
+	const { owner, worker, control } = await daemon.addressesOf(miner);
 	const lists = [config.PreCommitControl, config.CommitControl, config.TerminateControl, config.DealPublishControl];
-	const taken = [owner, worker, ...lists.flatMap((list) => list ?? []).map((address) => daemon.account(address).key)];
+	const taken = [owner, worker];
+	for (const address of lists.flatMap((list) => list ?? [])) taken.push((await daemon.account(address)).key);
 	const keys = control.filter((key) => !taken.includes(key));
 	if (keys.length === 0 || !config.DisableWorkerFallback) keys.push(worker);
 	if (!config.DisableOwnerFallback) keys.push(owner);

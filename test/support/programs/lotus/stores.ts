@@ -1,5 +1,4 @@
 /** What the API of a lotus-miner with workers says about its stores, after storage/paths/index.go at commit b835fab70. */
-import type { LotusWorker } from '../../../sim/whole/programs/lotus-worker.ts';
 
 const SEALED_AND_CACHE = 2 | 4;
 
@@ -7,7 +6,7 @@ export interface Store {
 	readonly id: string;
 	readonly sectors: readonly number[];
 	/** Undefined for a store of lotus-miner itself. */
-	readonly worker?: LotusWorker;
+	readonly worker?: { readonly url: string };
 	readonly isForSealing?: boolean;
 }
 

@@ -2,14 +2,13 @@
  * How lotus-miner b835fab70 calls its PoSt workers. The caller supplies the connection, so that the simulator and the
  * tests with real sockets share these rules.
  */
+import assert from 'node:assert/strict';
 import { encodeSector } from '../../../../src/compat/storage/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 
 /** `HeartbeatInterval` in storage/paths/index.go. A check of a worker may take half of it. */
 export const HEARTBEAT_MS = 10_000;
-/** WindowPoSt starts this many epochs after the challenge (storage/wdpost/wdpost_changehandler.go:17). */
-export const CHALLENGE_CONFIDENCE = 1;
 
 /** The parameters of `GenerateWindowPoSt`, or those of `GenerateWinningPoSt`, which has no partition. */
 export function proofParams(wanted: PostStatement, partition = 0): unknown[] {
@@ -34,12 +33,19 @@ export async function requestProof(
 	return { proof, skipped: (Skipped ?? []).map((sector) => sector.Number) };
 }
 
-/** What `watch` in storage/sealer/sched_post.go does with a worker, given its answer to `Session`. */
-export async function checkWorker(
-	worker: { readonly session: string },
-	answer: Promise<string>,
-): Promise<'enabled' | 'disabled' | 'removed'> {
-	const session = await answer.catch(() => undefined);
-	if (session === undefined) return 'disabled';
-	return session === worker.session ? 'enabled' : 'removed';
+export class ConnectionError extends Error {}
+
+/** Returns the function that calls a worker. `send` resolves with the response's body, and gets the call's `limit`. */
+export function workerClient<Limit>(token: string, send: (url: string, request, limit?: Limit) => Promise<string>) {
+	return async (url: string, method: string, params: unknown[] = [], limit?: Limit) => {
+		const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id: 7, method: `Filecoin.${method}`, params }));
+		const request = { method: 'POST', headers: { authorization: `Bearer ${token}` }, body };
+		const text = await send(url, request, limit).catch((cause: Error) => {
+			throw new ConnectionError(cause.message, { cause });
+		});
+		const { id, result, error } = JSON.parse(text);
+		assert.equal(id, 7);
+		if (error) throw new Error(error.message);
+		return result;
+	};
 }

@@ -2,8 +2,7 @@
  * A Curio cluster on loopback sockets. It follows Curio's source at commit e0294b0f, and shares no code with our client
  * of Curio. It has no clock: the test decides when it proves, and when a machine or the database stops.
  */
-import assert from 'node:assert/strict';
-import { createHmac, randomBytes } from 'node:crypto';
+import { createHmac } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +11,7 @@ import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts'
 import { freePort } from '../../../free-port.ts';
 import { CurioDatabase } from '../database.ts';
 import { CurioMachine, type MachineOptions } from './machine.ts';
-import { WindowPost } from './site.ts';
+import { RealSite } from './site.ts';
 import { CurioWallet } from './wallet.ts';
 
 export interface CurioOptions {
@@ -25,8 +24,8 @@ export interface CurioOptions {
 export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOptions) {
 	const { miners, chain } = options;
 	const folder = await mkdtemp(join(tmpdir(), 'poster-curio-'));
-	const secret = randomBytes(32);
 	const database = new CurioDatabase();
+	const { secret } = database;
 	const machines: CurioMachine[] = [];
 	t.after(async () => {
 		for (const machine of machines) await machine.kill();
@@ -34,7 +33,7 @@ export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOp
 	});
 	for (const settings of options.machines) {
 		const id = machines.length + 1;
-		const place = { id, port: await freePort(), folder: join(folder, `curio-${id}`), database, secret, miners };
+		const place = { port: await freePort(), folder: join(folder, `curio-${id}`), database, miners };
 		const machine = new CurioMachine(place, settings);
 		machines.push(machine);
 		await machine.start();
@@ -42,7 +41,6 @@ export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOp
 	const layerFile = join(folder, 'base.toml');
 	await writeFile(layerFile, baseLayer(options, secret));
 	const wallet = chain && new CurioWallet(chain, miners);
-	const windowPost = chain && new WindowPost(chain, wallet, machines, folder);
 
 	return {
 		machines,
@@ -53,15 +51,8 @@ export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOp
 		layerFile,
 		token: (...allow: string[]): string => signToken(secret, allow),
 		wallet,
-		/** Proves each miner's open deadline if a machine can take the task. Returns the number of pushed messages. */
-		async prove(): Promise<number> {
-			assert.ok(windowPost, 'this cluster has no full node');
-			const available = machines.filter(({ isRunning, isCordoned }) => isRunning && !isCordoned);
-			if (!database.isRunning || !available.some(({ tasks }) => tasks.includes('WdPost'))) return 0;
-			let pushed = 0;
-			for (const miner of miners) pushed += await windowPost.proveOpenDeadline(miner);
-			return pushed;
-		},
+		/** Undefined without a full node. */
+		site: chain && new RealSite(wallet, machines, folder, chain.started.testParameters),
 	};
 }
 

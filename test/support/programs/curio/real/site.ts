@@ -1,88 +1,112 @@
-/**
- * Curio's WindowPoSt tasks with real proofs, after tasks/window at commit e0294b0f. Retries and fee replacement take
- * time, so they are modelled in the simulator instead (test/sim/whole/programs/curio.ts).
- */
+/** Gives Curio's tasks the embedded chain, real sectors and a real prover. */
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts';
 import { commROfSealedCid } from '../../../../../src/codec/chain/cid.ts';
-import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../../src/codec/chain/miner-params.ts';
 import { bitfieldFromJson } from '../../../../../src/codec/chain/rle-plus.ts';
-import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { NativeChecker } from '../../../../../src/io/native/proving/checker.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
 import type { PostStatement } from '../../../../../src/ports/verifier.ts';
 import { nativeChild, proverChild } from '../../../native-fixtures.ts';
 import { systemClock } from '../../../system-clock.ts';
+import { until } from '../../../until.ts';
+import { type Answer, type Partition, type Post, Site, type Window } from '../../site.ts';
+import { CurioSender, DEFAULT_FEES } from '../sender.ts';
+import { CurioWindowPost } from '../window-post.ts';
 import type { CurioMachine } from './machine.ts';
 import type { CurioWallet } from './wallet.ts';
 
-/** The `DomainSeparationTag` values of go-state-types. */
+/** A `DomainSeparationTag` of go-state-types. */
 const CHALLENGE_SEED_TAG = 4;
-const CHAIN_COMMIT_TAG = 9;
-/** The defaults of `MaxWindowPoStGasFee` and `MaximizeFeeCap`. */
-const SEND_SPEC = { MaxFee: `${5n * 10n ** 18n}`, MaximizeFeeCap: true };
 
-export class WindowPost {
-	readonly #chain: DevnetClient;
-	readonly #wallet: CurioWallet;
-	readonly #machines: readonly CurioMachine[];
-	readonly #folder: string;
-	/** `wdpost_partition_tasks`: Curio starts each partition once. */
-	readonly #started = new Set<string>();
-	/** The next nonce of each sender, from `message_sends`. */
-	readonly #nonces = new Map<string, number>();
+export class RealSite extends Site {
+	readonly clock = systemClock;
+	readonly warn = console.error;
+	readonly sender: CurioSender;
+	height = 0;
+	readonly #parts: { wallet: CurioWallet; machines: readonly CurioMachine[]; folder: string; params: string };
+	readonly #tasks: CurioWindowPost;
+	/** What was read at the start of `proveOpenDeadline`. `due` has the sectors of each partition. */
+	#open: Window & { due: number[][]; statement: PostStatement; vanilla: Map<number, Uint8Array> };
+	#pushed = 0;
 
-	constructor(chain: DevnetClient, wallet: CurioWallet, machines: readonly CurioMachine[], folder: string) {
-		this.#chain = chain;
-		this.#wallet = wallet;
-		this.#machines = machines;
-		this.#folder = folder;
+	constructor(wallet: CurioWallet, machines: readonly CurioMachine[], folder: string, params: string) {
+		super();
+		this.#parts = { wallet, machines, folder, params };
+		this.sender = new CurioSender(wallet);
+		this.#tasks = new CurioWindowPost(this, machines);
 	}
 
-	/** Pushes one message per partition, and returns their number. Curio does not look at what has landed already. */
+	/** Returns the number of pushed messages. */
 	async proveOpenDeadline(miner: number): Promise<number> {
-		const deadline = await this.#call('StateMinerProvingDeadline', `f0${miner}`, null);
-		const partitions = (await this.#call('StateMinerPartitions', `f0${miner}`, deadline.Index, null)) ?? [];
-		let pushed = 0;
-		for (const [index, partition] of partitions.entries()) {
-			const task = [miner, deadline.Open, index].join();
-			if (this.#started.has(task)) continue;
-			this.#started.add(task);
-			const due = bitfieldFromJson(partition.LiveSectors)
-				.subtract(bitfieldFromJson(partition.FaultySectors))
-				.union(bitfieldFromJson(partition.RecoveringSectors));
-			const statement = await this.#statement(miner, deadline.Challenge, due);
-			const vanilla = await this.#read(statement);
-			if (vanilla.size === 0) continue;
-			const ticket = await this.#draw('Tickets', CHAIN_COMMIT_TAG, deadline.Challenge, null);
-			const params = encodeSubmitWindowedPoSt({
-				deadline: deadline.Index,
-				partitions: [{ index, skipped: due.subtract(Bitfield.of(vanilla.keys())) }],
-				proofs: [{ type: statement.proofType, bytes: await this.#prove(statement, vanilla) }],
-				commitEpoch: deadline.Challenge,
-				commitRandomness: ticket.toString('hex'),
-			});
-			await this.#send(miner, params);
-			pushed++;
+		await this.#readDeadline(miner);
+		this.#pushed = 0;
+		// One head starts the proofs, and the next their messages.
+		for (const step of ['proven', 'sent']) {
+			this.#tasks.onHead(miner);
+			await until(`Curio has ${step} its partitions`, () => this.#tasks.isIdle, 600_000, 100);
 		}
-		return pushed;
+		return this.#pushed;
 	}
 
-	async #statement(miner: number, challenge: number, due: Bitfield): Promise<PostStatement> {
-		const info = await this.#call('StateMinerInfo', `f0${miner}`, null);
-		const randomness = await this.#draw('Beacon', CHALLENGE_SEED_TAG, challenge, entropyOf(miner));
+	windowsOf = (): Window[] => [this.#open];
+	partitionsOf = (window: Window): Partition[] => this.#open.due.map((_, index) => ({ ...window, index }));
+	dueSectors = ({ index }: Partition): number[] => this.#open.due[index];
+	canRead = (_miner: number, sector: number): boolean => this.#open.vanilla.has(sector);
+	protected partitionSectors = (): number => Infinity;
+	/** A test disputes the proofs on chain instead. */
+	protected isValid = (): boolean => true;
+
+	async send(post: Post): Promise<void> {
+		await this.sender.send(post.miner, await this.#parts.wallet.messageOf(post), DEFAULT_FEES, this.height);
+		this.#pushed++;
+	}
+
+	protected statementOf(_window: Window, sectors: readonly number[]): PostStatement {
+		const { statement } = this.#open;
+		return { ...statement, sectors: statement.sectors.filter(({ number }) => sectors.includes(number)) };
+	}
+
+	protected async prove(statement: PostStatement): Promise<Answer> {
+		const checker = new NativeChecker(await nativeChild('check'), systemClock);
+		const slot = new NativeProverSlot('curio', await proverChild(this.#parts.params), systemClock);
+		try {
+			const session = await checker.begin(statement, join(this.#parts.folder, `spool-${randomUUID()}`));
+			for (const { number } of statement.sectors) await session.check(number, this.#open.vanilla.get(number));
+			await session.finish();
+			const { signal } = new AbortController();
+			const { proof } = await slot.prove({ statement, spool: session.spool }, () => undefined, signal);
+			return { proof, skipped: [] };
+		} finally {
+			await Promise.all([checker.close(), slot.close()]);
+		}
+	}
+
+	async #readDeadline(miner: number): Promise<void> {
+		const { wallet } = this.#parts;
+		const state = (method: string, ...params: unknown[]) => wallet.call(method, `f0${miner}`, ...params, null);
+		const { CurrentEpoch, PeriodStart, Index, Challenge, Open, Close } = await state('StateMinerProvingDeadline');
+		const due = ((await state('StateMinerPartitions', Index)) ?? []).map((partition) => [
+			...bitfieldFromJson(partition.LiveSectors)
+				.subtract(bitfieldFromJson(partition.FaultySectors))
+				.union(bitfieldFromJson(partition.RecoveringSectors)),
+		]);
+		const { WindowPoStProofType: proofType } = await state('StateMinerInfo');
+		const randomness = await wallet.draw('Beacon', CHALLENGE_SEED_TAG, Challenge, entropyOf(miner));
 		randomness[31] &= 0x3f;
 		const sectors = [];
-		for (const number of due) {
-			const { SealedCID, SectorKeyCID } = await this.#call('StateSectorGetInfo', `f0${miner}`, number, null);
+		for (const number of due.flat()) {
+			const { SealedCID, SectorKeyCID } = await state('StateSectorGetInfo', number);
 			sectors.push({ number, commR: commROfSealedCid(SealedCID['/']), updated: Boolean(SectorKeyCID) });
 		}
-		return { proofType: info.WindowPoStProofType, miner, randomness: randomness.toString('hex'), sectors };
+		const statement = { proofType, miner, randomness: randomness.toString('hex'), sectors };
+		const info = { periodStart: PeriodStart, index: Index, challenge: Challenge, open: Open, close: Close };
+		this.height = CurrentEpoch;
+		this.#open = { miner, info, due, statement, vanilla: await this.#read(statement) };
 	}
 
-	/** Returns the vanilla proofs by sector. A sector that no running machine can read is skipped (compute_do.go). */
+	/** Returns the vanilla proofs of the sectors that a running machine can read. */
 	async #read(statement: PostStatement): Promise<Map<number, Uint8Array>> {
-		const running = this.#machines.filter(({ isRunning }) => isRunning);
+		const running = this.#parts.machines.filter(({ isUp }) => isUp);
 		const proofs = new Map<number, Uint8Array>();
 		for (const sector of statement.sectors) {
 			const reads = running.map((machine) => machine.readSector({ ...statement, sectors: [sector] }));
@@ -90,56 +114,6 @@ export class WindowPost {
 			if (proof !== undefined) proofs.set(sector.number, proof);
 		}
 		return proofs;
-	}
-
-	async #prove(due: PostStatement, vanilla: ReadonlyMap<number, Uint8Array>): Promise<Uint8Array> {
-		const statement = { ...due, sectors: due.sectors.filter(({ number }) => vanilla.has(number)) };
-		const checker = new NativeChecker(await nativeChild('check'), systemClock);
-		const worker = await proverChild(this.#chain.started.testParameters);
-		const slot = new NativeProverSlot('curio', worker, systemClock);
-		try {
-			const session = await checker.begin(statement, join(this.#folder, `spool-${this.#started.size}`));
-			for (const [sector, proof] of vanilla) await session.check(sector, proof);
-			await session.finish();
-			const result = await slot.prove(
-				{ statement, spool: session.spool },
-				() => undefined,
-				new AbortController().signal,
-			);
-			return result.proof;
-		} finally {
-			await Promise.all([checker.close(), slot.close()]);
-		}
-	}
-
-	/** Curio assigns the nonce itself, and has the full node sign (tasks/message/sender.go). */
-	async #send(miner: number, params: Uint8Array): Promise<void> {
-		const sender = await this.#wallet.pickSender(miner);
-		const message = {
-			Version: 0,
-			To: `f0${miner}`,
-			From: sender,
-			Nonce: 0,
-			Value: '0',
-			GasLimit: 0,
-			GasFeeCap: '0',
-			GasPremium: '0',
-			Method: minerMethod.submitWindowedPoSt,
-			Params: Buffer.from(params).toString('base64'),
-		};
-		const estimated = await this.#call('GasEstimateMessageGas', message, SEND_SPEC, null);
-		const nonce = Math.max(await this.#call('MpoolGetNonce', sender), this.#nonces.get(sender) ?? 0);
-		await this.#call('MpoolPush', await this.#call('WalletSignMessage', sender, { ...estimated, Nonce: nonce }));
-		this.#nonces.set(sender, nonce + 1);
-	}
-
-	async #draw(source: 'Beacon' | 'Tickets', tag: number, epoch: number, entropy: string | null): Promise<Buffer> {
-		const head = await this.#call('ChainHead');
-		return Buffer.from(await this.#call(`StateGetRandomnessFrom${source}`, tag, epoch, entropy, head.Cids), 'base64');
-	}
-
-	#call(method: string, ...params: unknown[]) {
-		return this.#chain.call(`Filecoin.${method}`, params);
 	}
 }
 

@@ -1,25 +1,20 @@
-/** How Curio uses the wallet of its full node. File names in comments are Curio's, at commit e0294b0f. */
+/** The embedded chain as Curio's full node and wallet. File names in comments are Curio's, at commit e0294b0f. */
+
 import { readFile } from 'node:fs/promises';
 import type { DevnetClient } from '../../../../../src/cli/demo/devnet-client.ts';
 import { keyOf } from '../../../../../src/devnet/keys.ts';
+import { type Account, type Addresses, Daemon } from '../../daemon.ts';
 
 /** The default of `MinimumWalletBalance`. */
 const MINIMUM_BALANCE = 5n * 10n ** 18n;
 
-interface Account {
-	readonly key: string;
-	readonly balance: bigint;
-	readonly isHeld: boolean;
-}
-
-export class CurioWallet {
-	/** The key addresses that a layer lists for other messages, as in `TerminateControl`. They send no proof. */
-	readonly reserved = new Set<string>();
+export class CurioWallet extends Daemon {
 	readonly #chain: DevnetClient;
 	readonly #miners: readonly number[];
 	readonly #imported = new Set<string>();
 
 	constructor(chain: DevnetClient, miners: readonly number[]) {
+		super();
 		this.#chain = chain;
 		this.#miners = miners;
 	}
@@ -30,19 +25,14 @@ export class CurioWallet {
 		this.#imported.add(keyOf(Type, Buffer.from(PrivateKey, 'base64')).address);
 	}
 
-	/** A funded control address comes before the worker, if the wallet has its key (lib/multictladdr). */
-	async pickSender(miner: number): Promise<string> {
-		const [worker, ...control] = await this.#accountsOf(miner);
-		const usable = control.find(({ key, balance, isHeld }) => isHeld && balance > 0n && !this.reserved.has(key));
-		return (usable ?? worker).key;
-	}
-
 	/** `balanceCheck` in alertmanager/alerts.go checks every control address on chain, whether or not Curio uses it. */
 	async alerts(): Promise<string[]> {
 		const alerts: string[] = [];
 		for (const miner of this.#miners) {
-			for (const { key, balance, isHeld } of await this.#accountsOf(miner)) {
-				if (!isHeld) alerts.push(`Wallet ${key} was not found in chain node.`);
+			const { worker, control } = await this.addressesOf(miner);
+			for (const key of [worker, ...control]) {
+				const { balance } = await this.account(key);
+				if (!(await this.holds(key))) alerts.push(`Wallet ${key} was not found in chain node.`);
 				// Despite the text, exactly the minimum is too little.
 				if (balance <= MINIMUM_BALANCE) alerts.push(`Balance for wallet ${key} is below 5 FIL.`);
 			}
@@ -50,17 +40,23 @@ export class CurioWallet {
 		return alerts;
 	}
 
-	/** The worker, and then the control addresses. */
-	async #accountsOf(miner: number): Promise<Account[]> {
-		const chain = this.#chain;
-		const info = await chain.call('Filecoin.StateMinerInfo', [`f0${miner}`, null]);
-		const accounts: Account[] = [];
-		for (const address of [info.Worker, ...(info.ControlAddresses ?? [])]) {
-			const key = await chain.call<string>('Filecoin.StateAccountKey', [address, null]);
-			const balance = BigInt(await chain.call<string>('Filecoin.WalletBalance', [address]));
-			const isHeld = this.#imported.has(key) || (await chain.call<boolean>('Filecoin.WalletHas', [key]));
-			accounts.push({ key, balance, isHeld });
-		}
-		return accounts;
+	call(method: string, ...params: readonly unknown[]) {
+		return this.#chain.call(`Filecoin.${method}`, params);
+	}
+
+	async account(address: string): Promise<Account> {
+		const { Nonce, Balance } = await this.call('StateGetActor', address, null);
+		return { key: await this.call('StateAccountKey', address, null), nonce: Nonce, balance: BigInt(Balance) };
+	}
+
+	async addressesOf(miner: number): Promise<Addresses> {
+		const { Owner, Worker, ControlAddresses } = await this.call('StateMinerInfo', `f0${miner}`, null);
+		const keys = [Owner, Worker, ...(ControlAddresses ?? [])].map((id) => this.call('StateAccountKey', id, null));
+		const [owner, worker, ...control] = await Promise.all(keys);
+		return { owner, worker, control };
+	}
+
+	async holds(key: string): Promise<boolean> {
+		return this.#imported.has(key) || (await this.call('WalletHas', key));
 	}
 }
