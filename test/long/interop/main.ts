@@ -1,4 +1,20 @@
-/** `npm run interop` */
+/**
+ * `npm run interop` drives every adapter over real sockets and pipes, with real proofs.
+ *
+ * `npm run interop -- --faults` runs the usual steps and then the fault cases. Each case has a mesh of its own, with
+ * real nodes, sectors and verification, and the stand-in prover.
+ * The miner programs are the models of test/support/programs.
+ *
+ * A case is lost if the program has no verified proof within its time, or 30 s for a block. Lotus's own prover counts,
+ * except in the `slow-fallback` case.
+ *
+ * A lost case can wait for its whole deadline, and `--epochs-left` ends it sooner:
+ *
+ *     npm run interop -- --faults kill freeze --only curio --kind window --no-steps --epochs-left 12
+ *
+ * The run fails on a lost case, on a healthy sector that is reported as unreadable, and on an invalid proof. A case
+ * that faults/cases.ts marks as unwinnable must be lost.
+ */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { FAULT_NAMES } from './faults/cases.ts';
 import { runFaults, selectCases } from './faults/run.ts';

@@ -1,4 +1,14 @@
-/** Draws what is untidy on mainnet: sector numbers, heads and null rounds. Both simulators use it. */
+/**
+ * Draws what is untidy on mainnet: sector numbers, heads and null rounds. Both simulators use it.
+ *
+ * These are normal conditions, and never excuse a miss. Stories, scenarios and fixed layouts have them only where they
+ * say so.
+ * - sector numbers: the first number, the runs and the span of a partition follow those of 36 miners in
+ *   filecoin-project/fvm-test-vectors; 15% of the draws begin above 2^30.
+ * - heads: 1 to 7 per epoch, four on average; the messages are selected before the first, and only the last has them,
+ *   while on mainnet each block has some.
+ * - null rounds: each epoch on either side of a deadline's challenge, opening and close, with a chance of 20%.
+ */
 import type { Random } from './random.ts';
 
 export const FULL_PARTITION = 2_349;

@@ -1,6 +1,13 @@
 /**
  * The provider's own system, which requests proofs from the mesh, and the rules R1 and R2 about its answers. A caller
  * turns to the next machine when its own is down or stopping, and asks again without the sectors that are reported.
+ *
+ * The bare core has no adapters, so this stands for no particular program. `--attached` gives each miner a mode, and
+ * adds a model of the miner software that requests every partition of a shadow or standby miner. It also adds lost
+ * sectors and a drain or SIGTERM.
+ * - R1. No healthy sector is reported as unreadable before the wait is over.
+ * - R2. After at most one fault, a request is answered in its time if the oracle finds that possible.
+ * - R3. A stopping node abandons no request before its bound.
  */
 import { encodeOpenRequests, encodeTimeLeft, type OpenRequest, requestItem } from '../../../src/codec/mesh/requests.ts';
 import { textHash } from '../../../src/codec/mesh/work-id.ts';

@@ -1,6 +1,14 @@
 /**
  * The fault schedule. Machines are identified by their index in the plan, and times are milliseconds of world time.
  * Faults do not depend on the core's decisions.
+ *
+ * `--faults` takes `none`, `all` (up to five classes per seed) or a list:
+ * - `loss`, `split`: lost, duplicated and delayed messages; flapping and one-way splits.
+ * - `crash`, `power`, `pause`: death with or without a connection reset; a frozen process.
+ * - `clock`, `disk`, `disk-loss`: 10% drift, failed writes, a lost store.
+ * - `chain`, `reorg`, `pool`: null rounds, stalled full nodes, forks, dropped and external messages, fee spikes.
+ * - `prover`, `straggler`, `storage`: hangs, crashes, invalid or slow proofs, failing holders.
+ * - `byzantine`, `flood`: up to a third of the members lie; one member floods.
  */
 import type { Role } from '../../../src/domain/roster.ts';
 import { Random } from '../common/random.ts';

@@ -1,7 +1,25 @@
 /**
- * Checks the rules about fees, F1 to F5. F1 says that no sector loses power if sending its partition plainly, within the
- * limit and the balance, would have landed. A plain sender declares no recovery, and offers enough for the next block.
- * The oracle reads only the plan and the chain.
+ * Checks the rules about fees:
+ * - F1. No sector loses power if sending its partition plainly, within the limit and the balance, would have landed.
+ * - F2. No message exceeds the fee limit.
+ * - F3. No premium comes near the limit unless other messages compete, also when no full node relays.
+ * - F4. A recovery is declared, and its sectors are proven, if the limit and the balance pay four times for the
+ *   verified proof.
+ * - F5. No recovery is declared while the limit does not pay for the verified proof.
+ *
+ * With fees, F1 replaces L4. The oracle reads only the plan and the chain, and asks whether a plain sender would have
+ * kept the power. That imagined sender offers enough for the next block, and behaves as follows:
+ * - It declares no recovery, but pays for skipping the sectors that the chain shows as recovering.
+ * - It waits for a late file that arrives 22 epochs before the close and leaves time for another proof, unless a fault
+ *   or a price threatens the other sectors.
+ * - It splits a small balance equally among the due proofs, and never moves funds from one signed proof to another.
+ * - It needs 7 epochs in which it can send and pay, and 2 more for each further submitter.
+ *
+ * If that sender would have missed too, the miss gets the excuse `fees`. The mesh may also hold a proof on purpose,
+ * for late files or a lost disk. If a fault, a higher premium or a lower limit then blocks the last 12 epochs, the
+ * miss is excused, because those come without warning. A rising base fee can be seen coming, and excuses nothing.
+ *
+ * real-gas.test.ts has fixed cases that random seeds rarely draw.
  */
 import type { Effect } from '../../../src/core/api.ts';
 import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';

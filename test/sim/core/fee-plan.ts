@@ -1,6 +1,30 @@
 /**
  * What `--fees` adds to a plan: prices, limits, balances and sectors that cannot be proven. Amounts are in attoFIL. Most
  * are drawn near the price of some message, because that is where a fee rule can be wrong.
+ *
+ * Without `--fees`, messages are free and a partition has six sectors. With it, meshes have 2 to 8 nodes, no member
+ * lies, and half of the seeds have none of the faults of faults.ts. Each seed draws:
+ * - partitions of 6 to 2,349 sectors that expire on 1 to 300 days;
+ * - sometimes 1 to 2,000 lost sectors, and up to 1,000 faulty ones with `--recoveries`, side by side or spread;
+ * - whether full nodes list their mpool one head late, and whether congestion fills a whole tipset or only 18% of it
+ *   with distinct messages;
+ * - a base fee from 100 attoFIL to 4 nanoFIL, and a fee limit and a balance that are often near the price of a proof;
+ * - up to three of: a base fee spike, competing premiums, full nodes that do not relay, late files, a new limit and a
+ *   new sender.
+ *
+ * With `--recoveries` too, a run lasts three deadlines. Sectors that are declared during the first one become due in
+ * the third, where the chain verifies their proof.
+ *
+ * The chain follows Lotus in effective premiums, nonce order, balance reservation, replace-by-fee, out-of-gas failures
+ * and estimates, which lag and run after the sender's pending messages.
+ * The base fee moves by at most 12.5% per epoch.
+ *
+ * The model omits:
+ * - any effect of premiums or of our messages on the base fee, and the noise and timeouts of estimates;
+ * - a later nonce that pays for an earlier one, and the mpool's limits on nonce gaps and low fee caps;
+ * - a small balance together with the faults of faults.ts, and deposits or withdrawals;
+ * - limits that differ between submitters, and a roster that reaches them at different times;
+ * - fee debt, fault fees and `--attached`.
  */
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { Random } from '../common/random.ts';

@@ -1,4 +1,8 @@
-/** What messages cost in gas, and what a full node estimates for them. The gas is that of the embedded chain. */
+/**
+ * What messages cost in gas, and what a full node estimates for them. The gas is that of the embedded chain.
+ *
+ * It shares no code with the node's model of gas. Unit tests compare each with the measurements.
+ */
 import { gasOf } from '../../../src/devnet/actor/gas.ts';
 import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';
 import { attoFil } from '../../../src/domain/ids.ts';

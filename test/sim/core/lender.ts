@@ -4,6 +4,8 @@
  * node, which may lack any message.
  *
  * Checks S12: no message of the mesh has the nonce of a transfer, and every transfer runs.
+ *
+ * With `--fees`, a transfer may wait behind a proof that cannot pay.
  */
 import type { PoolMessage } from '../../../src/core/api.ts';
 import type { Message } from '../../../src/domain/message.ts';

@@ -1,6 +1,20 @@
 /**
- * `npm run sim -- --help`: runs the production core through deadlines in virtual time and prints a JSON summary. A
- * failing seed is reported with its command line and a minimal set of faults.
+ * The simulator of the core. It runs the production core through deadlines in virtual time, on 2 to 20 nodes by
+ * default, and the seed determines the whole run.
+ *
+ *     node test/sim/core/main.ts                  the fixed seeds: plain, with fees, attached and with borrowed keys
+ *     node test/sim/core/main.ts --explore SEED   drawn seeds of the same variants
+ *     node test/sim/core/main.ts --help           options that select other seeds
+ *
+ * An epoch takes 3.75 s, or 30 s with `--kind full`. For a failing seed, the simulator minimizes the faults and prints
+ * the command that repeats it. Add that seed to ../found-seeds.ts.
+ *
+ * The rules are in invariants.ts, progress.ts, callers.ts, recoveries.ts, lender.ts, doubles.ts and fee-oracle.ts.
+ * oracle.ts decides which misses no mesh could have avoided.
+ *
+ * The simulator does not model holders that trickle or disconnect, Lotus's nonce timing, or every possible lie.
+ * `test/integration/submission.test.ts`, `test/support/prover-world.ts` and unit tests cover such cases. Also run with
+ * `--nodes 50`, because a mesh above 30 members is not fully connected.
  */
 import { type Arguments, readRuns, USAGE } from './arguments.ts';
 import { runSeeds } from './campaign.ts';

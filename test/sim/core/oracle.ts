@@ -1,6 +1,9 @@
 /**
  * Decides from the plan alone whether a partition could have been proven. The oracle is conservative: if it finds
  * enough time, a miss is a protocol bug. Otherwise it names the faults that excuse the miss.
+ *
+ * A miss breaks L2 only if the healthy nodes had time for all due work. So drawn seeds say little about overload, and
+ * an excuse can hide a regression. The tests of fleet.ts accept no such excuse.
  */
 
 import { LONE_ANNOUNCER_EPOCHS, LONE_ANNOUNCER_MS } from '../../../src/core/deadlines/quorum.ts';

@@ -2,6 +2,9 @@
  * Faulty sectors of later deadlines. Their fault cutoffs fall ten epochs before the simulated deadlines close, as on
  * mainnet, so their declarations compete with the proofs for nonces. Checking them always succeeds once they are repaired.
  * Only a run with fees lasts until they are due.
+ *
+ * `--recoveries` adds faulty sectors whose declarations compete with the proofs. None may be declared twice or outside
+ * active mode. In active mode, all must be declared if a submitter had 30 healthy epochs.
  */
 import { recoveryItem } from '../../../src/codec/mesh/recovery.ts';
 import type { EffectOf } from '../../../src/core/api.ts';

@@ -4,6 +4,9 @@
  *
  * It reads only the chain, the layout, the disks and the webhook's requests. It knows nothing of acks and mutes, so they
  * excuse nothing.
+ *
+ * A page tells of a sector if it puts all of the miner's power at risk, names the sector's deadline, counts enough
+ * sectors on its disk, or reports it as faulty. A page that was resolved before the loss does not qualify.
  */
 import { ProcessClock } from './fakes/time.ts';
 import { partsOf, pathsBehind } from './faults/parts.ts';

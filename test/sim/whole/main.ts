@@ -1,3 +1,20 @@
+/**
+ * The simulator of whole nodes. world.ts says what is real in it.
+ *
+ *     node test/sim/whole/main.ts                  the fixed seeds
+ *     node test/sim/whole/main.ts --explore SEED   drawn seeds
+ *
+ * A fault seed breaks a mesh, and judges its verdicts and pages (play.ts and oracle.ts). In an operator's seed,
+ * somebody acts on the mesh's advice (operator/play.ts). Consecutive seeds take the kinds of faults, or the tasks, in
+ * turn. The fixed seeds have every task, and every other kind of fault, because a seed takes about half a CPU minute.
+ * `--explore` has every kind.
+ *
+ * A seed fails only for harm: lost power or money, a wrong verdict, a missed or late page, or a page when nothing is
+ * wrong. One further page for a real fault fails no seed. Instead, a run with 30 or more faults fails if it sends more
+ * than 1.3 messages per fault.
+ *
+ * A seed repeats exactly, and a failure prints the command for that. Add its seed to ../found-seeds.ts.
+ */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { FOUND_SEEDS } from '../found-seeds.ts';
 import { isOverBudget, MESSAGES_PER_FAULT, playAll, type Seed } from './campaign.ts';

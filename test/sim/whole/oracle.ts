@@ -1,6 +1,53 @@
 /**
  * Judges what the members said by what then happened. It reads the plan, the chain and the operator's webhooks, and none
  * of the product's rules.
+ *
+ * A seed fails if it breaks one of these rules:
+ * - `falseSafe`: a miner lost power, and a member called it safe, or still called it unknown at the opening although
+ *   it could know.
+ * - `falseAtRisk`: a member called a miner at risk that lost nothing.
+ * - `unnotified`: no critical message named a harmful fault in time, or no message named a covered fault or the old
+ *   trouble.
+ * - `falseResolved`: a message was resolved while its fault lasted, and 6 epochs later no other open message named
+ *   that fault.
+ * - `falseTimeLeft`: power was lost before the printed time ran out, or despite a repair within that time.
+ * - `needlessLoss`: a fault passed by itself with enough time left, and a miner still lost power.
+ * - `worseThanAlone`: all faults were in the mesh, and a lotus-miner with its own prover lost power.
+ * - `needlessPage`: a page came although nothing was wrong.
+ * - `repeatedPage`: a fault sent more than one further page, in its first 20 epochs or after it was acknowledged.
+ * - `unannouncedLoss`: a sector became faulty, and no page told of it beforehand or within 10 epochs.
+ * - `unresolved`: 40 epochs after the repair, a verdict is not safe or a message is not resolved, apart from old
+ *   trouble and the miner's own loss.
+ *
+ * `extraNotifications` fails no seed. It means that a receiver got more than one message per fault in its first 20
+ * epochs, or one further page for acknowledged trouble.
+ *
+ * "In time" means before the challenge for a disk fault or a lost block, and otherwise 30 epochs before the close.
+ *
+ * The rules have these exceptions:
+ * - "At risk" can be right although nothing was lost. A fault may do its damage only later, for example at a restart.
+ *   Or the miner software may have saved the miner by proving without the mesh or in standby mode.
+ * - A member cannot know the outcome if it does not reach every running member, if half of the mesh or both the
+ *   adapter and a prover are down, or if it cannot see what the miner software sees.
+ * - A mesh without a chain node cannot see a loss. If a fault hits a full node, or keeps a chain node from knowing the
+ *   outcome, the 10 epochs for a loss begin 6 epochs after the repair.
+ * - Notifiers that cannot reach each other may each send an event. A receiver whose notifiers are all cut off or dead
+ *   is not judged.
+ * - One of two faults can hide the other, so a message may name either. The printed time is judged only for single
+ *   faults.
+ * - A damaged or deleted copy of a mirrored sector, a slow disk that costs nothing and a spare's removed role need no
+ *   warning.
+ * - A fault that flaps may be resolved once, and has 160 epochs to resolve after the repair. A warning about an
+ *   invalid proof may stay open.
+ * - A planned restart, a replaced store and a reorg are no faults, so they must not page.
+ * - Some faults of the miner software show only in the deadline. For these, a member may say "safe" until 30 epochs
+ *   before the close. If it skips a sector that the mesh can read, the page about that skip must follow the proof
+ *   within 10 epochs.
+ * - Only a whole proof finds a prover that hangs, is too slow or makes invalid proofs. Seeds with these faults
+ *   rehearse a proof every 6 epochs, and the default is once a day. Their verdict may be unknown until 30 epochs
+ *   before the close. A hung or slow spare must be named 160 epochs after the last challenge, because each real job
+ *   cancels its rehearsed proof.
+ * - The oracle does not judge a message's advice; the drill does. It does not judge `safe` before a lost block.
  */
 import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
 import type { FaultKind } from './faults/fault.ts';

@@ -1,4 +1,19 @@
-/** Draws a provider and its faults from a seed. */
+/**
+ * Draws a provider and its faults from a seed.
+ *
+ * Each seed draws a layout: 1 to 40 miners with their modes, the roles of each machine, relays, members that serve
+ * only some miners, single or mirrored copies, sites, full nodes, miner software, and the members that notify. Half of
+ * the layouts have sectors in consecutive deadlines.
+ *
+ * An epoch takes 6 s, so a delay that the node counts in seconds spans five times as many epochs as on mainnet. One
+ * such delay holds back an alarm until its cause is known, so the simulator may see one notification where mainnet
+ * would get two. A seed that stalls the miner software's prover, or repairs it at the last moment, has 30 s epochs,
+ * because a request's time does not follow the epoch. The pre-check reads as many sectors per epoch as on mainnet. No
+ * layout has more than one full partition. With more, or with one and no chain node, silent damage can stay unseen for
+ * longer than `falseSafe` allows.
+ *
+ * A change to the draw or to the list of faults changes every seed.
+ */
 import type { Role } from '../../../src/domain/roster.ts';
 import { drawNullRounds, drawSectorNumbers, FULL_PARTITION } from '../common/mainnet.ts';
 import { Random } from '../common/random.ts';

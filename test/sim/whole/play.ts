@@ -1,4 +1,25 @@
-/** Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it. */
+/**
+ * Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it.
+ *
+ * 1. Three seeds in five begin with old trouble: a faulty or lost sector, or a dead server, mirror or spare prover.
+ *    The operator may acknowledge or mute it. It is notified at least 17 epochs before the first fault, spares the
+ *    next deadlines, and is never repaired.
+ * 2. One seed in four gets a new sector, whose files arrive late.
+ * 3. A fault from `test/sim/whole/faults` strikes. A seed without old trouble may get a second one.
+ * 4. Just before the challenge, at least 20 epochs later, every running member gives its verdicts. The miner software
+ *    mines a few blocks, and the deadline runs.
+ * 5. The repair comes after the proofs, after the close, or one epoch before the earliest `epochsLeft` of the fault's
+ *    critical messages runs out. If a page then says that Curio can pay again but has not sent its proofs, the
+ *    operator runs its statement. The operator also follows a page that says how to restart a program that has dropped
+ *    a partition, or how to end the alarm about a skip whose cause the mesh could not see.
+ * 6. If acknowledged old trouble threatens sectors and nothing else was lost, their deadline passes.
+ *
+ * About one seed in twenty has a fault that passes by itself. It begins just before the challenge, and ends while 16
+ * epochs and the time of all proofs remain. Only `needlessLoss`, `needlessPage`, `worseThanAlone` and `unresolved`
+ * judge such a fault.
+ *
+ * The kind `standby-caller-loses-part` has its own plan and rules, in standby/.
+ */
 import { Random } from '../common/random.ts';
 import { endDoubt } from './end-doubt.ts';
 import { allOf, type Repair } from './faults/fault.ts';

@@ -1,4 +1,16 @@
-/** A whole provider in one process and in virtual time: the chain, the mesh, its callers and the operator's webhooks. */
+/**
+ * A whole provider in one process and in virtual time: the chain, the mesh, its callers and the operator's webhooks.
+ *
+ * This simulator runs the real `runNode`, the real chain client and the embedded chain in one process, on one virtual
+ * clock.
+ * The network, the store, the disks, the worker and the miner programs are fakes. All but the programs pass the
+ * compliance tests of the real adapters. Homes, spools and parameter files are real files. The flight recorder encodes
+ * each step, but writes no files.
+ *
+ * Time passes only inside calls such as `until`, so no test depends on the machine's speed. Network messages arrive at
+ * once. The fake network keeps the real neighbours and the connection limit. The simulator has no bans and no released
+ * nodes. Only fixed layouts have GPU slots, which run the real health checks on fake cards.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,11 @@
-/** Which caller meets which fault, in which set-up. */
+/**
+ * Which caller meets which fault, in which set-up.
+ *
+ * Three failures are known to cost a proof and are marked unwinnable: a node that freezes before a block, Curio's
+ * killed node, and the loss of Damocles' only copy. Each also runs with the setup that protects against it. The
+ * manual's other such failures come from reading the programs' sources. The model of Curio reaches its second node
+ * with grpc-js and two fixed addresses.
+ */
 import type { Caller } from './caller.ts';
 import { curioCaller } from './curio-caller.ts';
 import { extProverCaller, workerProverCaller } from './damocles-caller.ts';

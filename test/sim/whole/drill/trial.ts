@@ -1,4 +1,26 @@
-/** Runs one case on a healthy mesh, and judges what the operator was told. */
+/**
+ * Runs one case on a healthy mesh, and judges what the operator was told.
+ *
+ * A fault usually comes alone, and long before a deadline. It passes if all of these hold:
+ * - A notification reaches the webhook within 20 epochs. It has the code of the true cause, and names the node, path
+ *   or address.
+ * - No node calls the power safe while the fault threatens it.
+ * - The printed fix has no placeholder and repairs the fault. It names no program or setting that the case's mesh
+ *   lacks. The drill runs a `poster-node` command as printed, and takes any other step only if the fix names it.
+ * - The alarm is resolved, and every node calls the power safe again.
+ * - No other message is sent, unless the case allows one.
+ *
+ * A healthy proving period and a planned restart of each node must send nothing.
+ *
+ * The nodes use the default `[alerts]` and `[rehearsal]` settings. These parts differ from production:
+ * - An epoch takes 4 s, so 20 epochs leave 80 s for the node's wall-clock delays, where mainnet leaves 10 minutes.
+ *   Cases that wait for a timeout of over a minute, or for real connection resets, use 10 s epochs.
+ * - `params fetch` and `sectors repair` need real files, so the drill parses them and restores the files itself. The
+ *   embedded chain's methods stand in for the commands of full nodes and miners. Venus and Forest are the embedded
+ *   chain with a few answers replaced.
+ * - Disks and workers are fakes. `test/integration/machine-faults.test.ts` runs the node's checks against real full
+ *   disks, file modes and memory limits.
+ */
 import assert from 'node:assert/strict';
 import type { Notification } from '../receivers.ts';
 import type { World } from '../world.ts';

@@ -1,4 +1,19 @@
-/** What a seed stands for: a provider, and one task of its operator. */
+/**
+ * What a seed stands for: a provider, and one task of its operator.
+ *
+ * A seed draws up to three machines, and up to three staggered miners with sectors in 46 deadlines. Epochs take 30 s.
+ * A disk can also be mounted by a second machine, or read through lotus-miner. The miner software and its full node
+ * often run on a member's machine.
+ *
+ * The world is irregular:
+ * - A seed draws the slowest ordinary proof, of 5 to 15 minutes. Each proof takes from two thirds of that time to all
+ *   of it. The first after a restart takes two minutes more.
+ * - The nodes start with a day of history in their stores. One proof of each slot, and one deadline of the miner
+ *   software, took twice the slowest ordinary time. Some meshes have not yet timed that software, whose proof time is
+ *   then constant.
+ * - A machine with a full node boots in stages. The full node starts at its old head and syncs, and the miner software
+ *   follows. Our node starts first or last.
+ */
 import { MODES } from '../../../../src/domain/mode.ts';
 import { ROLES } from '../../../../src/domain/roster.ts';
 import { Random } from '../../common/random.ts';

@@ -1,4 +1,19 @@
-/** Plays one seed. As a child process of the sweep, it plays each seed that it is sent. */
+/**
+ * A simulated operator types the real commands, reads the pages, and uses all the time that they allow. Only the chain
+ * and the webhooks judge the result: no sector may become faulty, and pages.ts has the rule for pages.
+ *
+ * Each seed has one task, in which the operator does the following:
+ * - `reboot`: types the printed mutes, and keeps a machine off for all the whole minutes that `maintenance` allows.
+ * - `restart`: does the same with the miner software or its full node.
+ * - `repair`: repairs a machine, a disk or a program one epoch before the page's time left ends.
+ * - `rescue`: types the page's rescue in that epoch.
+ * - `edit`: makes the roster edits and mode changes that raise no warning.
+ * - `plan`: does nothing if `plan` says that a heavy load fits.
+ * - `guides`: adds a prover, stands by, takes over, reboots and goes back.
+ *
+ * A seed is `untested` if it gives no promise to act on, as when a disk fails too late for any repair. Outliers occur
+ * only in the history, and blocks are not judged.
+ */
 import type { Played } from '../play.ts';
 import { drawCase, type Task } from './draw.ts';
 import { keepSilentEdits, trustPlan } from './edits.ts';

@@ -1,4 +1,13 @@
-/** Three faults from their start to their end, without the idle hours. The nodes have 30 s epochs and default settings. */
+/**
+ * Three faults from their start to their end, without the idle hours. The nodes have 30 s epochs and default settings.
+ *
+ * A server dies on day 1 and returns on day 3. A disk is lost for good on day 2, and another fails for an hour on day
+ * 5. New sectors arrive late. The operator types only the `alerts ack` commands that pages print.
+ *
+ * Each fault must page within ten minutes, and at most twice in the week. A page must tell of each lost sector, as in
+ * the rule `unannouncedLoss`. Only the broken disks' sectors may be faulty, and the miners must be safe each evening
+ * from day 4. Idle time passes only on the chain and on the wall clocks, so the nodes' timers do not see it.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nothingToMiss } from '../../../../src/devnet/actor/partition.ts';

@@ -1,4 +1,10 @@
-/** Each event of a provider's month, once and without the idle days. The nodes have 30 s epochs and default settings. */
+/**
+ * Each event of a provider's month, once and without the idle days. The nodes have 30 s epochs and default settings.
+ *
+ * Only unreadable or lost sectors, and restarts without the guide's steps, may page, as one fault each. Announced
+ * reboots, a network upgrade, late files, reorgs and slow disks or proofs may not. Unlike a drawn seed, the month
+ * allows no further page. Only the lost sectors may become faulty.
+ */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Layout, range } from '../../../sim/whole/layout.ts';
