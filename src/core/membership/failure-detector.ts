@@ -28,7 +28,7 @@ const PROBE_VIA = 3;
 const MASS_PROBES = 32;
 /** A split is assumed when this share of the provers, and at least `MASS_LOSS_LEAST`, go silent together. */
 const MASS_LOSS_PERCENT = 25;
-export const MASS_LOSS_LEAST = 3;
+const MASS_LOSS_LEAST = 3;
 /** Minimum interval between rounds of split probes: several probe timeouts. */
 const SAMPLE_PAUSE_MS = 5_000;
 /** How long records report a connection reset: three renewals, in case two are lost. */

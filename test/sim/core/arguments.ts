@@ -17,8 +17,7 @@ export const USAGE = `node test/sim/core/main.ts [--explore SEED] [--jobs J]
   --fees             also draw real partition sizes, gas, prices, limits and balances (default: 2 to 8 machines)
   --only LIST        with one seed: indexes of the faults to keep
   --jobs J           processes (default 1)
-  --trace            with one seed: print everything that was decided
-  --json             print the JSON object alone`;
+  --trace            with one seed: print everything that was decided`;
 
 export interface Arguments {
 	readonly nodes: number | null;
@@ -36,7 +35,6 @@ export interface Arguments {
 	readonly mainnet: boolean;
 	readonly jobs: number;
 	readonly trace: boolean;
-	readonly json: boolean;
 }
 
 const NODES_MOST = 1_000;
@@ -77,7 +75,6 @@ export function readArguments(argv: readonly string[]): Arguments {
 			attached: { type: 'boolean', default: false },
 			fees: { type: 'boolean', default: false },
 			trace: { type: 'boolean', default: false },
-			json: { type: 'boolean', default: false },
 		},
 	});
 	const kind = KINDS.find((name) => name === values.kind);
@@ -101,7 +98,6 @@ export function readArguments(argv: readonly string[]): Arguments {
 		fees: values.fees,
 		mainnet: true,
 		trace,
-		json: values.json,
 	};
 }
 

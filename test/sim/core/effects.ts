@@ -20,10 +20,6 @@ const CHAIN_CALL_MS = [20, 200] as const;
 const PUSH_MS = 20;
 const MANIFEST_MS = [10, 80] as const;
 const PROBE_MS = [2, 100] as const;
-/** Encoded sizes of the parts of a digest (docs/development/protocol.md). */
-const DIGEST_RECORD_BYTES = 60;
-const DIGEST_CHALLENGE_BYTES = 150;
-const FRAME_BYTES = 100;
 
 export function carryOut(node: SimNode, effect: Effect): void {
 	if (node.world.liars.get(node)?.isIdle === true && (effect.type === 'gather' || effect.type === 'prove')) return;
@@ -137,24 +133,14 @@ function probe(node: SimNode, { peer: id, via, timeoutMs }: EffectOf<'probe'>): 
 	});
 }
 
-function digestBytes({ digest }: Pick<EffectOf<'sync'>, 'digest'>): number {
-	const { records, challenges } = digest;
-	return FRAME_BYTES + records.length * DIGEST_RECORD_BYTES + challenges.length * DIGEST_CHALLENGE_BYTES;
-}
-
 /** Exchanges digests with the peer. */
 export function sync(node: SimNode, { peer: id, digest }: EffectOf<'sync'>): void {
 	const { network } = node.world;
 	const peer = node.world.node(id);
-	network.bytes += digestBytes({ digest });
 	network.call<Effect>(
 		node,
 		peer,
-		(reply) =>
-			peer.ask(
-				(request) => ({ type: 'sync-asked', request, peer: node.id, digest }),
-				(answer) => reply(answer, answer.type === 'answer-sync' ? digestBytes(answer) : 0),
-			),
+		(reply) => peer.ask((request) => ({ type: 'sync-asked', request, peer: node.id, digest }), reply),
 		(answer) => {
 			const theirs = answer?.type === 'answer-sync' ? answer.digest : null;
 			node.give({ type: 'sync-answered', peer: id, digest: theirs });
@@ -165,7 +151,6 @@ export function sync(node: SimNode, { peer: id, digest }: EffectOf<'sync'>): voi
 function pull(node: SimNode, { peer: id, pull: wanted }: EffectOf<'pull'>): void {
 	const { network } = node.world;
 	const peer = node.world.node(id);
-	network.bytes += FRAME_BYTES;
 	network.call<Answered>(
 		node,
 		peer,
@@ -176,10 +161,7 @@ function pull(node: SimNode, { peer: id, pull: wanted }: EffectOf<'pull'>): void
 					if (answer.type !== 'answer-pull' || node.world.liars.get(peer)?.isMute === true) return;
 					const { statements, more } = node.world.twistAnswer(peer, answer);
 					const sealed = statements.map((aged) => sealAged(peer, aged));
-					reply(
-						{ statements: sealed, more },
-						sealed.reduce((sum, { raw }) => sum + raw.length, FRAME_BYTES),
-					);
+					reply({ statements: sealed, more });
 				},
 			),
 		(answer) => {

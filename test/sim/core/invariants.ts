@@ -1,24 +1,7 @@
 /**
- * Safety properties always hold for honest nodes:
- * - S1. No node stores, serves or signs an invalid proof.
- * - S2. A stored result survives as long as its disk. It counts as replicated only on three disks, or on all if there
- *   are fewer.
- * - S3. Results and submissions are kept until retention ends. Only a better result replaces a result.
- * - S4. Each nonce has exactly one message on chain, and no partition is accepted twice.
- * - S5. A node's (incarnation, sequence) strictly increases across crashes, and it never mistakes its previous run for
- *   a clone.
- * - S6. The same statements give the same lease table, in any order and with duplicates.
- * - S7. The same events give the same decisions, bit for bit.
- * - S8. No member can stop another from starting a partition after its point of no return.
- * - S9. Until 12 epochs before the close, no submitter sends a proof that skips a sector which is not refused, given
- *   up or on its way. The exception is a fee limit or balance near the proof's price.
- * - S10. A partition that is ready to prove never waits for a slot that runs an early proof with skips.
- * - S11. A nonce serves one proof or recovery at a time. Once a signer has given the nonce to another message, it
- *   signs no further version of the old one. The new message outbids every version that its signer knows and an mpool
- *   holds, unless that version's deadline has closed.
- * - S12. The mesh never takes the nonce of a borrowed key's other message.
+ * Checks the safety invariants, which docs/development/testing.md lists.
  *
- * These hold for a miner's mode:
+ * These also hold for a miner's mode:
  * - M1, M2. Nothing is signed or pushed in shadow mode, or before the standby epoch.
  * - M3. No shadow proof starts on a prover that knows of an open request.
  *

@@ -20,7 +20,6 @@ import { type Arguments, readRuns, USAGE } from './arguments.ts';
 import { runSeeds } from './campaign.ts';
 import { describeFees } from './fee-plan.ts';
 import { drawPlan, type Plan } from './plan.ts';
-import { Report } from './report.ts';
 import { shrink, withFaults } from './shrink.ts';
 import { hasFailed, type Outcome, simulate } from './simulate.ts';
 
@@ -29,28 +28,19 @@ const EXPLAINED_MOST = 5;
 const TRACE_LINES = 80;
 
 async function run(given: Arguments): Promise<void> {
-	const say = given.json ? console.error : console.log;
-	const report = new Report();
-	const begun = performance.now();
-	const used = process.cpuUsage();
-	let explained = 0;
-	const seeds = await runSeeds(given, (outcome) => {
-		report.add(outcome);
-		if (hasFailed(outcome)) explain(given, outcome, explained++ < EXPLAINED_MOST, say);
+	const total = { seeds: given.seeds, failed: 0, partitions: 0, excused: 0, paidTwice: 0 };
+	const trace = await runSeeds(given, (outcome) => {
+		total.partitions += outcome.items;
+		total.paidTwice += outcome.paidTwice;
+		for (const count of Object.values(outcome.excusedBy)) total.excused += count;
+		if (hasFailed(outcome)) explain(given, outcome, total.failed++ < EXPLAINED_MOST);
 		else
 			for (const what of remarks(outcome))
-				say(`seed ${outcome.seed}: ${what}, ${command(given, outcome.seed, given.only)}`);
+				console.log(`seed ${outcome.seed}: ${what}, ${command(given, outcome.seed, given.only)}`);
 	});
-	if (given.trace) for (const line of seeds) console.log(line);
-	const { user, system } = process.cpuUsage(used);
-	// The CPU time of worker processes is unknown here.
-	const cpuMs = given.jobs === 1 ? (user + system) / 1_000 : null;
-	console.log(
-		JSON.stringify(
-			report.json(given.kind, given.nodes ?? (given.fees ? '2-8' : '2-20'), performance.now() - begun, cpuMs),
-		),
-	);
-	if (report.failed) process.exitCode = 1;
+	if (given.trace) for (const line of trace) console.log(line);
+	console.log(JSON.stringify(total));
+	if (total.failed > 0) process.exitCode = 1;
 }
 
 /** Allowed outcomes worth reviewing, because a lenient check could hide a protocol bug. */
@@ -61,21 +51,21 @@ function remarks({ paidTwiceBy, excusedBy }: Outcome): readonly string[] {
 }
 
 /** Prints the seed's command line, its minimal faults and the end of its trace. */
-function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (line: string) => void): void {
+function explain(given: Arguments, outcome: Outcome, atLength: boolean): void {
 	const { seed, missed, violations, fees } = outcome;
 	const lost = fees.avoidable.map((what) => `F1 avoidable loss of ${what}`);
 	for (const problem of [...missed.map((item) => `missed ${item}`), ...lost, ...violations])
-		say(`seed ${seed}: ${problem}`);
-	say(`  repeat: ${command(given, seed, given.only)}`);
+		console.log(`seed ${seed}: ${problem}`);
+	console.log(`  repeat: ${command(given, seed, given.only)}`);
 	if (!atLength || given.trace || given.only !== null) return;
 	const plan = drawPlan({ ...given, seed });
 	const kept = shrink(plan);
 	const small: Plan = withFaults(plan, kept);
-	say(`  shrunk to ${kept.length} of ${plan.faults.length} faults: ${command(given, seed, kept)}`);
-	if (plan.fees !== undefined) say(`    ${describeFees(plan)}`);
-	for (const fault of small.faults) say(`    ${JSON.stringify(fault)}`);
+	console.log(`  shrunk to ${kept.length} of ${plan.faults.length} faults: ${command(given, seed, kept)}`);
+	if (plan.fees !== undefined) console.log(`    ${describeFees(plan)}`);
+	for (const fault of small.faults) console.log(`    ${JSON.stringify(fault)}`);
 	const { trace } = simulate(small, true);
-	for (const line of trace.filter((entry) => !entry.includes(' <- ')).slice(-TRACE_LINES)) say(`    ${line}`);
+	for (const line of trace.filter((entry) => !entry.includes(' <- ')).slice(-TRACE_LINES)) console.log(`    ${line}`);
 }
 
 function command(

@@ -39,9 +39,6 @@ export class Network {
 	readonly #watched: Uint8Array;
 	readonly #weathers = new Set<Weather>();
 	#weather: Weather = { lossPermille: 0, duplicatePermille: 0, delayFactor: 1 };
-	/** Messages and bytes sent. A broadcast counts once. */
-	messages = 0;
-	bytes = 0;
 
 	constructor(heap: Heap, random: Random, nodes: readonly SimNode[], delayMs: number) {
 		this.#heap = heap;
@@ -66,8 +63,6 @@ export class Network {
 	gossip(from: SimNode, envelope: Envelope, raw: Uint8Array, isFor?: (peer: SimNode) => boolean): void {
 		const event = Object.freeze({ type: 'statement' as const, envelope, raw, relay: from.id, ageMs: 0 });
 		const { lossPermille, duplicatePermille } = this.#weather;
-		this.messages++;
-		this.bytes += raw.length;
 		for (const peer of this.#nodes) {
 			if (peer === from || !peer.up || (isFor !== undefined && !isFor(peer))) continue;
 			if (!peer.isAwake && !this.isConnected(from, peer)) continue;
@@ -91,12 +86,7 @@ export class Network {
 	}
 
 	/** One request and its answer; null when either side is gone or a message is lost. */
-	call<T>(
-		from: SimNode,
-		to: SimNode,
-		ask: (reply: (answer: T, bytes: number) => void) => void,
-		done: (a: T | null) => void,
-	): void {
+	call<T>(from: SimNode, to: SimNode, ask: (reply: (answer: T) => void) => void, done: (a: T | null) => void): void {
 		let settled = false;
 		const settle = (answer: T | null): void => {
 			if (settled) return;
@@ -104,12 +94,9 @@ export class Network {
 			done(answer);
 		};
 		from.later(from.clock.worldMs(CALL_TIMEOUT_MS), () => settle(null));
-		this.messages++;
 		this.#heap.after(this.#delay(), () => {
 			if (!to.up || !this.carries(from, to)) return;
-			ask((answer, bytes) => {
-				this.messages++;
-				this.bytes += bytes;
+			ask((answer) => {
 				this.#heap.after(this.#delay(), () => {
 					if (this.carries(to, from)) from.later(0, () => settle(answer));
 				});

@@ -1,16 +1,6 @@
 /**
  * Checks progress: L1, L4, L5 and S8 during the run, and L3 at the end. S8 always applies. The others apply once the
  * mesh has had time to recover from the last fault.
- *
- * Liveness properties hold once faults stop:
- * - L1. An open partition is claimed within a bounded time if a suitable slot is free.
- * - L2. No partition is missed if the healthy nodes had time to prove and submit it.
- * - L3. Connected nodes converge on the same announcements, results, refusals and messages.
- * - L4. A result known to a working submitter lands before the close.
- * - L5. Competing claims resolve to one within a bounded time.
- * - L6. An idle prover proves a partition's readable sectors within a bounded time.
- *
- * L1 and L6 do not apply to shadow proofs, which wait for requests.
  */
 
 import { createHash } from 'node:crypto';

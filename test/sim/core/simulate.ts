@@ -4,7 +4,6 @@ import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { sendsNothing } from '../../../src/domain/mode.ts';
 import { nameOf, type Slot, skipsOf } from './chain.ts';
 import { type Double, FORBIDDEN_DOUBLES } from './doubles.ts';
-import type { Fault, FaultKind } from './faults.ts';
 import { judgeFees } from './fee-oracle.ts';
 import { lateFilesOf } from './fee-plan.ts';
 import { type Excuse, excuseFor, excuseForSkip } from './oracle.ts';
@@ -15,33 +14,23 @@ import { World } from './world.ts';
 /** Plain data: it travels between processes. */
 export interface Outcome {
 	readonly seed: number;
-	readonly nodes: number;
-	readonly virtualMs: number;
 	readonly items: number;
 	/** Missed partitions that the oracle does not excuse. */
 	readonly missed: readonly string[];
 	readonly violations: readonly string[];
 	readonly excusedBy: Readonly<Partial<Record<Excuse, number>>>;
-	readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
 	readonly gpuMs: { readonly total: number; readonly duplicate: number };
 	readonly proofsStarted: number;
 	readonly duplicateStarts: number;
 	readonly recoveries: { readonly declared: number; readonly excused: number };
-	/** Rises of the base fee or the premium, and losses of power that sending plainly would have avoided. */
-	readonly fees: { readonly spikes: number; readonly avoidable: readonly string[] };
+	/** Losses of power that sending plainly would have avoided. */
+	readonly fees: { readonly avoidable: readonly string[] };
 	/** Requests that got a proof, sectors reported as unreadable, and requests whose failure the oracle excuses. */
 	readonly requests: { readonly answered: number; readonly reported: number; readonly excused: number };
 	readonly paidTwice: number;
 	readonly paidTwiceBy: Readonly<Partial<Record<Double, number>>>;
 	/** Backups of slow leases that started while a partition was still unclaimed. */
 	readonly earlyBackups: number;
-	readonly claimMs: readonly number[];
-	readonly claimableMs: readonly number[];
-	readonly takeoverResetMs: readonly number[];
-	readonly takeoverSilentMs: readonly number[];
-	readonly takeoverBusyMs: readonly number[];
-	readonly messages: number;
-	readonly bytes: number;
 }
 
 export interface Run {
@@ -73,7 +62,7 @@ export function runWorld(world: World): Run {
 }
 
 function judge(world: World, broken: boolean): Outcome {
-	const { plan, chain, network, watch } = world;
+	const { plan, chain, watch } = world;
 	const { metrics } = watch;
 	const paidTwiceBy = watch.doubles.count();
 	const recoveries = judgeRecoveries(world);
@@ -93,8 +82,6 @@ function judge(world: World, broken: boolean): Outcome {
 	}
 	return {
 		seed: plan.seed,
-		nodes: plan.machines.length,
-		virtualMs: plan.endMs,
 		items: chain.slots.reduce((sum, { due }) => sum + due.length, 0),
 		missed,
 		violations: [
@@ -105,24 +92,15 @@ function judge(world: World, broken: boolean): Outcome {
 		excusedBy,
 		recoveries: recoveries.counts,
 		fees: {
-			spikes: plan.faults.filter(({ kind }) => kind === 'spike' || kind === 'congestion').length,
 			avoidable: [...fees.missed.map((name) => `all of ${name}`), ...fees.skipped],
 		},
 		requests: world.callers.counts,
-		faults: countKinds(plan.faults),
 		gpuMs: metrics.gpuMs(),
 		proofsStarted: metrics.proofsStarted,
 		duplicateStarts: metrics.duplicateStarts,
 		paidTwice: Object.values(paidTwiceBy).reduce((sum, count) => sum + count, 0),
 		paidTwiceBy,
 		earlyBackups: metrics.earlyBackups,
-		claimMs: metrics.claimMs,
-		claimableMs: metrics.claimableMs,
-		takeoverResetMs: metrics.takeoverResetMs,
-		takeoverSilentMs: metrics.takeoverSilentMs,
-		takeoverBusyMs: metrics.takeoverBusyMs,
-		messages: network.messages,
-		bytes: network.bytes,
 	};
 }
 
@@ -144,10 +122,4 @@ function needlessSkips({ chain, plan }: World): readonly string[] {
 			excuseForSkip(plan, m, slot.deadline, sector) === null ? [`skip of sector ${sector} whose holder was there`] : [],
 		);
 	});
-}
-
-function countKinds(faults: readonly Fault[]): Partial<Record<FaultKind, number>> {
-	const counts: Partial<Record<FaultKind, number>> = {};
-	for (const { kind } of faults) counts[kind] = (counts[kind] ?? 0) + 1;
-	return counts;
 }

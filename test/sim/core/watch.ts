@@ -49,14 +49,13 @@ export class Watch {
 		this.#held.decided(node, effects);
 		if (this.#world.isHonest(node)) this.#intents.decided(node, effects);
 		for (const rule of checkFees(node, effects)) this.violate(rule);
-		this.metrics.stepped(node);
 	}
 
 	observe(node: SimNode, effect: Effect): void {
 		this.#world.trace.effect(node, effect);
 		if (!this.#world.isHonest(node)) return;
 		this.#invariants.effect(node, effect);
-		this.metrics.effect(node, effect);
+		this.metrics.effect(effect);
 		this.doubles.effect(effect);
 	}
 
@@ -73,10 +72,6 @@ export class Watch {
 		this.#invariants.lostDisk(node);
 	}
 
-	dies(node: SimNode, silent: boolean): void {
-		this.metrics.dies(node, silent);
-	}
-
 	proofStarted(node: SimNode, work: WorkItem): void {
 		this.metrics.proofStarted(node, work);
 	}
@@ -90,7 +85,6 @@ export class Watch {
 	}
 
 	epoch(): void {
-		this.metrics.epoch();
 		this.#progress.epoch();
 		this.#held.epoch();
 	}

@@ -202,7 +202,6 @@ export class World {
 	crash(node: SimNode, silent = false): boolean {
 		if (!node.up) return false;
 		this.trace.note(node, silent ? 'POWER LOSS' : 'CRASH');
-		this.watch.dies(node, silent);
 		node.lostPower = silent;
 		node.crash();
 		if (silent) this.network.forget(node);
@@ -293,10 +292,9 @@ export class World {
 		return items;
 	}
 
-	/** The sectors that no healthy holder other than `dead` could deliver to the machine now. */
-	lacking(node: SimNode, sectors: Bitfield, dead?: SimNode): Bitfield {
+	/** The sectors that no healthy holder could deliver to the machine now. */
+	lacking(node: SimNode, sectors: Bitfield): Bitfield {
 		return this.holders.reduce((left, holder) => {
-			if (holder === dead) return left;
 			const { slow, refusing, lying, offline, hanging, held } = holder.storage;
 			const isTroubled = slow + refusing + lying + offline + hanging > 0;
 			return isTroubled || !this.network.canStream(node, holder) ? left : left.subtract(held.subtract(this.lost));
