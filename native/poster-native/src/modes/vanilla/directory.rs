@@ -1,7 +1,7 @@
 //! The incremental index of one directory (`sealed`, `cache`, …). One listing serves all miners.
 //!
 //! A refresh lists the directory only if its timestamps changed. Writing a replica or a p_aux does
-//! not change them, so a refresh also checks new entries, incomplete entries and a few old ones.
+//! not change them, so a refresh also checks new and incomplete entries. Every few minutes it audits some old ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
@@ -28,11 +28,14 @@ const FUSE_RELIST_INTERVAL: Duration = Duration::from_secs(30);
 /// New entries checked per listing, shared by the miners, highest numbers first. The others count by name until they
 /// are audited: a million `stat` calls over NFS would delay the first scan by a whole deadline.
 const NEW_CHECKS_MAX: usize = 1024;
-/// Old entries audited per refresh, shared by the miners, round robin.
+/// Old entries checked per audit, shared by the miners, round robin.
 const AUDITS: usize = 32;
-/// The pause between a directory's audits, for every [`AUDITED_PATHS`] storage paths. It bounds the load of an idle node.
-const AUDIT_PAUSE: Duration = Duration::from_secs(10);
-const AUDITED_PATHS: usize = 32;
+/// The pause between a directory's audits, for every [`AUDITED_PATHS`] storage paths or part of that.
+///
+/// An audit costs a file server up to 300 operations, and the rest of a refresh fewer than ten. It only finds a lost
+/// p_aux or an emptied replica, which a pre-check also finds before the sector's deadline. So it can be rare.
+const AUDIT_PAUSE: Duration = Duration::from_secs(300);
+const AUDITED_PATHS: usize = 1024;
 /// Unfinished copies remembered per listing.
 const TEMPORARIES_MAX: usize = 1024;
 
@@ -176,7 +179,7 @@ impl Directory {
 
     /// Leaves the files of other miners alone. They may belong to another user, or link to another machine's mounts.
     fn check_entries(&mut self, reader: &Reader, path: &Path) -> io::Result<()> {
-        let pause = AUDIT_PAUSE * (reader.storage.roots.len() / AUDITED_PATHS) as u32;
+        let pause = AUDIT_PAUSE * reader.storage.roots.len().div_ceil(AUDITED_PATHS) as u32;
         let mut audits = 0;
         if self.audited_at.is_none_or(|at| at.elapsed() >= pause) {
             self.audited_at = Some(Instant::now());
@@ -311,7 +314,7 @@ mod tests {
     use super::*;
 
     fn refresh(directory: &mut Directory, path: &Path) -> Vec<u64> {
-        let reader = Reader::new(&Storage::new(Vec::new()));
+        let reader = Reader::new(&Storage::new(vec![path.with_file_name("")]));
         reader.storage.serve(1000);
         directory.refresh(&reader, path, stamp_of(path)).unwrap();
         directory.sectors(1000).iter_from(0).collect()
@@ -355,7 +358,23 @@ mod tests {
         let mut directory = settled(&path);
         fs::write(path.join("s-t01000-99/p_aux"), [0; 64]).unwrap();
         fs::remove_file(path.join("s-t01000-0/p_aux")).unwrap();
-        assert_eq!(refresh(&mut directory, &path), Vec::from_iter(0..100));
+        let rounds = 100usize.div_ceil(AUDITS);
+        for _ in 0..rounds {
+            assert_eq!(refresh(&mut directory, &path), Vec::from_iter(0..100));
+        }
+        for _ in 0..rounds {
+            directory.audited_at = None;
+            refresh(&mut directory, &path);
+        }
         assert_eq!(refresh(&mut directory, &path), Vec::from_iter(1..100));
+    }
+
+    #[test]
+    fn a_transient_error_does_not_make_a_cache_incomplete() {
+        let cache = tempfile::tempdir().unwrap();
+        assert!(!is_complete(cache.path(), true));
+        // A link to itself fails with ELOOP, which is not a definite error.
+        std::os::unix::fs::symlink("p_aux", cache.path().join("p_aux")).unwrap();
+        assert!(is_complete(cache.path(), true));
     }
 }

@@ -289,7 +289,7 @@ mod tests {
         let root = folder.path();
         add(root, 3);
         let mut scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
-        for name in ["cache/s-t01000-3/p_aux", "sealed"] {
+        for name in ["cache", "sealed"] {
             assert_eq!(scanner.holdings(1000), [3], "{name}");
             // A link to itself fails with ELOOP, which is not a definite error.
             let path = root.join(name);
