@@ -17,7 +17,7 @@ const PROGRAM = join(import.meta.dirname, `program${extname(import.meta.filename
 export class Helper {
 	#child: ChildProcess | undefined;
 	#lastId = 0;
-	readonly #running = new Map<number, PromiseWithResolvers<unknown>>();
+	readonly #running = new Map<number, PromiseWithResolvers<unknown> & { readonly request: CallRequest }>();
 	/** The folders that have running or waiting calls. */
 	readonly #folders = new Map<string, { readonly threads: Semaphore; calls: number }>();
 
@@ -46,10 +46,18 @@ export class Helper {
 		child?.channel?.unref();
 	}
 
+	/** Moves the running calls to a new process, which looks their paths up again. No call does harm if it runs twice. */
+	repeatCalls(): void {
+		if (this.#running.size === 0) return;
+		this.close();
+		this.#child = this.#start();
+		for (const { request } of this.#running.values()) this.#child.send?.(request);
+	}
+
 	#send(request: CallRequest): Promise<unknown> {
 		const answer = Promise.withResolvers<unknown>();
 		this.#child ??= this.#start();
-		this.#running.set(request.id, answer);
+		this.#running.set(request.id, { ...answer, request });
 		// The method is missing if the process could not be started. Its `error` event then fails the call.
 		this.#child.send?.(request);
 		return answer.promise.finally(() => this.#running.delete(request.id));

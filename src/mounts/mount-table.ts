@@ -3,9 +3,13 @@ import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 export interface Mount {
+	/** Linux does not reuse this number while a call still waits on the mount. */
+	readonly id: string;
 	readonly point: string;
 	readonly type: string;
 	readonly isNetwork: boolean;
+	/** A server or a device is behind it. The mounts that come and go with logins and containers have neither. */
+	readonly canHang: boolean;
 	/** Only the user who mounted it has access, whatever the permissions say. */
 	readonly isPrivate: boolean;
 	/** The server's address or host name, if the mount names exactly one. */
@@ -18,7 +22,7 @@ export type MountTable = ReadonlyMap<string, Mount>;
 /** A FUSE program can get its files from anywhere, so it counts too. One that reads a local disk has the type `fuseblk`. */
 const NETWORK_TYPE = /^(nfs4?|cifs|smb3|ceph|lustre|beegfs|gpfs|wekafs|9p|virtiofs|fuse(\..+)?)$/;
 /** The options come last, and those of CIFS can contain spaces. */
-const LINE = /^(?:\S+ ){4}(?<point>\S+) .*? - (?<type>\S+) (?<source>\S*) (?<options>.*)$/;
+const LINE = /^(?<id>\S+) (?:\S+ ){3}(?<point>\S+) .*? - (?<type>\S+) (?<source>\S*) (?<options>.*)$/;
 /** NFS and CIFS give the address to which the kernel has connected. */
 const ADDRESS_OPTION = /(?:^|,)addr=([^,]+)/;
 /** `[USER@]HOST:PATH`, with brackets around an IPv6 address. */
@@ -33,17 +37,13 @@ export async function readMountTable(): Promise<MountTable> {
 export function parseMountTable(text: string): MountTable {
 	const table = new Map<string, Mount>();
 	for (const line of text.split('\n')) {
-		const { point: field, type = '', source = '', options = '' } = LINE.exec(line)?.groups ?? {};
+		const { id = '', point: field, type = '', source = '', options = '' } = LINE.exec(line)?.groups ?? {};
 		if (field === undefined) continue;
 		const point = decodeOctal(field);
 		const isPrivate = /^fuse(blk)?\b/.test(type) && !options.split(',').includes('allow_other');
-		table.set(point, {
-			point,
-			type,
-			isPrivate,
-			isNetwork: NETWORK_TYPE.test(type),
-			server: serverOf(type, source, options),
-		});
+		const isNetwork = NETWORK_TYPE.test(type);
+		const canHang = isNetwork || source.startsWith('/dev/');
+		table.set(point, { id, point, type, isPrivate, isNetwork, canHang, server: serverOf(type, source, options) });
 	}
 	return table;
 }

@@ -1,10 +1,12 @@
-/** The mount with a node's verifying key and key files hangs. Its external prover has parameters of its own. */
+/** A mount of a real node hangs. Its external prover has parameters of its own. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
 import { REHEARSAL_PATIENCE_EPOCHS } from '../../src/node/monitoring/observations/rehearsal/runner.ts';
+import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, prepareStandInKey, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 
@@ -80,5 +82,37 @@ test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_F
 		await bench.mineUntil('the checks pass', isClear, close + 100);
 	});
 	await cluster.node('main').stop();
+	bench.finish();
+});
+
+test('a path that is mounted again works, although the old calls never return', { skip: WITHOUT_FUSE }, async (t) => {
+	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
+	const disk = await bench.storage('disk', { [MINER]: [0, 1] });
+	const options = { at: join(bench.folder, 'share'), nameCacheSeconds: 0, pageCache: false };
+	await using dead = await slowMount(disk, FAST, options);
+	const config = { ...bench.chainConfig(), ...bench.standInConfig(), storage: { paths: [dead.path] } };
+	const roles = ['chain', 'submitter', 'prover', 'storage'];
+	await bench.createMesh(bench.mesh([{ name: 'main', example: 'chain-submitter', roles, slots: 1, config }]));
+	await bench.cluster.startNodes(['main'], []);
+	const node = bench.cluster.node('main');
+	const isDown = async () => (await node.status()).alarms.some(({ subject }) => subject.endsWith(dead.path));
+	await bench.waitFor('the first scan', async () => (await node.status()).sectors === 2);
+
+	// The proof's own reads hang too.
+	dead.hang();
+	const { open, close } = epochsOf(1);
+	await bench.mineTo(open);
+	await bench.waitFor('the alarm', isDown);
+	execFileSync('fusermount3', ['-uz', dead.path]);
+	await using _ = await slowMount(disk, FAST, options);
+	await bench.confirmed('main', 1, 1);
+
+	await bench.waitFor('the end of the alarms', async () => !(await isDown()));
+	const { code, stdout } = await cli('doctor', '--home', node.home.paths.root);
+	assert.equal(code, 0, stdout);
+	assert.match(stdout, /share is readable/);
+	await bench.mineTo(close + SETTLE_EPOCHS);
+	assert.deepEqual(await bench.faults(MINER), []);
+	assert.ok(dead.hung() > 0, 'the old mount still hangs');
 	bench.finish();
 });

@@ -1,11 +1,13 @@
 /** Code outside the native worker, on a real mount that hangs. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { probeStorage } from '../../src/io/native/storage/probe-storage.ts';
 import { findReplicas } from '../../src/io/native/storage/replica-files.ts';
+import { checkMountTable, isolateMounts, mounts } from '../../src/mounts/index.ts';
 import { addIndexedSector } from '../support/sector-farm.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 import { until } from '../support/until.ts';
@@ -44,6 +46,22 @@ test('a hung path hides no other, and repeated looks leave one waiting call', { 
 	assert.equal(await readFile(join(good, 'sectorstore.json'), 'utf8'), '{}', 'the thread pool is free');
 	mount.resume();
 	await until('the path is back', async () => (await probeStorage('exist', [[bad]]))[0] === true);
+});
+
+test('file calls and probes reach the mount that has replaced a hung one', { skip: WITHOUT_FUSE }, async (t) => {
+	const { mount, bad, good } = await twoPaths(t);
+	using _ = isolateMounts();
+	await checkMountTable();
+	mount.hang();
+	const file = join(bad, 'sectorstore.json');
+	const read = assert.rejects(mounts.readFile(file), { code: 'ENOENT' });
+	assert.deepEqual(await probeStorage('exist', [[bad]], TIMEOUT_MS), [null]);
+	await until('both calls hang', () => mount.hung() >= 2);
+	execFileSync('fusermount3', ['-uz', bad]);
+	await read;
+	await using _fresh = await slowMount(good, FAST, { at: bad });
+	assert.equal(String(await mounts.readFile(file)), '{}');
+	assert.deepEqual(await probeStorage('exist', [[bad]]), [true]);
 });
 
 test('an external prover gets the copy that can be read', { skip: WITHOUT_FUSE }, async (t) => {

@@ -7,6 +7,7 @@ import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { detachments } from '../../../mounts/index.ts';
 import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 
 /** Timeout of the process that looks at the paths. */
@@ -18,8 +19,11 @@ const EXTRA_THREADS = 64;
 /** libuv starts at most 1,024 threads. */
 const PATHS_PER_PROCESS = 1024 - EXTRA_THREADS;
 
-/** The paths that killed processes still wait for. Trying them again would add an unkillable process each time. */
-const lingering = new Set<readonly string[]>();
+/**
+ * The paths that killed processes still wait for. Trying them again would add an unkillable process each time. Each list
+ * has the value of `detachments` at its start, because after a change its paths may lead to another mount.
+ */
+const lingering = new Map<readonly string[], number>();
 
 /** `timeoutMs` applies to each path. Rejects with `storage-probe` if the process itself fails. */
 export async function probeStorage<Name extends keyof Probes>(
@@ -53,10 +57,12 @@ export async function probeStorage<Name extends keyof Probes>(
 		child.on('error', fail);
 		child.stdin.on('error', fail);
 		createInterface(child.stdout).once('line', line.resolve).once('close', fail);
-		const request: ProbeRequest = { name, args, timeoutMs, hung: [...lingering].flat() };
+		const started = detachments;
+		const stillHung = [...lingering].flatMap(([hung, since]) => (since === started ? hung : []));
+		const request: ProbeRequest = { name, args, timeoutMs, hung: stillHung };
 		child.stdin.end(JSON.stringify(request));
 		const { value, hung } = JSON.parse(await line.promise) as ProbeAnswer;
-		if (child.signalCode === null) lingering.add(hung);
+		if (child.signalCode === null) lingering.set(hung, started);
 		child.once('exit', () => lingering.delete(hung));
 		return value as Value;
 	} finally {

@@ -11,6 +11,11 @@ export function isIoError(text: string): boolean {
 	return text.includes('(os error 5)');
 }
 
+/** The worker still waits for a call, and does not use the path normally until that returns. */
+export function isHung({ reason }: StorageProblem): boolean {
+	return /(is not responding|: timed out)$/.test(reason);
+}
+
 export function withCause(problem: StorageProblem): StorageProblem {
 	if (isDenied(problem.reason)) return { ...problem, cause: 'denied' };
 	return problem.reason.startsWith('a scan takes more than') ? { ...problem, cause: 'listing' } : problem;

@@ -1,6 +1,8 @@
 /** One vanilla worker, from its start until it has stopped. Its storage paths never change. */
 import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { isHung } from '../../../io/native/storage/storage-texts.ts';
+import { detachments } from '../../../mounts/index.ts';
 import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 
 export class PathWorker {
@@ -8,6 +10,7 @@ export class PathWorker {
 	readonly paths: readonly string[];
 	/** From its latest scan of each miner. */
 	readonly problems = new Map<ActorId, readonly StorageProblem[]>();
+	readonly #detachments = detachments;
 	/** The reads and scans in flight. */
 	#calls = 0;
 	#onIdle: (() => void) | undefined;
@@ -15,6 +18,11 @@ export class PathWorker {
 	constructor(source: VanillaSource, paths: readonly string[]) {
 		this.source = source;
 		this.paths = paths;
+	}
+
+	/** True if a path hangs, and a mount was detached since the worker's start. Its calls there may never return. */
+	get mayWaitForever(): boolean {
+		return this.#detachments !== detachments && this.problems.values().some((found) => found.some(isHung));
 	}
 
 	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {

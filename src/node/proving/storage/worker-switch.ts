@@ -1,5 +1,6 @@
 /**
  * Replaces the vanilla worker when the storage paths change, because a worker's paths are fixed at its start.
+ * It also replaces one that hangs on a detached mount, because only a new process is rid of those calls.
  *
  * Invariant: exactly one worker is in service. A successor takes over only after it has scanned for every miner.
  *
@@ -44,7 +45,7 @@ export class WorkerSwitch {
 		this.current = this.#start(paths);
 	}
 
-	/** Replaces the worker if other paths are wanted. After a failure, the next call tries again. */
+	/** Replaces the worker if it is no longer wanted. After a failure, the next call tries again. */
 	async update(): Promise<void> {
 		if (this.#isSwitching || this.#closing.signal.aborted) return;
 		if (this.#isWanted(this.current)) {
@@ -98,8 +99,9 @@ export class WorkerSwitch {
 	}
 
 	#takeOver(successor: PathWorker): void {
-		this.#parts.log.info(this.#changesOf(successor), 'the storage paths have changed');
 		const previous = this.current;
+		const news = previous.mayWaitForever ? 'replaced a hung vanilla worker' : 'the storage paths have changed';
+		this.#parts.log.info(this.#changesOf(successor), news);
 		this.current = successor;
 		this.#retire(previous);
 		this.#parts.onSwitch(previous);
@@ -119,8 +121,8 @@ export class WorkerSwitch {
 			.catch((error: unknown) => this.#parts.log.warn({ error }, 'cannot stop a replaced vanilla worker'));
 	}
 
-	#isWanted({ paths }: PathWorker): boolean {
-		return isDeepStrictEqual(paths, this.#parts.wantedPaths());
+	#isWanted({ paths, mayWaitForever }: PathWorker): boolean {
+		return !mayWaitForever && isDeepStrictEqual(paths, this.#parts.wantedPaths());
 	}
 
 	#changesOf({ paths }: PathWorker): { added: string[]; removed: string[] } {
