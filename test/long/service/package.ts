@@ -219,7 +219,7 @@ async function remountRaid(): Promise<void> {
 	await share(',allow_other,default_permissions');
 	await wait('the node asks for the group', async () => (await advice()).includes('usermod'));
 	assert.equal(await first.pid(), pid);
-	await type(first, printed(await advice(), /sudo usermod [^`]+/));
+	await type(first, printed(await advice(), /\(getent group [^`]+/));
 	await waitUntilSafe();
 	await readSecrets();
 	assert.doesNotMatch(await first.sh('cat /proc/mounts'), /poster-node-views/);

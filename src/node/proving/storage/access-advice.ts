@@ -20,11 +20,17 @@ export function permissionAdvice(node: string, path: string, failure: string): s
 	}
 }
 
-/** A new unit hides the home directory that the group would open. */
+/**
+ * The group must be the primary one. With `manage-gids`, which Debian and Ubuntu set, an NFS server replaces a client's
+ * other groups with those of its own user list (rpc.mountd(8)). The unit names no group, so systemd takes the user's.
+ *
+ * The user stays a member of its former primary group. A new unit hides the home directory that the group would open.
+ */
 function groupAdvice(node: string, path: string, group: number): string {
 	if (group === 0) return `On the file server of ${path}, let the user of ${node} read the sectors, or every user.`;
-	const join = `sudo usermod -aG ${group} ${SERVICE_USER} && ${RENEW_UNIT}`;
-	return `On ${node}, add the node's user to the group of ${path}. For the user ${SERVICE_USER}, run \`${join}\`. The file server must let that group read the sectors.`;
+	const create = `(getent group ${group} || sudo groupadd -g ${group} sectors-${group})`;
+	const join = `${create} && sudo usermod -g ${group} -aG $(id -g ${SERVICE_USER}) ${SERVICE_USER} && ${RENEW_UNIT}`;
+	return `On ${node}, make the group of ${path} the primary group of the node's user. For the user ${SERVICE_USER}, run \`${join}\`. The file server must let that group read the sectors. If another export needs the present primary group, give both exports that group instead.`;
 }
 
 /** A storage path can be a Lotus repo, and Lotus refuses keys that others can read. So only the sectors are opened. */
