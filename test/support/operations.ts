@@ -90,6 +90,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		summaries,
 		gatherMs: 0,
 		proofsMade: () => 0,
+		requestsAnswered: () => 0,
 		usualMargin: () => undefined,
 		outcomes: () => [],
 	};

@@ -11,6 +11,7 @@ import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { setupsIn } from '../../programs/common/setup.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
+import { ANSWERED } from '../../proving/requests/answered.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { History } from '../observations/history/history.ts';
 import { meshIsSlower } from '../observations/history/mesh-lead.ts';
@@ -95,6 +96,13 @@ export function situations(
 				const all = storedProofs.get(`post/${miner}/${close}`) ?? [];
 				const counted = filter?.withoutSkips ? all.filter(({ result }) => result.skipped.size === 0) : all;
 				return new Set(counted.map(({ item }) => item.partition)).size;
+			},
+			requestsAnswered: (miner, close) => {
+				// A request names no deadline, but it has that deadline's randomness.
+				const due = core.partitions().find(({ item }) => item.miner === miner && item.close === close)?.item;
+				const all = values.list(ANSWERED).flatMap(({ value }) => value);
+				const own = all.filter((one) => one.miner === miner && one.randomness === due?.randomness);
+				return new Set(own.map(({ sectorRoot }) => sectorRoot)).size;
 			},
 			usualMargin: (miner, deadline, pace) => {
 				const summary = summaries.find(({ minerId }) => minerId === miner);

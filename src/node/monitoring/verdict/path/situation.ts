@@ -46,6 +46,8 @@ export interface Situation {
 	isMeshSlower(miner: ActorId): boolean;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
+	/** The number of proofs that the mesh has given to attached software for that deadline. */
+	requestsAnswered(miner: ActorId, close: number): number;
 	/** The epochs that the miner software usually leaves of such a deadline. Undefined until it has proven one. */
 	usualMargin(miner: ActorId, deadline: DeadlineSummary, pace: Pace): number | undefined;
 	/** What the member has rehearsed for the miner. */

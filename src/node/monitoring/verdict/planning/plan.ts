@@ -77,7 +77,8 @@ export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest)
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
-	const forecast = new Forecast(situation, loss?.absence, windows);
+	const remaining = windows.map((window) => withoutAnswered(situation, window));
+	const forecast = new Forecast(situation, loss?.absence, remaining);
 	const coming = [...outlooksOf(forecast)].filter(({ window }) => window.challenge > epoch);
 	const deadlines = coming.map(
 		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems: all }): PlannedDeadline => {
@@ -124,6 +125,17 @@ export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest)
 		attached,
 		notes: forecast.unknowns(),
 	};
+}
+
+/**
+ * Attached software may keep the mesh's proofs for minutes before they land. They need no slot any more, so they must not
+ * delay the next deadline. The time left still counts them, because a restart or a rescue would need them again.
+ */
+function withoutAnswered(situation: Situation, window: Window): Window {
+	const { miner, challenge, close, summary, proofs } = window;
+	if (challenge > situation.epoch || situation.modeOf(miner) !== 'watch') return window;
+	const unanswered = Math.max(0, summary.duePartitions - situation.requestsAnswered(miner, close));
+	return { ...window, proofs: Math.min(proofs, unanswered) };
 }
 
 /** The windows after adding `bytes` of sectors to the miner `wanted`, or else to the largest miner. */

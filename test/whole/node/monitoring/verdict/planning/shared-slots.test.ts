@@ -52,6 +52,23 @@ test('a proof that was on schedule pages before the safety margin if it takes to
 	assert.partialDeepStrictEqual(incidents, [{ severity: 'critical', miners: ['f01002'] }]);
 });
 
+test('the proofs that an attached program has not sent yet do not count against its next deadline', LONG, async () => {
+	const deadlines = { [DUE]: range(10), [DUE + 1]: range(10, 10) };
+	const miners = [minerOf(1000, 5, { mode: 'watch', deadlines })];
+	const machines = [
+		{ name: 'one', roles: ['chain', 'storage'], disks: disksOf(miners), hasAdapter: true },
+		{ name: 'two', roles: ['prover'] },
+	];
+	const timing = { epochMs: 10_000, proveMs: 110_000, startEpoch: CHALLENGE - 20 };
+	using world = await World.create(layoutOf(machines, { caller: 'lotus', miners, ...timing }));
+	for (const machine of world.machines) await machine.start();
+	await world.runTo(CHALLENGE + 40);
+	for (const machine of world.machines) {
+		const { tightest } = JSON.parse((await machine.cli('plan', '--json')).stdout);
+		assert.deepEqual(tightest.problems, [], machine.name);
+	}
+});
+
 test('when two attached miners no longer fit into the slots, one goes back to Lotus in time', LONG, async () => {
 	const miners = [1000, 1001].map((id) => minerOf(id, 3, { mode: 'watch' }));
 	const machines = [
