@@ -137,7 +137,7 @@ export function onSlotTime(state: Uses<'slots'>, { slot, estimate: reported }: E
 
 /**
  * A proof that was abandoned after `ms` counts like a slow one. So the second in a row raises the planning time, or the
- * first in an untimed slot. That lasts until the slot has timed another proof.
+ * first in an untimed slot. That lasts until the slot has made a valid proof.
  */
 export function learnUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string, ms: number): void {
 	const { times, unfinished } = state.slots;
@@ -146,7 +146,7 @@ export function learnUnfinished(state: Uses<'slots'>, proofType: PoStProofType, 
 	if (ms < known.p95Ms) return;
 	const plannedMs = planningMs([known.p95Ms, unfinished.get(key) ?? known.p95Ms, ms]);
 	unfinished.set(key, ms);
-	times.set(key, { ...known, p95Ms: plannedMs, p99Ms: plannedMs });
+	times.set(key, { ...known, p95Ms: plannedMs, p99Ms: Math.max(known.p99Ms, plannedMs) });
 }
 
 export function forgetUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string): void {

@@ -28,10 +28,9 @@ export function percentile(values: readonly number[], percent: number): number {
 	return sorted[Math.max(0, Math.ceil((sorted.length * percent) / 100) - 1)] ?? 0;
 }
 
-/** The entry for a heartbeat record. Releases before 0.12 plan with both upper fields, so both carry T. */
+/** The entry for a heartbeat record. `p95Ms` carries T. Only releases before 0.12 plan with `p99Ms`. */
 export function estimateOf(proofType: PoStProofType, device: string, times: readonly number[]): ProofEstimate {
-	const ms = planningMs(times);
-	return { proofType, device, p50Ms: percentile(times, 50), p95Ms: ms, p99Ms: ms };
+	return { proofType, device, p50Ms: percentile(times, 50), p95Ms: planningMs(times), p99Ms: percentile(times, 99) };
 }
 
 /** The planning times of a member's devices, fastest first. If it has timed `device`, only that one's. */

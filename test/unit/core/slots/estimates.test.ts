@@ -24,10 +24,10 @@ test('the latest durations of each proof type survive a restart', () => {
 	const restarted = createState(config, store);
 	assert.deepEqual(ownEstimates(restarted), ownEstimates(state));
 	assert.deepEqual(
-		ownEstimates(restarted).map(({ proofType, p99Ms }) => [proofType, p99Ms]),
+		ownEstimates(restarted).map(({ proofType, p95Ms, p99Ms }) => [proofType, p95Ms, p99Ms]),
 		[
-			[10, limits.durations + 2],
-			[13, 90_000],
+			[10, limits.durations + 2, limits.durations + 3],
+			[13, 90_000, 90_000],
 		],
 	);
 });
