@@ -1,6 +1,7 @@
 /**
  * The own engine proves a partly filled partition faster by merging its padding. Estimates and hang timeouts must hold
- * for a full partition, so these rules keep such proofs out of the timings.
+ * for a full partition, so these rules keep such proofs out of the timings. They still show that a slow period has ended
+ * (`ProofTimes.noteSpeed`).
  */
 import { proofShape } from '../../../domain/proof.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';
@@ -12,14 +13,17 @@ const NEARLY_FULL = 0.95;
 export interface PaddingPlan {
 	/** False until the slot has timed the own engine. Without merging, any partition takes as long as a full one. */
 	readonly mergePadding: boolean;
+	/** The share of a full partition's sectors that the proof has. */
+	readonly fill: number;
 	/** Whether the proof's duration may enter the estimates. */
 	readonly isRepresentative: (done: Pick<ProofDone, 'ms' | 'engine'>) => boolean;
 }
 
 export function planPadding(times: ProofTimes, slot: string, { proofType, sectors }: PostStatement): PaddingPlan {
 	const mergePadding = times.isOwn(slot, proofType);
-	const isShortened = mergePadding && sectors.length < NEARLY_FULL * proofShape(proofType).partitionSectors;
+	const fill = sectors.length / proofShape(proofType).partitionSectors;
+	const isShortened = mergePadding && fill < NEARLY_FULL;
 	const usualMs = times.planningMs(slot, proofType) ?? 0;
 	// A shortened proof that is slower than usual shows that the slot has become slower.
-	return { mergePadding, isRepresentative: ({ ms, engine }) => !isShortened || engine !== 'own' || ms > usualMs };
+	return { mergePadding, fill, isRepresentative: ({ ms, engine }) => !isShortened || engine !== 'own' || ms > usualMs };
 }

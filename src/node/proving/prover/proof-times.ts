@@ -14,9 +14,15 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ProofEngine } from '../../../ports/prover.ts';
 import type { Store } from '../../../ports/store.ts';
+import { TIMEOUTS } from './timeouts.ts';
 
 /** Timed phases per proof. A prover has about five. */
 const PROOF_PHASES = 16;
+/**
+ * A slow period has ended after this many normal proofs in a row, over at least this time. A GPU makes that many within
+ * minutes, so the time ensures that they belong to several deadlines.
+ */
+const RECOVERY = { proofs: 5, ms: 45 * 60_000 };
 const PREFIX = 't/';
 /** Bound on how much slower the stock engine is. It can take over at any time, after a failure of the own engine. */
 const STOCK_SLOWDOWN = 4;
@@ -76,6 +82,8 @@ export class ProofTimes {
 	readonly #store: Store;
 	readonly #log: Log;
 	readonly #known = new Map<string, Samples>();
+	/** The latest proofs in a row that were far faster than the planning time. It has the same keys. */
+	readonly #fastRuns = new Map<string, { startMs: number; proofs: number; slowestMs: number }>();
 	#listener: EstimateListener | undefined;
 
 	/** Loads the timings of earlier runs. */
@@ -97,19 +105,48 @@ export class ProofTimes {
 
 	async learn(slot: string, proofType: PoStProofType, done: ProofDone): Promise<void> {
 		const { ms, phaseMs, device, engine = null } = done;
-		const key = keyOf(slot, proofType);
-		const last = this.#known.get(key);
+		const last = this.#known.get(keyOf(slot, proofType));
 		// Discard the samples of another engine or device.
 		const before = last?.engine === engine && last.device === device ? last : undefined;
 		const phases = Object.entries(phaseMs).slice(0, PROOF_PHASES);
-		const known: Samples = {
+		await this.#save({
 			slot,
 			proofType,
 			device,
 			engine,
 			whole: added(before?.whole, ms),
 			phases: Object.fromEntries(phases.map(([name, took]) => [name, added(before?.phases[name], took)])),
-		};
+		});
+	}
+
+	/**
+	 * Call this for every valid WindowPoSt, also for one that is not learned. It ends a slow period, whose times would
+	 * otherwise set the planning time until dozens of full partitions have displaced them.
+	 *
+	 * Example: the times are 7, 20 and 20 minutes. After five proofs of 6 minutes in partly filled partitions, they are
+	 * 7, 7 and 7.
+	 */
+	async noteSpeed(slot: string, type: PoStProofType, done: Record<'ms' | 'fill' | 'endMs', number>): Promise<void> {
+		const key = keyOf(slot, type);
+		const known = this.#known.get(key);
+		if (known === undefined) return;
+		// This also undoes the time that the core has assumed after unfinished proofs.
+		this.#notify(known);
+		// A full partition would take between `ms` and `ms / fill`. Within those bounds, assume the slot's best time.
+		const fullMs = Math.ceil(Math.max(1, done.ms, Math.min(done.ms / done.fill, ...known.whole)));
+		const run = this.#fastRuns.get(key) ?? { startMs: done.endMs - done.ms, proofs: 0, slowestMs: 0 };
+		run.proofs++;
+		run.slowestMs = Math.max(run.slowestMs, fullMs);
+		const isSlow = (ms: number): boolean => ms > TIMEOUTS.slowTimes * run.slowestMs;
+		const isLong = run.proofs >= RECOVERY.proofs && done.endMs - run.startMs >= RECOVERY.ms;
+		this.#fastRuns.delete(key);
+		if (!isSlow(planningMs(known.whole))) return;
+		if (isLong) await this.#save({ ...known, whole: known.whole.map((ms) => (isSlow(ms) ? run.slowestMs : ms)) });
+		else this.#fastRuns.set(key, run);
+	}
+
+	async #save(known: Samples): Promise<void> {
+		const key = keyOf(known.slot, known.proofType);
 		this.#known.set(key, known);
 		this.#notify(known);
 		try {
@@ -117,7 +154,7 @@ export class ProofTimes {
 		} catch (error) {
 			// The timings stay in memory, and the next proof writes them again.
 			if (!isPosterError(error)) throw error;
-			this.#log.warn({ error, code: error.code, slot }, 'proof times could not be stored');
+			this.#log.warn({ error, code: error.code, slot: known.slot }, 'proof times could not be stored');
 		}
 	}
 

@@ -99,7 +99,7 @@ export class Proving {
 		using _room = await samples.makeRoom(supervisor);
 		const track = (): ReturnType<typeof trackProgress> => trackProgress(proofTimes.phases(name, work.proofType));
 		let permilleOf = track();
-		const { mergePadding, isRepresentative } = planPadding(proofTimes, name, statement);
+		const { mergePadding, fill, isRepresentative } = planPadding(proofTimes, name, statement);
 		// Timings are not representative after an engine fallback. A worker may pause late, so a pause is not exact either.
 		const isTimed = (made: MadeProof): boolean => made.alarm === undefined && !made.wasPaused && isRepresentative(made);
 		const made = await supervisor.prove({
@@ -115,7 +115,9 @@ export class Proving {
 			},
 			// A wrong proof can be arbitrarily fast.
 			onVerified: async (proof, error) => {
-				if (error === undefined && isTimed(proof)) await proofTimes.learn(name, work.proofType, proof);
+				if (error !== undefined) return;
+				if (isTimed(proof)) await proofTimes.learn(name, work.proofType, proof);
+				await proofTimes.noteSpeed(name, work.proofType, { ms: proof.ms, fill, endMs: clock.now() });
 			},
 		});
 		return { ...made, isTimed: isTimed(made) };

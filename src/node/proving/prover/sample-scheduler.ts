@@ -293,12 +293,15 @@ export class SampleScheduler {
 
 	/** Real proofs give better timings, so a valid sample is timed only where there are none for its engine. */
 	async #learn(target: Target, reason: Reason, made: MadeProof): Promise<void> {
-		const { log, workers, proofTimes, enqueue } = this.#ports;
+		const { clock, log, workers, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
 		for (const event of engineEvents(slot, proofType, made)) enqueue(event);
 		// After a failed attempt of another engine, the phases are those of the attempt that succeeded.
 		const ms = made.alarm === undefined ? made.ms : Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0);
+		// Assume the worst case: two jobs in flight each take twice as long.
+		const inFlight = made.engine === 'own' ? 1 + workers.slots.filter(({ spareOf }) => spareOf === slot).length : 1;
+		await proofTimes.noteSpeed(slot, proofType, { ms: ms * inFlight, fill: 1, endMs: clock.now() });
 		// A reserve slot rarely makes a real proof, so its samples are its timings.
 		if (supervisor.traits.isReserve) return proofTimes.learn(slot, proofType, { ...made, ms });
 		const isFirst = reason === 'first-timing';
@@ -306,8 +309,6 @@ export class SampleScheduler {
 		this.#timed.add(proofType);
 		const { partitionSectors: sectors } = proofShape(proofType);
 		log.info({ proofType, sectors, ms, slot }, 'measured a proof');
-		// Assume the worst case: two jobs in flight each take twice as long.
-		const inFlight = made.engine === 'own' ? 1 + workers.slots.filter(({ spareOf }) => spareOf === slot).length : 1;
 		enqueue({ type: 'measured', proofType, sectors, ms: ms * inFlight, ...(!isFirst && { engineChanged: true }) });
 		// Phase times include pauses, so they would be wrong.
 		if (!made.wasPaused) await proofTimes.learn(slot, proofType, { ...made, ms: ms * inFlight });

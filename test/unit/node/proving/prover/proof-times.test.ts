@@ -34,6 +34,25 @@ test('recent timings are stored per slot and type and survive a restart', async 
 	}
 });
 
+test('slow proofs set the planning time until several deadlines have passed without one', async () => {
+	/** The planning time after a restart. Full partitions are proven without a pause, and all times are in minutes. */
+	const plannedAfter = async (...proofs: number[]): Promise<number> => {
+		const store = new MemoryStore();
+		const times = await ProofTimes.load(store, memoryLog());
+		let endMs = 0;
+		for (const ms of proofs.map((minutes) => minutes * 60_000)) {
+			endMs += ms;
+			await times.learn('a', 13, done(ms));
+			await times.noteSpeed('a', 13, { ms, fill: 1, endMs });
+		}
+		return (await ProofTimes.load(store, memoryLog())).planningMs('a', 13) / 60_000;
+	};
+	assert.equal(await plannedAfter(20, 20, 9, 10, 9, 9, 9), 10);
+	assert.equal(await plannedAfter(20, 20, 9, 9, 9, 20, 9, 9, 9), 20, 'the slow proofs recur');
+	assert.equal(await plannedAfter(20, 20, 2, 2, 2, 2, 2, 2), 20, 'one deadline of fast proofs');
+	assert.equal(await plannedAfter(12, 12, 9, 9, 9, 9, 9, 9), 12, 'ordinary variation');
+});
+
 test('unreadable timings are discarded', async () => {
 	const store = new MemoryStore();
 	for (const [key, text] of [

@@ -259,7 +259,7 @@ test('a damaged parameter file raises the slot’s alarm at the first failure, a
 	]);
 });
 
-test('a fast proof of a partly filled partition never lowers the estimates', async (t) => {
+test('partly filled partitions end a slow period, but never count as faster than a full one', async (t) => {
 	const clock = new ManualClock();
 	const { slot, proofTimes, proving, work, events } = await oneSlot(t, clock);
 	const proof = new Uint8Array(192);
@@ -281,4 +281,12 @@ test('a fast proof of a partly filled partition never lowers the estimates', asy
 	assert.deepEqual(await prove(300, half), { merged: true, timed: false, samples: 1 });
 	assert.deepEqual(await prove(800, Bitfield.empty), { merged: true, timed: true, samples: 2 }, 'a full partition');
 	assert.deepEqual(await prove(2_000, half), { merged: true, timed: true, samples: 3 }, 'the slot became slower');
+	await prove(2_000, half);
+	const planned: number[] = [];
+	for (let deadline = 0; deadline < 6; deadline++) {
+		clock.advance(30 * 60_000);
+		await prove(500, half);
+		planned.push(proofTimes.planningMs('a', work.proofType));
+	}
+	assert.deepEqual(planned, [2_000, 2_000, 2_000, 2_000, 800, 800]);
 });
