@@ -8,6 +8,7 @@ import { actorId, sectorNumber } from '../../src/domain/ids.ts';
 import { NativeVanillaSource } from '../../src/io/native/storage/vanilla-source.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 import { addIndexedSector } from '../support/sector-farm.ts';
+import { slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
@@ -124,4 +125,16 @@ test('a sector whose only cache is on an unmounted path is listed under that pat
 	renameSync(`${b}-away`, b);
 	await expect(sectors);
 	assert.deepEqual(await runs(), healthy);
+});
+
+test("a scan of an unchanged path does not look at its sectors' files", { skip: WITHOUT_FUSE }, async (t) => {
+	const { a } = await storage(t);
+	for (let sector = 2; sector <= 100; sector++) addIndexedSector(a, MINER, sector);
+	await using mount = await slowMount(a);
+	const source = new NativeVanillaSource(await nativeChild('vanilla', '--storage', mount.path), systemClock);
+	t.after(() => source.close());
+	await source.holdings(MINER);
+	mount.resetCounts();
+	await source.holdings(MINER);
+	assert.ok(mount.counts().stats < 20, `${mount.counts().stats} lookups`);
 });
