@@ -30,7 +30,7 @@ const COMPUTE_OFFERED_MS = 90_000;
 const COMPUTE_POLL_MS = 250;
 
 export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roster' | 'times'> {
-	readonly core: Pick<CoreReader, 'view' | 'members' | 'storedResults'>;
+	readonly core: Pick<CoreReader, 'view' | 'members' | 'storedResults' | 'hasRole'>;
 	readonly dryRuns: DryRunClient;
 	readonly checkDeadline: CheckDeadline;
 	readonly hasFullNode: boolean;
@@ -260,7 +260,7 @@ export class ComputeRuns {
 				partition: row.partition,
 				sectors: row.sectors,
 				// A node that is no submitter never sees its copy of the message land, but it does see the miner's state.
-				phase: item.posted && !SENT.includes(row.phase) ? 'posted' : row.phase,
+				phase: item.posted && !this.#parts.core.hasRole('submitter', run.miner) ? 'posted' : row.phase,
 				holder: row.result?.prover ?? row.holders[0]?.name ?? null,
 				permille: result === undefined ? (row.holders[0]?.permille ?? 0) : 1000,
 				stepMs: run.remoteTimes.get(item.work) ?? this.#parts.times.get(item.work),

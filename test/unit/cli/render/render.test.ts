@@ -186,7 +186,10 @@ test('only a ready node reports that nothing is due', () => {
 	for (const [change, why] of cases) {
 		const [, , table] = lines(renderClaims(claimsReport(view([], change), 'n')));
 		const nothing = 'Nothing is due. No chain node has reported a later deadline with sectors to prove.';
-		assert.equal(table, why === null ? nothing : `This node cannot say what is due: ${why}.`);
+		assert.equal(
+			table,
+			why === null ? nothing : `This node cannot say what is due: ${why}. If this lasts, run \`poster-node doctor\`.`,
+		);
 		const status = lines(renderStatus(statusReport(view([], change), facts, 1), 0));
 		assert.ok(status.includes(`State      ${why ?? 'in sync'}`), status.join('\n'));
 	}
