@@ -18,7 +18,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { FOUND_SEEDS } from '../found-seeds.ts';
 import { isOverBudget, MESSAGES_PER_FAULT, playAll, type Seed } from './campaign.ts';
-import { FAULTS } from './faults/index.ts';
+import { FAULTS, STANDBY_KIND } from './faults/index.ts';
 import { range } from './layout.ts';
 import { describeCase, drawCase, TASKS } from './operator/draw.ts';
 import { isFailure } from './oracle.ts';
@@ -45,12 +45,15 @@ const options = new Command(COMMAND)
 	.parse()
 	.opts();
 
+/** Standby has a plan and an oracle of its own, so its kind is never left out. */
+const isFixed = (seed: number): boolean => seed % 2 === 1 || drawPlan(seed).faults[0].kind === STANDBY_KIND;
+
 function chooseSeeds(): Record<Seed['kind'], number[]> {
 	const { explore, faults = [], operator = [] } = options;
 	if (explore) return { faults: range(FAULT_KINDS, explore), operator: range(OPERATOR_CASES, explore) };
 	if (faults.length + operator.length > 0) return { faults, operator };
 	return {
-		faults: [...range(FAULT_KINDS, 1).filter((seed) => seed % 2 === 1), ...FOUND_SEEDS.faults],
+		faults: [...range(FAULT_KINDS, 1).filter(isFixed), ...FOUND_SEEDS.faults],
 		operator: [...range(TASKS.length, 1), ...FOUND_SEEDS.operator],
 	};
 }

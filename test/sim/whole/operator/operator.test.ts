@@ -11,11 +11,12 @@ import { Trial } from './trial.ts';
 
 const FIVE_MINUTES_EPOCHS = 10;
 
-for (const one of sweep(1, [12, 1, 2, 3]).map(drawCase)) {
+for (const one of sweep(1, [13, 1, 30]).map(drawCase)) {
 	test(`the advice for a ${one.task} (${one.part}, ${one.setup}) gives away five minutes at most`, SWEPT, async () => {
 		const trial = new Trial(one);
 		const { outcome, detail, allowed } = await PLAYERS[one.task](trial);
 		assert.deepEqual([outcome, trial.pages.findings], ['held', []], detail);
-		assert.ok(await trial.loses(allowed.from, allowed.until + FIVE_MINUTES_EPOCHS + 1), detail);
+		assert.ok(Number.isFinite(allowed.until), detail);
+		assert.ok(await trial.loses(allowed.from, allowed.until + FIVE_MINUTES_EPOCHS + 1, allowed.rescues), detail);
 	});
 }
