@@ -27,7 +27,6 @@ export {
 	requireNewHome,
 } from '../base/home/home.ts';
 export {
-	commandFor,
 	defaultHome,
 	forOperator,
 	hasOwnUser,

@@ -99,11 +99,6 @@ export function forOperator(text: string, root?: string): string {
 	return isUnderSudo || isSeparated() || isServiceUser() || root === SERVICE_HOME ? withSudo(text) : text;
 }
 
-/** The first words of a printed command for this home. Nobody logs in as the service's user. */
-export function commandFor(root: string): string {
-	return root === SERVICE_HOME ? 'sudo poster-node' : 'poster-node';
-}
-
 /** In a terminal, the node of the service's home would run as root. */
 export function startCommandFor(root: string): string {
 	return root === SERVICE_HOME ? 'sudo poster-node start --service' : 'poster-node start';
