@@ -6,7 +6,7 @@ import { type FullNodeProgram, tokenCommand } from './setup.ts';
 export interface RescueState {
 	/** False without a sender that can send now. The rescue then borrows a key. */
 	readonly hasSender: boolean;
-	/** The proofs of the open deadline. Absent if no open deadline lacks a proof, and before release 0.10. */
+	/** The proofs that the open deadline still lacks on chain. Absent if no open deadline lacks a proof, and before release 0.10. */
 	readonly proofs?: { readonly ready: number; readonly due: number };
 	/** True if the mesh cannot finish all those proofs before the close. */
 	readonly isLate?: boolean;

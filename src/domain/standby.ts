@@ -3,6 +3,7 @@ import { limits } from './limits.ts';
 
 /**
  * - `first`: the miner software may skip sectors that the mesh has proven, and the chain keeps only the first proof.
+ *   Or the mesh has already voided that software's batch.
  * - `usual`: the miner software has had its time.
  * - `last`: the mesh's message could make the chain refuse a better one from the miner software.
  */

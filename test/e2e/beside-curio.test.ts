@@ -261,7 +261,7 @@ async function loseCurio(site: Site): Promise<void> {
 	const { acceptedPartitions } = await chain.stats();
 	// Curio is down, so standby sends first.
 	await bench.mineTo(open);
-	// The submitter gets the doubt with a head, and this chain has jumped from the challenge to the opening.
+	// The submitter learns of the outage with a head, and this chain has jumped from the challenge to the opening.
 	let minedAt = performance.now();
 	await waitFor(site, 'standby sends first', async () => {
 		if ((await chain.call('Filecoin.MpoolPending', [null]))?.length > 0) return true;

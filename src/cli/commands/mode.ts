@@ -90,11 +90,14 @@ async function change(
 	}
 	// A rescue must not wait, and its key is too new for the forecast.
 	const risks = borrowing === undefined ? await risksOf(options, rows, name) : [];
+	for (const risk of risks) printRemark(`Warning: ${risk}`);
 	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
 		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
 		const { borrowed, ownSender } = row;
-		const isRescue = !sendsNothing(name) && (borrowing !== undefined || row.needsRescue);
+		// An operator who has switched the program's WindowPoSt off is taking over, and does not mean to go back.
+		const isTakeOver = name === 'active' && row.provingOff !== undefined;
+		const isRescue = !sendsNothing(name) && (borrowing !== undefined || (row.needsRescue && !isTakeOver));
 		const rescuedFrom = isRescue ? earlierMode(row) : undefined;
 		const kept = {
 			...(borrowed && { borrowed }),
@@ -113,7 +116,6 @@ async function change(
 		return earlier === undefined ? [] : [{ ...row, mode: earlier }];
 	});
 	const back = taken.length > 0 ? wayBack(taken, (args, kind) => commandToPaste(options, args, kind)) : undefined;
-	for (const risk of risks) printRemark(`Warning: ${risk}`);
 	if (options.json) {
 		const warnings = risks.length > 0 ? risks : borrowing?.warnings;
 		const result = isSeveral(options) ? { miners: changed } : changed[0];
@@ -144,7 +146,15 @@ async function risksOf(
 	name: MinerMode['mode'],
 ): Promise<readonly string[]> {
 	const modes = Object.fromEntries(rows.map(({ miner }) => [miner, name]));
-	return forecastWarnings(await connectControl(options.home), { modes });
+	const risks = await forecastWarnings(await connectControl(options.home), { modes });
+	const stranded = rows.flatMap(({ miner, isPartlySent }) => (isPartlySent && sendsNothing(name) ? miner : []));
+	if (stranded.length === 0) return risks;
+	const borrow = rows.some(({ borrowed }) => borrowed) ? ' --borrow' : '';
+	const command = commandToPaste(options, `mode ${stranded.join()} standby${borrow}`);
+	return [
+		`the mesh has sent only part of the open deadline of ${minersText(stranded)}, so the chain may refuse the rest from your miner software. Run \`${command}\` now, and change the mode once that deadline has landed.`,
+		...risks,
+	];
 }
 
 async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Promise<void> {
@@ -183,7 +193,7 @@ export function describeMode({
 	provingOff,
 	onlyWatched,
 	senderRefused,
-	hasSkipped,
+	sendsFirst,
 }: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	if (senderRefused !== undefined && !sendsNothing(name)) {
@@ -193,9 +203,8 @@ export function describeMode({
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
 		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		standby: hasSkipped
-			? 'sends every proof first, because your miner software has skipped sectors'
-			: `sends what your miner software has not landed, from ${beforeCloseEpochs} epochs before the close`,
+		standby:
+			sendsFirst ?? `sends what your miner software has not landed, from ${beforeCloseEpochs} epochs before the close`,
 		active: 'sends every proof',
 	};
 	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;

@@ -9,6 +9,7 @@ import { renderAlarms, renderIncidents } from './alarms.ts';
 import { dateText } from './date.ts';
 import { holdersText } from './holders.ts';
 import { membersText, notReadyReason } from './readiness.ts';
+import { sendsFirstLines } from './status.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 
 /** Text for each `WaitReason`. An unknown reason is shown as its code. */
@@ -153,6 +154,7 @@ export function renderClaims(report: ClaimsReport, width?: number, incidents?: r
 		claims.length === 0 ? '' : renderTable(claimColumns(minersWithoutChain(incidents)), claims, width),
 		attempts.length === 0 ? '' : renderTable(attemptColumns, attempts),
 		isIdle ? idleText(report) : waitNotes(claims).join('\n'),
+		sendsFirstLines(report.modes).map(safeText).join('\n'),
 		(incidents ? renderIncidents(incidents, Date.now()) : renderAlarms(report.alarms)).join('\n'),
 	];
 	return parts.filter((part) => part !== '').join('\n\n');

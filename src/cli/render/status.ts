@@ -47,6 +47,7 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 		['State', notReadyReason(report) ?? syncText(report)],
 		...(brief && miners.length > 0 ? some('Fleet', [fleetText(miners)], 1) : some('Miner', minerLines, Infinity)),
 		...some('Mode', modeLines(report, scope, brief), 1),
+		...some('Standby', sendsFirstLines(inScope(report.modes ?? [], scope)), 2),
 		...some('Adapter', adapterLines(report, wallMs, scope, brief), 4),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
@@ -86,9 +87,16 @@ function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief
 	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ')];
 	return groups.map((rows) => {
 		const usual = rows.every((row) => row.onlyWatched) ? ', until the mesh has a prover' : MODES[rows[0].mode];
-		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : usual;
+		const now = sendsFirstLines(rows).length > 0 ? '' : usual;
+		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : now;
 		return `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}${meaning}`;
 	});
+}
+
+/** One line for each reason for which standby sends first. */
+export function sendsFirstLines(modes: StatusReport['modes'] = []): string[] {
+	const rows = modes.filter(({ mode, sendsFirst }) => mode === 'standby' && sendsFirst);
+	return alike(rows, (row) => `${row.sendsFirst}`).map((all) => `${namesOf(all)}: the mesh ${all[0].sendsFirst}.`);
 }
 
 /** A summary lists the connections that need attention first, and gives those with the same kind and state one line. */

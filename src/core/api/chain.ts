@@ -4,7 +4,7 @@ import type { Diagnosis } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorState } from '../../domain/chain.ts';
 import type { PartitionShape } from '../../domain/gas.ts';
-import type { ActorId, AttoFil, CidText, Epoch } from '../../domain/ids.ts';
+import type { ActorId, AttoFil, CidText, Epoch, WorkId } from '../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { MinerMode } from '../../domain/mode.ts';
 import type { Challenge, DuePartition } from '../../domain/work.ts';
@@ -42,8 +42,12 @@ export interface SoftwareView {
 	readonly partitionsPerMessage: number;
 	/** It runs, but cannot read these sectors, so its proofs will skip them. */
 	readonly unreadable: Bitfield;
-	/** The sectors of the challenged deadlines that it may skip. Monitoring decides that, in doubt.ts. */
-	readonly suspected?: Bitfield;
+	/** It is known to have been sound after this epoch (monitoring/standby/soundness.ts). Infinity while it is not. */
+	readonly soundSince?: number;
+	/** Explains that to the operator, while it makes standby send first. */
+	readonly sendsFirstText?: string | undefined;
+	/** The proofs that healthy slots will make before the safety margin, with the most sectors that each may skip. */
+	readonly comingProofs?: ReadonlyMap<WorkId, number>;
 	/** Its probes show that it can send no proof at all. */
 	readonly isDown?: boolean;
 }

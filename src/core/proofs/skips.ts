@@ -48,7 +48,7 @@ export function hasUnbackedSkip(
 	return skipped.size > 0 && backedSkips(state, partition, skipped).size < skipped.size;
 }
 
-export function hasManySkips(partition: Partition, skipped: Bitfield): boolean {
+export function hasManySkips(partition: Partition, skipped: Pick<Bitfield, 'size'>): boolean {
 	return (
 		skipped.size > limits.manySkips || skipped.size * PERMILLE > partition.item.sectorCount * limits.manySkipsPermille
 	);

@@ -22,14 +22,15 @@ import { watchRoles } from '../monitoring/observations/members/missing-roles.ts'
 import { PROFILE } from '../monitoring/observations/members/profile.ts';
 import { publishRescueMeans } from '../monitoring/observations/members/rescue-means.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
+import { Interruptions } from '../monitoring/observations/miner-software/deadlines/interruptions.ts';
 import { findSoftware } from '../monitoring/observations/miner-software/find-software.ts';
 import { watchSoftware } from '../monitoring/observations/miner-software/probes/software-watch.ts';
-import { watchStandbyFacts } from '../monitoring/observations/miner-software/standby-facts.ts';
 import { watchMinerSoftware } from '../monitoring/observations/miner-software/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { Links } from '../monitoring/observations/rehearsal/links.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import { idleHealth, startHealth } from '../monitoring/observations/sectors/start.ts';
+import { watchStandbyFacts } from '../monitoring/standby/start.ts';
 import { startMonitoring } from '../monitoring/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
@@ -179,13 +180,13 @@ export async function runNode(
 	tasks.optional('clocks', () => watchClocks(node, members));
 	const history =
 		tasks.optional('history', () => startHistory(node, members, chain)) ?? new History(node.store, node.clock);
+	const interruptions = new Interruptions({ ...node, announcement: () => softwareAnnouncement(node) });
 	if (chain && sectors) {
-		const sources = { ...node, ...sectors, members, modes, history, chain: chain.client };
+		const sources = { ...node, ...sectors, members, modes, history, interruptions, chain: chain.client };
 		tasks.optional('standby-facts', () => watchStandbyFacts(sources));
 	}
-	const announcement = () => softwareAnnouncement(node);
 	const explainLate = tasks.optional('callers', () =>
-		watchMinerSoftware(node, { members, history, health, adapters, announcement }, chain),
+		watchMinerSoftware(node, { members, history, health, adapters, interruptions }, chain),
 	);
 	const hasJustLanded = chain && tasks.optional('last-epoch-proofs', () => watchLastEpochProofs(node, chain));
 	const ownStatus = () => ({

@@ -59,10 +59,11 @@ export interface Step {
 	run(site: Site, notes: Notes): Promise<Deadline>;
 }
 
-/** Unless it doubts lotus-miner, standby sends from this many epochs before the close. */
+/** Beside a sound lotus-miner, standby sends from this many epochs before the close. */
 const STANDBY_EPOCHS = 20;
 /** Standby's epoch in the step with a late batch. It is earlier, so that a slow lotus-miner has the time to prove. */
 const LATE_BATCH_EPOCHS = 50;
+const PROBE_EPOCHS = 10;
 const OUTAGE = ['miner-software-down', 'deadline-at-risk'];
 
 export const LADDER: readonly Step[] = [
@@ -211,7 +212,7 @@ async function standByLateBatch(site: Site, notes: Notes): Promise<Deadline> {
 	return deadline;
 }
 
-/** lotus-miner has run since before this deadline's challenge, so standby no longer doubts it. */
+/** lotus-miner has run since before this deadline's challenge, so standby waits for it. */
 async function standByIdle(site: Site, notes: Notes): Promise<Deadline> {
 	await type(site, `poster-node mode f01000 standby --before-close ${STANDBY_EPOCHS}`);
 	await untilSafe(site);
@@ -274,7 +275,8 @@ async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
 
 /** With its default batching, lotus-miner sends a deadline's three partitions in one message. */
 async function provenByLotus(site: Site, notes: Notes): Promise<Deadline> {
-	const deadline = await nextDeadline(site);
+	// The probes must see the last stop or start before the challenge, or standby sends first.
+	const deadline = await site.chain.deadlineAfter(MINER, (await site.chain.height()) + PROBE_EPOCHS);
 	const landed = await landedBy(site, deadline, notes.worker);
 	assert.equal(landed.length, 1);
 	return deadline;

@@ -72,6 +72,8 @@ export async function play(plan: Plan): Promise<Played> {
 }
 
 async function judge(world: World, plan: Plan): Promise<Omit<Played, 'trace'>> {
+	// A slow mesh needs longer for its first sample proof.
+	if (plan.faults[0].kind === STANDBY_KIND) await world.time.run(plan.layout.machines[0].proveMs ?? 0);
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
 	if (plan.faults[0].kind === STANDBY_KIND) return { findings: await playStandby(world, plan) };

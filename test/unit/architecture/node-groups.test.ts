@@ -50,8 +50,8 @@ test('compose registers no route, query or task', () => {
 	}
 });
 
-test('monitoring flows one way: observations, alarms, verdict, notifications', () => {
-	const stages = ['observations', 'alarms', 'verdict', 'notifications'];
+test('monitoring flows one way: observations, standby, alarms, verdict, notifications', () => {
+	const stages = ['observations', 'standby', 'alarms', 'verdict', 'notifications'];
 	const stageOf = (file: string) => stages.indexOf(/^node\/monitoring\/(\w+)\//.exec(file)?.[1] ?? '');
 	const staged = filesIn(/^node\/monitoring\/\w+\//).map(([file]) => file);
 	assert.deepEqual(new Set(staged.map(stageOf)), new Set(stages.keys()));

@@ -16,22 +16,11 @@ import { type Hold, holdOf } from '../../proofs/index.ts';
 import { gasAtStake } from '../content/fallback.ts';
 import { firstSeen, pendingMessages } from '../messages.ts';
 import type { Uses } from '../state.ts';
-import { standbyEpoch } from './modes.ts';
+import { type StandbyContext, standbyEpoch } from './modes.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
 export function currentHold(
-	state: Uses<
-		| 'roster'
-		| 'extensions'
-		| 'partitions'
-		| 'manifests'
-		| 'holdings'
-		| 'refusals'
-		| 'results'
-		| 'objections'
-		| 'submissions'
-		| 'messages'
-	>,
+	state: StandbyContext & Uses<'submissions'>,
 	view: ChainView | undefined,
 	partition: Partition,
 ): Hold | null {

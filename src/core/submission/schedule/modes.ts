@@ -7,9 +7,9 @@
  * Example: a miner is in standby mode with the default of 20 epochs, and its deadline is open from epoch 100 to 160.
  * The mesh may send a partition's proof from one of these epochs.
  *
- *     101    the software may skip sectors that the mesh has proven
+ *     101    the software is not known to have been sound since the challenge, or the mesh has voided its batch
  *     140    the usual case
- *     157    the mesh lacks a proof for another partition of the software's batch, which its message would void
+ *     157    the mesh cannot prove another partition of the software's batch, which its message would void
  *     152    the same, but the software is down
  */
 
@@ -22,11 +22,12 @@ import { manifestOf, type Partition, partitionsIn, partitionsOf } from '../../de
 import { awaitedSkips, bestResult, hasManySkips } from '../../proofs/index.ts';
 import { isEpochReached } from '../../runtime/index.ts';
 import { givenUp } from '../../sectors/index.ts';
+import { liveMessageOf } from '../messages.ts';
 import type { Uses } from '../state.ts';
 import { urgentFrom } from '../timing.ts';
 
-type StandbyContext = Uses<
-	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections'
+export type StandbyContext = Uses<
+	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections' | 'messages'
 >;
 
 /** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
@@ -81,11 +82,12 @@ export function standbyEpoch(state: StandbyContext, partition: Partition, view: 
 	return Math.max(standbySendEpoch(item, beforeCloseEpochs, 'usual'), waitEnd);
 }
 
-/** True if standby sends a proof of the deadline first, or would have if it were not on chain. */
+/** True if standby sends a proof of the deadline first because the software may skip, or would if it were not on chain. */
 export function sendsFirst(state: StandbyContext, view: ChainView | undefined, close: number): boolean {
 	if (view?.mode?.mode !== 'standby') return false;
 	return partitionsOf(state, view.miner)
-		.filter(({ item }) => item.kind === 'post' && item.close === close)
+		.filter(({ item }) => item.kind === 'post' && item.close === close && maySkip(view, item))
+		.filter((partition) => bestResult(state, partition) !== null)
 		.some((partition) => standbyTurn(state, partition, view) === 'first');
 }
 
@@ -101,32 +103,37 @@ function signingEpochs(state: StandbyContext, { item }: Partition): number {
  * the mesh can replace them all, it leaves the software as much time as it can.
  *
  * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three
- * per message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
+ * per message, partition 5 goes last if the mesh cannot replace one of 3 to 7.
  */
 function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
-	const { partitionsPerMessage, unreadable, suspected = Bitfield.empty } = view.software ?? UNKNOWN_SOFTWARE;
+	const software = view.software ?? UNKNOWN_SOFTWARE;
 	const { item } = partition;
-	const batch = partitionsIn(state, item.key)
-		.filter((other) => Math.abs(other.item.partition - item.partition) < partitionsPerMessage)
-		.filter((other) => other.localView === 'agrees' && !other.posted);
-	if (!batch.every((other) => canReplace(state, other, unreadable))) return 'last';
+	const batch = partitionsIn(state, item.key).filter(
+		(other) => Math.abs(other.item.partition - item.partition) < software.partitionsPerMessage,
+	);
+	const missing = batch.filter((other) => other.localView === 'agrees' && !other.posted);
+	if (!missing.every((other) => canReplace(state, other, software))) return 'last';
+	// After our message for a neighbour, the software cannot land this partition, unless it is in another batch. A pending
+	// proof suggests that. Only the mesh's messages have a statement, which matters if both use one sender.
+	const isVoided =
+		!view.pendingPosts?.has(item.partition) && batch.some((other) => liveMessageOf(state, other)?.statement);
+	return isVoided || maySkip(view, item) ? 'first' : 'usual';
+}
 
-	// The chain keeps only the first proof. Ours goes first if it saves more sectors than it can cost. It can cost those
-	// that it skips, unless the software cannot read them either.
-	const skipped = bestResult(state, partition)?.result.skipped;
-	if (skipped === undefined) return 'usual';
-	const proven = (manifestOf(state, partition) ?? Bitfield.empty).subtract(skipped);
-	const saved = proven.intersect(unreadable).union(proven.intersect(suspected));
-	return saved.size > skipped.subtract(unreadable).size ? 'first' : 'usual';
+/** The software reads the sectors once, so any fault since the challenge may have made it skip some. */
+function maySkip({ software }: ChainView, { challenge }: Partition['item']): boolean {
+	return (software?.soundSince ?? -Infinity) >= challenge;
 }
 
 /**
- * True if the mesh's proof is about as complete as the software's can be. A message in the last epochs may fail to
+ * True if the mesh's proof is, or will be, about as complete as the software's can be. A message in the last epochs may fail to
  * land, and a few sectors are not worth that risk to whole partitions.
  */
-function canReplace(state: StandbyContext, partition: Partition, unreadable: Bitfield): boolean {
+function canReplace(state: StandbyContext, partition: Partition, { unreadable, comingProofs }: SoftwareView): boolean {
 	if (bestResult(state, partition) !== null)
 		return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
+	const mostSkips = comingProofs?.get(partition.item.id);
+	if (mostSkips !== undefined && !hasManySkips(partition, { size: mostSkips })) return true;
 	// A partition that the software cannot prove either needs no replacement.
 	const readable = manifestOf(state, partition)?.subtract(unreadable);
 	return readable?.isSubsetOf(givenUp(state, partition, readable)) ?? false;

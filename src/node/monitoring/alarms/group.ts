@@ -57,7 +57,8 @@ export function fixOf(group: Group): string {
 	const names = others.map(({ subject }) => subject);
 	if (code === 'member-down') return joinFixes(fix, `Do the same for ${names.sort(compareNames).join(', ')}.`);
 	const similar = countOf(others.length, 'similar alarm');
-	return joinFixes(fix, `Do the same for ${similar}: \`poster-node alerts show --all\` prints each fix.`);
+	// Not "do the same": a fix may give an order for all machines, which must not be repeated for each.
+	return joinFixes(fix, `Afterwards, check ${similar} with \`poster-node alerts show --all\`, which prints each fix.`);
 }
 
 /** The incident that stands for the group. Members that are down together, or several losses, get one title and fix. */

@@ -80,9 +80,11 @@ function openProofs(path: MinerPath): Pick<RescueState, 'proofs' | 'isLate'> {
 	const { situation, miner, summary } = path;
 	const open = summary?.deadlines[summary.currentDeadline];
 	if (open === undefined || open.provenPartitions >= open.duePartitions) return {};
-	const due = open.duePartitions;
+	// A partition on chain needs no rescue. To be safe, we assume that it is among those that the mesh has proven.
+	const due = open.duePartitions - open.provenPartitions;
+	const ready = Math.max(0, situation.proofsMade(miner, open.close) - open.provenPartitions);
 	return {
-		proofs: { ready: Math.min(due, situation.proofsMade(miner, open.close)), due },
+		proofs: { ready: Math.min(due, ready), due },
 		...(isBeyondRescue(path) && { isLate: true }),
 	};
 }

@@ -147,6 +147,8 @@ export interface ClaimHolder {
 export interface ClaimsReport extends MeshFacts {
 	readonly node: string;
 	readonly claims: readonly ClaimRow[];
+	/** Absent before release 0.13. */
+	readonly modes?: readonly ModeRow[];
 	/** The first deadline with partitions whose challenge is still ahead. */
 	readonly next: NextDeadline | null;
 }

@@ -9,6 +9,7 @@ import { queryFlag, serve, withQuery } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { rowKey } from '../../monitoring/observations/history/row.ts';
+import { modeRows } from '../../monitoring/standby/explain.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import { nextDeadline } from '../../monitoring/verdict/planning/windows.ts';
 import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
@@ -23,13 +24,24 @@ const ATTEMPTS_SHOWN_MS = 3 * 3_600_000;
 const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag, waits: queryFlag });
 
 type ClaimsParts = Needs<
-	'clock' | 'core' | 'enqueue' | 'hub' | 'alarms' | 'tasks' | 'queries' | 'operator' | 'control' | 'stack'
+	| 'clock'
+	| 'core'
+	| 'enqueue'
+	| 'hub'
+	| 'alarms'
+	| 'tasks'
+	| 'queries'
+	| 'operator'
+	| 'control'
+	| 'stack'
+	| 'values'
+	| 'roster'
 >;
 
 /** Returns the function that builds the report. With `all`, it includes every partition that the core still holds. */
 export function startClaims(
 	node: ClaimsParts,
-	{ members, health, history }: Pick<Monitors, 'members' | 'health' | 'history'>,
+	{ members, health, history, modes }: Pick<Monitors, 'members' | 'health' | 'history' | 'modes'>,
 	requests: { remove(work: WorkId): boolean },
 ): (all: boolean) => ClaimsReport {
 	const { clock, core, enqueue, queries, operator } = node;
@@ -62,6 +74,7 @@ export function startClaims(
 		return {
 			...report,
 			claims: report.claims.filter(({ phase }) => all || phase !== 'cancelled').map(settled),
+			modes: modeRows({ ...node, members, health, modes }),
 			next: nextDeadline({ ...view, summaries: health.summaries() }),
 		};
 	};

@@ -1,6 +1,8 @@
 /** Serves `status`, the metrics and the other reports about this node itself. */
 
-import { minerAddress } from '../../../codec/chain/address.ts';
+import { actorIdOfAddress, minerAddress } from '../../../codec/chain/address.ts';
+import type { CoreReader } from '../../../core/reader.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { TOOLS } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
@@ -15,6 +17,7 @@ import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
 import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
 import { skipsConcerning } from '../../monitoring/observations/miner-software/skips/skipped-stores.ts';
+import { modeRows } from '../../monitoring/standby/explain.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import { setupsIn } from '../../programs/common/setup.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
@@ -122,8 +125,8 @@ export async function startStatus(
 			const { incidents, verdicts } = alerts.report();
 			return {
 				...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
-				modes: modes.rows(roster()),
 				foreignBootstrap: foreign?.(),
+				modes: modeRows({ ...node, members, health, modes }),
 				verdicts,
 				meshAlarms: incidents,
 				...connectionsOf(members.list(), incidents),
@@ -133,16 +136,17 @@ export async function startStatus(
 			const all = members.list();
 			const setups = setupsIn(node.values);
 			const { verdicts } = alerts.report();
-			const miners = roster().miners.map((entry): ModeRow => {
-				const row = modes.row(entry, roster());
+			const miners = modeRows({ ...node, members, health, modes }).map((row): ModeRow => {
+				const id = actorIdOfAddress(row.miner);
 				const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
-				const software = findSoftware(all, setups, entry.miner);
+				const software = findSoftware(all, setups, id);
 				const off = provingOff(software);
 				return {
 					...row,
 					...(senderRefused && { senderRefused }),
 					...(rescue && { needsRescue: true }),
-					...(skipsConcerning(node.values, members, entry.miner).length > 0 && { hasSkipped: true }),
+					...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
+					...(software.program.partitionsPerMessage > 1 && isPartlySent(core, health, id) && { isPartlySent: true }),
 					...(software.kind && { tool: TOOLS[software.kind] }),
 					...(off && { provingOff: `${off.reason} ${off.advice}` }),
 				};
@@ -152,4 +156,12 @@ export async function startStatus(
 		'GET /peers': () => ({ peers: core.view(noItems).peers }),
 		'GET /times': () => ({ times: node.times.all() }),
 	});
+}
+
+function isPartlySent(core: CoreReader, health: StatusParts['health'], miner: ActorId): boolean {
+	const summary = health.summaries().find(({ minerId }) => minerId === miner);
+	const open = summary?.deadlines[summary.currentDeadline];
+	if (open === undefined || open.provenPartitions >= open.duePartitions) return false;
+	const partitions = core.partitions().filter(({ item }) => item.miner === miner && item.close === open.close);
+	return partitions.some((partition) => core.outcomeOf(partition).message?.signer);
 }

@@ -19,6 +19,8 @@ export interface Problem {
 export interface ApiAnswer {
 	/** The miners that the machine works for. Absent if it does not tell. */
 	readonly miners?: readonly ActorId[];
+	/** Changes with each start of its process. We only compare it, so a wrong clock does no harm. Absent if it does not tell. */
+	readonly session?: string | undefined;
 	/** Why it can do nothing at all. */
 	readonly problem?: Problem;
 	/** Why it makes no WindowPoSt, although it runs. */

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { RpcClient } from '../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseMiner } from '../../../input/values.ts';
@@ -5,7 +6,8 @@ import type { ProbeApi } from '../common/probe-api.ts';
 import { CurioInfo } from './info.ts';
 import { withLogin } from './login.ts';
 
-const Info = CurioInfo.omit({ HostPort: true });
+/** A machine writes its start time before its API listens, and again if its miners change (cmd/curio/tasks/tasks.go:499). */
+const Info = CurioInfo.omit({ HostPort: true }).extend({ StartupTime: z.object({ Time: z.string() }).optional() });
 const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
 
 /** `Info` does nothing but read the machine's row, so it fails only without the database (curio cmd/curio/rpc/rpc.go:392). */
@@ -19,7 +21,8 @@ export const probeCurio: ProbeApi = async (target, http, signal) => {
 		};
 	}
 	const { host } = new URL(target.label);
-	const work = { miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
+	const session = info.StartupTime?.Time;
+	const work = { session, miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
 	if (!info.Tasks.includes('WdPost')) {
 		const reason = `Curio on ${host} lacks the task WdPost.`;
 		const advice = `Give Curio on ${host} a layer with EnableWindowPost, and restart it.`;

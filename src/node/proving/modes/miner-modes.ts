@@ -42,8 +42,12 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	/** `GET /modes` takes these two from the miner's verdict. */
 	readonly senderRefused?: string | undefined;
 	readonly needsRescue?: true;
-	/** Set by `GET /modes` while the miner software is in doubt because it has skipped sectors that the mesh could read. */
+	/** Set by `GET /modes` while the miner software has an open skip of sectors that the mesh could read. */
 	readonly hasSkipped?: true;
+	/** Set if standby mode sends first, or would. The text follows "the mesh", and says why and until when. */
+	readonly sendsFirst?: string | undefined;
+	/** Set by `GET /modes` if the mesh has sent part of the open deadline, and so may have voided the software's batch. */
+	readonly isPartlySent?: true;
 }
 
 export class MinerModes {

@@ -12,6 +12,9 @@ interface Way {
 	readonly isShown?: boolean;
 }
 
+/** Longer than any part of a program needs to start. */
+const BOOT_GAP_MS = 25_000;
+
 const pathsOf = ({ machines }: Layout): string[] => machines.flatMap(({ disks = {} }) => Object.keys(disks));
 
 /** Of several processes on one machine, the name stands for the first. */
@@ -64,6 +67,24 @@ export const WAYS: Readonly<Record<string, Way>> = {
 		inject(caller) {
 			caller.kill();
 			return () => caller.start();
+		},
+		isShown: true,
+	},
+	// The member that probes the program and sends loses power too. The target says which of the two is back first.
+	'power-cut': {
+		targets: () => ['program-first', 'node-first'],
+		paths: pathsOf,
+		inject(caller, order) {
+			const { callers, machines, time } = caller.world;
+			const node = caller === callers[0] ? machines[0] : undefined;
+			const [first, second] = order === 'node-first' ? [node, caller] : [caller, node];
+			caller.kill();
+			node?.kill();
+			return async () => {
+				await first?.start();
+				if (node) await time.run(BOOT_GAP_MS);
+				await second?.start();
+			};
 		},
 		isShown: true,
 	},

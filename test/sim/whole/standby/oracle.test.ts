@@ -10,7 +10,8 @@ const layout = { caller: 'curio', softwareMachines: [{ name: 'store', stores: ['
 /** Deadline n opens at epoch 100n. */
 function roundOf(deadline: number, meshMessages: number): Round {
 	const open = 100 * deadline;
-	return { miner: 'f01000', deadline, challenge: open - 20, open, close: open + 60, meshMessages };
+	const readyEpochs = new Map([[deadline, open]]);
+	return { miner: 'f01000', deadline, challenge: open - 20, open, close: open + 60, meshMessages, readyEpochs };
 }
 
 const lossIn = (deadline: number, path = '/b') =>

@@ -1,4 +1,10 @@
-/** Judges standby beside a program that loses parts. It reads the plan, the chain and the operator's webhook. */
+/**
+ * Judges standby beside a program that loses parts. It reads the plan, the chain and the operator's webhook.
+ *
+ * - `provenButLost`: a sector became faulty. Only the guide's limits excuse that: the first deadline of a fault that no
+ *   probe shows, and a proof of the program that landed before the mesh had one.
+ * - `needlessSend`: the mesh sent a proof before the first fault or after the last, or notified before the first.
+ */
 import { WAYS } from '../faults/parts.ts';
 import { type Loss, lossText, unannounced } from '../lost-power.ts';
 import { type Finding, headline, openAt } from '../oracle.ts';
@@ -7,6 +13,8 @@ import type { Notification } from '../receivers.ts';
 
 /** An outage can fall between two probes unless it lasts this long. */
 const SHOWN_EPOCHS = 2;
+/** From a finished proof until the chain shows it, at the earliest. */
+const SEND_EPOCHS = 3;
 /** From the loss that reveals a fault until the mesh must have learned from it. */
 const LEARN_EPOCHS = 3;
 /** Ten minutes. */
@@ -21,6 +29,8 @@ export interface Round {
 	readonly close: number;
 	/** The messages from the mesh's sender that reached the chain while it was open. */
 	readonly meshMessages: number;
+	/** By sector: when the mesh first had a proof that could save it. */
+	readonly readyEpochs: ReadonlyMap<number, number>;
 }
 
 export interface Outcome {
@@ -35,35 +45,46 @@ export function judgeStandby(plan: Plan, outcome: Outcome): Finding[] {
 	return [judgeLosses, judgeQuiet, judgeNotice, judgeEnd].flatMap((judge) => judge(plan, outcome));
 }
 
-function isShown({ place, epoch, endEpoch }: PlannedFault): boolean {
-	return WAYS[place.split(' ')[0]].isShown === true && endEpoch - epoch >= SHOWN_EPOCHS;
+/** Curio and lotus-miner report each start. Damocles and a lotus-worker do not, so only a failed probe shows theirs. */
+function isShown({ layout: { caller } }: Plan, { place, epoch, endEpoch }: PlannedFault): boolean {
+	const [way] = place.split(' ');
+	const showsStart = caller === 'curio' || way === 'power-cut' || (caller === 'lotus' && way === 'stopped');
+	return WAYS[way].isShown === true && (showsStart || endEpoch - epoch >= SHOWN_EPOCHS);
+}
+
+function roundOf(rounds: readonly Round[], loss: Loss): Round {
+	return rounds.find(({ miner, deadline }) => miner === loss.miner && deadline === loss.deadline);
 }
 
 /** The losses that reveal a fault which no probe shows. Each lotus-miner is a program of its own. */
 function revealing({ layout }: Plan, fault: PlannedFault, { rounds, losses }: Outcome): Loss[] {
 	const [way, target] = fault.place.split(' ');
 	const paths = WAYS[way].paths(layout, target);
-	const roundOf = (loss: Loss): Round =>
-		rounds.find(({ miner, deadline }) => miner === loss.miner && deadline === loss.deadline);
 	const caused = losses.filter(
 		(loss) =>
 			loss.epoch >= fault.epoch &&
-			roundOf(loss).challenge <= fault.endEpoch &&
+			roundOf(rounds, loss).challenge <= fault.endEpoch &&
 			loss.places.some((place) => paths.includes(place)),
 	);
 	const byProgram = Map.groupBy(caused, ({ miner }) => (layout.caller === 'lotus' ? miner : ''));
 	return [...byProgram.values()].flatMap((all) =>
-		all.filter((loss) => roundOf(loss).open <= all[0].epoch + LEARN_EPOCHS && !followsOwn(loss, all)),
+		all.filter((loss) => roundOf(rounds, loss).open <= all[0].epoch + LEARN_EPOCHS && !followsOwn(loss, all)),
 	);
 }
 
 const followsOwn = (loss: Loss, all: readonly Loss[]): boolean =>
 	all.some(({ miner, deadline }) => miner === loss.miner && deadline < loss.deadline);
 
-/** The mesh of these plans is healthy, and proves every sector before the deadline opens. */
+function wasMeshSlower({ rounds }: Outcome, loss: Loss): boolean {
+	const { close, readyEpochs } = roundOf(rounds, loss);
+	return loss.epoch < Math.min(close, (readyEpochs.get(loss.sector) ?? Infinity) + SEND_EPOCHS);
+}
+
 function judgeLosses(plan: Plan, outcome: Outcome): Finding[] {
-	const excused = plan.faults.filter((fault) => !isShown(fault)).flatMap((fault) => revealing(plan, fault, outcome));
-	const lost = outcome.losses.filter((loss) => !excused.includes(loss));
+	const excused = plan.faults
+		.filter((fault) => !isShown(plan, fault))
+		.flatMap((fault) => revealing(plan, fault, outcome));
+	const lost = outcome.losses.filter((loss) => !excused.includes(loss) && !wasMeshSlower(outcome, loss));
 	const detail = `the mesh had proven ${lost.map(lossText).join('; ')}`;
 	return lost.length === 0 ? [] : [{ rule: 'provenButLost', detail }];
 }

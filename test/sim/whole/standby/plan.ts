@@ -11,11 +11,13 @@ export const FIRST_CHALLENGE = 2880 + 60 - 20;
 /** Probes and programs count in seconds, so their races need the epochs of mainnet. */
 const EPOCH_MS = 30_000;
 /** From a few seconds to over two deadlines. */
-const OUTAGE_EPOCHS = [0.2, 3, 3, 12, 25, 40, 70, 130];
+const OUTAGE_EPOCHS = [0.05, 0.2, 1, 3, 12, 25, 40, 70, 130];
+/** Nobody proves during a power cut, so a longer one would cost the deadline whatever standby does. */
+const POWER_CUT_EPOCHS = 6;
 /** After a challenge: around the reads of lotus-miner, of Damocles and of Curio, and during Curio's proof. */
 const MOMENTS = [-10, -1, 0, 1, 9, 19, 20, 22];
 const PARTITION_SECTORS = 4;
-/** From the start to the first fault or challenge. */
+/** From the mesh's first sample proof to the first fault or challenge. */
 const START_EPOCHS = 10;
 
 export function drawStandbyPlan(seed: number): Plan {
@@ -29,7 +31,8 @@ export function drawStandbyPlan(seed: number): Plan {
 	const isLasting = second.endEpoch - second.epoch > 1;
 	if (random.chance(400) && isLasting && second.place !== faults[0].place) faults.push(second);
 	faults.sort((a, b) => a.epoch - b.epoch);
-	const startEpoch = Math.floor(Math.min(faults[0].epoch, FIRST_CHALLENGE)) - START_EPOCHS;
+	const sampleEpochs = layout.machines[0].proveMs / EPOCH_MS;
+	const startEpoch = Math.floor(Math.min(faults[0].epoch, FIRST_CHALLENGE) - sampleEpochs) - START_EPOCHS;
 	return { seed, layout: { ...layout, startEpoch }, faults, repair: 'by itself' };
 }
 
@@ -39,20 +42,21 @@ function drawFault(random: Random, layout: Layout, ways: readonly string[], chal
 	const way = possible.includes('killed') && random.chance(300) ? 'killed' : random.pick(possible);
 	const moment = random.chance(600) ? random.pick(MOMENTS) : random.between(-20, 39);
 	const epoch = challenge + moment + random.pick([0, 0.4, 0.9]);
-	// A fault that no probe shows mostly lasts until the program has read the deadline after the one that revealed it.
+	// A fault that no probe shows is repaired before or after the program reads the deadline after the one that revealed it.
 	const revealed = challenge + (moment > (layout.caller === 'curio' ? 19 : 0) ? 60 : 0);
-	const endEpoch = WAYS[way].isShown ? epoch + random.pick(OUTAGE_EPOCHS) : revealed + random.pick([30, 85, 85, 85]);
+	const outageEpochs = Math.min(random.pick(OUTAGE_EPOCHS), way === 'power-cut' ? POWER_CUT_EPOCHS : Infinity);
+	const endEpoch = WAYS[way].isShown ? epoch + outageEpochs : revealed + random.between(30, 90);
 	const place = `${way} ${random.pick(WAYS[way].targets(layout))}`;
 	return { kind: STANDBY_KIND, place, epoch, endEpoch };
 }
 
-/** The mesh has all its proofs before a deadline opens. A healthy program lands its own before standby sends. */
+/** The mesh may be slower or faster than the program. Both have their proofs before standby usually sends. */
 function drawLayout(random: Random): Layout {
 	const caller = random.pick(
 		random.chance(800) ? (['lotus', 'curio'] as const) : (['damocles', 'ext-prover'] as const),
 	);
 	const ids = range(random.pick([1, 1, 2]), 1000);
-	const size = PARTITION_SECTORS * (ids.length === 1 ? random.pick([1, 1, 2, 4]) : 1);
+	const size = PARTITION_SECTORS * (ids.length === 1 ? random.pick([1, 2, 3, 4]) : 1);
 	const miners = ids.map(
 		(id, index): MinerLayout => ({
 			id,
@@ -64,11 +68,13 @@ function drawLayout(random: Random): Layout {
 	);
 	const storage = drawStorage(random, miners, size);
 	const hasAdapter = random.chance(200);
+	// For all partitions of a deadline, which opens after 20 epochs. With an adapter, the mesh proves for both.
+	const meshEpochs = random.between(4, hasAdapter ? 12 : 36);
 	const main: MachineLayout = {
 		name: 'main',
 		roles: ['chain', 'submitter', 'prover'],
-		slots: 2,
-		proveMs: random.between(2, 6) * EPOCH_MS,
+		slots: 1,
+		proveMs: (meshEpochs * EPOCH_MS) / ((ids.length * size) / PARTITION_SECTORS),
 		receivers: ['ops'],
 		hasRecord: true,
 		hasAdapter,

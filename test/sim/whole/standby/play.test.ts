@@ -38,6 +38,10 @@ function layoutOf(caller: CallerKind, startEpoch: number): Layout {
 // The epochs count from the first challenge. lotus-miner reads at 1, Damocles at 10, and Curio at 20.
 for (const [caller, place, from, to] of sweep(2, [
 	['lotus', 'killed store-b', 0, 3],
+	['lotus', 'stopped caller', 12.1, 12.2],
+	['lotus', 'power-cut program-first', 12, 15],
+	['curio', 'stopped caller', 21.1, 21.15],
+	['curio', 'power-cut program-first', 18, 22],
 	['lotus', 'cut-off gpu-1', 0, 70],
 	['lotus', 'killed gpu-1', 2, 30],
 	['lotus', 'stopped caller', 0, 3],

@@ -1,5 +1,6 @@
 /** Plays a standby plan: the faults come and go, and the first deadline after them shows whether all is well again. */
 
+import { chunksOf } from '../chain.ts';
 import { endDoubt } from '../end-doubt.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Repair } from '../faults/fault.ts';
@@ -20,6 +21,8 @@ export async function playStandby(world: World, plan: Plan): Promise<Finding[]> 
 	const losses = recordLosses(world);
 	const rounds = recordRounds(world);
 	await playFaults(world, plan);
+	// The page says to end the alarm after the repair, and does not say to wait. A skip that lands later raises it again.
+	await endDoubt(world);
 	await world.epochs(CALM_EPOCHS);
 	await finishRounds(world, rounds);
 	await endDoubt(world);
@@ -42,7 +45,7 @@ async function playFaults(world: World, { faults }: Plan): Promise<void> {
 	const repairs = new Map<object, Repair>();
 	const events = faults.flatMap((fault) => [fault.epoch, fault.endEpoch].map((epoch) => ({ fault, epoch })));
 	for (const { fault, epoch } of events.sort((a, b) => a.epoch - b.epoch)) {
-		await world.time.run((epoch - startEpoch) * epochMs - world.time.now);
+		await world.time.run(Math.max(0, (epoch - startEpoch) * epochMs - world.time.now));
 		world.logOf('fault').warn({ place: fault.place }, repairs.has(fault) ? 'repair' : fault.kind);
 		if (repairs.has(fault)) await repairs.get(fault)();
 		else repairs.set(fault, await FAULTS[fault.kind].inject(world, ...fault.place.split(' ')));
@@ -61,14 +64,24 @@ async function finishRounds(world: World, rounds: readonly Round[]): Promise<voi
 	await world.epochs(CALM_EPOCHS);
 }
 
-/** The returned rounds count the mesh's messages as they reach the chain. */
+/** The returned rounds follow the mesh's proofs, and its messages as they reach the chain. */
 function recordRounds(world: World): readonly Round[] {
 	const { chain, layout, callers } = world;
+	const { proven } = world.machines[0].hardware;
+	const rehearsed = proven.length;
 	const clock = new ProcessClock(world.time);
 	return layout.miners.flatMap(({ id, deadlines }) => {
 		const rounds = Object.keys(deadlines).map((index) => {
 			const { challenge, open, close } = chain.deadline(id, Number(index));
-			return { miner: `f0${id}`, deadline: Number(index), challenge, open, close, meshMessages: 0 };
+			return {
+				miner: `f0${id}`,
+				deadline: Number(index),
+				challenge,
+				open,
+				close,
+				meshMessages: 0,
+				readyEpochs: new Map(),
+			};
 		});
 		let counted = 0;
 		clock.every(layout.epochMs / 2, () => {
@@ -76,6 +89,16 @@ function recordRounds(world: World): readonly Round[] {
 			const round = rounds.find(({ open, close }) => open <= chain.height && chain.height < close);
 			if (round !== undefined) round.meshMessages += nonce - counted;
 			counted = nonce;
+			const proofs = proven.slice(rehearsed).filter(({ miner }) => miner === id);
+			for (const { deadline, challenge, readyEpochs } of rounds) {
+				if (chain.height < challenge) continue;
+				// Our proof of any partition voids the program's whole batch, and so saves all its sectors.
+				const batchSize = layout.caller === 'curio' ? 1 : callers[0].batchSize;
+				for (const batch of chunksOf([...deadlines[deadline]], batchSize * chain.miner(id).partitionSectors)) {
+					const isProven = proofs.some(({ sectors }) => batch.includes(sectors[0].number));
+					if (isProven) for (const sector of batch) readyEpochs.set(sector, readyEpochs.get(sector) ?? chain.height);
+				}
+			}
 		});
 		return rounds;
 	});

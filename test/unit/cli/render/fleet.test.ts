@@ -115,7 +115,7 @@ test('the fix of equal alarms names every miner, or says where the others are', 
 	}
 	for (const text of [notificationOf(unproven), renderStatus(unproven.status(), 0)])
 		assert.ok(text.includes('`poster-node check --miner all --deadline 3`'), text);
-	assert.match(notificationOf(poor), /Do the same for 39 similar alarms: `poster-node alerts show --all`/);
+	assert.match(notificationOf(poor), /Afterwards, check 39 similar alarms with `poster-node alerts show --all`/);
 	const all = renderIncidents(poor.situation.incidents, 0, { all: true }).join('\n');
 	for (const miner of MINERS) assert.ok(all.includes(`lotus send f3sender-of-${miner} 1`), miner);
 });

@@ -47,6 +47,15 @@ test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner res
 	await expectNext(world, 'resolved requests-missing');
 });
 
+test('active mode after DisableWindowPoSt is a take-over, and no rescue', async () => {
+	using world = await start([{ ...complete('one'), hasRecord: true }], { miners: [{ ...MINER, mode: 'standby' }] });
+	await world.setMode(1000, 'shadow');
+	writeFileSync(join(lotusOf(world).repo, 'config.toml'), '[Subsystems]\nDisableWindowPoSt = true');
+	await expectNext(world, 'critical requests-missing');
+	const row = JSON.parse((await world.machine('one').cli('mode', 'f01000', 'active', '--json')).stdout);
+	assert.deepEqual([row.needsRescue, row.rescuedFrom], [true, undefined]);
+});
+
 test(
 	'the config of lotus-miner is read from its repo, even while the calls for its stores and workers fail',
 	LONG,

@@ -13,7 +13,12 @@ import { limits } from '../../../../domain/limits.ts';
 import type { ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
 
-/** Each note is stored as a shared value whose subject is the miner's actor id. Only its author reads it. */
+/** Each note is stored as a shared value whose subject is the miner's actor id. */
+export function noteType<T>(name: string, schema: z.ZodType<T>): ValueType<T> {
+	return { name, schema, epochs: limits.incidentEpochs, renew: true };
+}
+
+/** This node's own notes. */
 export class MinerNotes<T> {
 	readonly #node: Needs<'core' | 'values'>;
 	readonly #type: ValueType<T>;
@@ -23,9 +28,9 @@ export class MinerNotes<T> {
 	 */
 	readonly #known = new Map<ActorId, T | null>();
 
-	constructor(node: Needs<'core' | 'values'>, name: string, schema: z.ZodType<T>) {
+	constructor(node: Needs<'core' | 'values'>, type: ValueType<T>) {
 		this.#node = node;
-		this.#type = { name, schema, epochs: limits.incidentEpochs, renew: true };
+		this.#type = type;
 	}
 
 	list(): ReadonlyMap<ActorId, T> {

@@ -25,7 +25,7 @@ import type { MemberDirectory } from '../members/members.ts';
 import type { DeadlineSectors, Health, MinerState } from '../sectors/api.ts';
 import { rangesText } from '../sectors/text.ts';
 import { findSoftware } from './find-software.ts';
-import { MinerNotes } from './miner-notes.ts';
+import { MinerNotes, noteType } from './miner-notes.ts';
 
 /**
  * Curio is the last to try: 50 epochs before the cutoff (tasks/window/recover_task.go, `processHeadChange`). It gets 10
@@ -70,7 +70,7 @@ export class RecoveryWatch {
 
 	constructor(sources: RecoverySources) {
 		this.#sources = sources;
-		this.#overdue = new MinerNotes<readonly Overdue[]>(sources, 'overdue-recoveries', z.array(Overdue));
+		this.#overdue = new MinerNotes(sources, noteType<readonly Overdue[]>('overdue-recoveries', z.array(Overdue)));
 	}
 
 	/** Call this at every head. Calls for one miner must not overlap. Rejects with `chain-…` or the signal's reason. */

@@ -20,7 +20,7 @@ import { RecoveryWatch } from './recovery-watch.ts';
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(
 	node: Needs<'home' | 'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
-	observers: Pick<SoftwareSources, 'members' | 'history' | 'health' | 'announcement'> &
+	observers: Pick<SoftwareSources, 'members' | 'history' | 'health' | 'interruptions'> &
 		Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): DeadlineWatch['explain'] {

@@ -27,9 +27,9 @@ export interface Stores {
 	stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>>;
 }
 
-export interface FailedPaths {
-	/** The paths that a running storage node cannot read. Empty without a full node. */
-	failedPaths(miner: ActorId): readonly { readonly node: string; readonly path: string | null }[];
+export interface RunningPaths {
+	/** The paths of the storage nodes that run. Empty without a full node. */
+	runningPaths(miner: ActorId): readonly Pick<PathSummary, 'node' | 'path' | 'problem'>[];
 }
 
 export interface MinerState {

@@ -22,15 +22,15 @@ import type { Needs } from '../../../base/node-base.ts';
 import type {
 	CheckOptions,
 	CheckResult,
-	FailedPaths,
 	Health,
 	MinerState,
 	MinerSummary,
+	RunningPaths,
 	SectorProblem,
 	Stores,
 } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
-import { Copies, type Place } from './copies.ts';
+import { Copies } from './copies.ts';
 import type { LocalMiners } from './local-miners.ts';
 import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
 import { sectorsByStore } from './unindexed.ts';
@@ -56,7 +56,7 @@ const SECTOR_STATES = [
 	['at_risk', 'atRisk'],
 ] as const;
 
-export class HealthMonitor implements Health, Stores, FailedPaths {
+export class HealthMonitor implements Health, Stores, RunningPaths {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
@@ -100,11 +100,9 @@ export class HealthMonitor implements Health, Stores, FailedPaths {
 		return sectorsByStore(copies);
 	}
 
-	failedPaths(miner: ActorId): readonly Place[] {
+	runningPaths(miner: ActorId): ReturnType<RunningPaths['runningPaths']> {
 		const running = this.local?.copies(miner)?.inventories.filter(({ outage }) => outage === null) ?? [];
-		return running.flatMap(({ member, paths }) =>
-			paths.filter(({ problem }) => problem !== null).map(({ path }) => ({ node: member.name, path })),
-		);
+		return running.flatMap(({ member, paths }) => paths.map((path) => ({ ...path, node: member.name })));
 	}
 
 	async check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult> {

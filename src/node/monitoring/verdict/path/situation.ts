@@ -40,7 +40,7 @@ export interface Situation {
 	probedMachines(miner: ActorId): readonly SoftwareMachine[];
 	/** The most sectors that the miner's running software will skip, because one of its machines is down. */
 	skippedSectors(miner: ActorId): number;
-	/** True while the miner's software is in doubt because it has skipped sectors that the mesh could read. */
+	/** True while the miner's software has an open skip of sectors that the mesh could read. */
 	hasSkipped(miner: ActorId): boolean;
 	/** True if the mesh's last proofs were ready too late to be sent before those of the miner software. */
 	isMeshSlower(miner: ActorId): boolean;

@@ -6,7 +6,7 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE, idleRecord, MINER } from '../../../../support/core.ts';
 import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce } from '../../../../support/submit-bench.ts';
 
-const { close } = DUE_CHALLENGE;
+const { challenge, close } = DUE_CHALLENGE;
 const shadow = { mode: { mode: 'shadow' } };
 const standby = (pending) => ({
 	mode: { mode: 'standby', beforeCloseEpochs: 15 },
@@ -124,9 +124,9 @@ test('standby mode spares a stuck message with a partition that it cannot send, 
 	assert.deepEqual(prepared(close - limits.lastEpochs, standby([0, 1])), [0]);
 });
 
-const software = (partitionsPerMessage: number, unreadable = Bitfield.empty) => ({
+const software = (partitionsPerMessage: number, more = {}) => ({
 	...standby([]),
-	software: { partitionsPerMessage, unreadable },
+	software: { partitionsPerMessage, unreadable: Bitfield.empty, ...more },
 });
 
 test('a missing proof delays its neighbour only beside software that sends batches', () => {
@@ -144,15 +144,31 @@ test('a dead program shortens the wait for its batch, unless its message is in t
 	assert.deepEqual(prepared(close - limits.marginEpochs, dead([])), [0]);
 });
 
-test('standby mode sends first only if that saves sectors and voids no proof that it lacks', () => {
-	const one = Bitfield.of([1]);
-	assert.deepEqual(submitter()(NOW, software(3, one)), [0]);
-	assert.deepEqual(submitter()(NOW, software(3, Bitfield.of([10_000]))), []);
-	assert.deepEqual(submitter([0])(NOW, software(3, one)), []);
+test('standby mode waits only for software that was sound before the challenge', () => {
+	assert.deepEqual(submitter()(NOW, software(3, { soundSince: challenge - 1 })), []);
+	assert.deepEqual(submitter()(NOW, software(3, { soundSince: challenge })), [0]);
 });
 
-test('a doubt about the software does not let a proof go first that may lack healthy sectors', () => {
-	const view = { ...standby([]), software: { ...software(1).software, suspected: Bitfield.of([1, 2, 3]) } };
+test('an unproven neighbour holds a proof back, unless the mesh will prove it in time and can read it', () => {
+	const { id } = new SubmitBench().state.partitions.values().find(({ item }) => item.partition === 1).item;
+	const prepared = (...coming) =>
+		submitter([0])(NOW, software(3, { soundSince: Infinity, comingProofs: new Map(coming) }));
+	assert.deepEqual([prepared(), prepared([id, 1]), prepared([id, 0])], [[], [], [0]]);
+});
+
+test('after a message that voids a batch, the rest of it does not wait for sound software', () => {
+	const prepared = (batchSize: number): number => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		bench.sign(of(bench.see(NOW), 'prepare')[0]);
+		const effects = [...see(bench, NOW, software(batchSize)), ...bench.prove(1), ...see(bench, NOW + 1, {})];
+		return of(effects, 'prepare').length;
+	};
+	assert.deepEqual([prepared(3), prepared(1)], [1, 0]);
+});
+
+test('a proof that may lack many healthy sectors does not go first', () => {
+	const view = software(1, { soundSince: Infinity });
 	assert.deepEqual(submitter([0])(NOW, view), [0]);
 	const bench = new SubmitBench();
 	bench.prove(0, Bitfield.of([1]));

@@ -79,7 +79,7 @@ for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 	});
 }
 
-test('the doubt outlasts restarts, and the death of the member that saw the skip', LONG, async () => {
+test('an open skip outlasts restarts, and the death of the member that saw the skip', LONG, async () => {
 	using world = await afterFirstSkip('standby', {
 		machines: [{ ...ONE, roles: ['storage', 'prover'] }, TWO, SPARE, { ...SPARE, name: 'late' }],
 	});
@@ -127,7 +127,7 @@ test('a later proof of the store by the program ends the alarm', LONG, async () 
 	assert.deepEqual(await skipAlarms(world), []);
 });
 
-test('the proofs of the mesh do not end the doubt, and `sectors forget` on any member does', LONG, async () => {
+test('the proofs of the mesh do not end a skip, and `sectors forget` on any member does', LONG, async () => {
 	using world = await afterFirstSkip('standby');
 	world.callers[0].skipped = [];
 	await landed(world, 2);
@@ -139,7 +139,18 @@ test('the proofs of the mesh do not end the doubt, and `sectors forget` on any m
 	assert.deepEqual([await skipAlarms(world), await signatures(world)], [[], 0]);
 });
 
-test('a sector that the mesh cannot read either casts no doubt on the program', LONG, async () => {
+test('a repair and `sectors forget` after the next challenge do not cost that deadline', LONG, async () => {
+	using world = await afterFirstSkip('standby');
+	await world.runTo(epochsOf(2).challenge + 5);
+	world.callers[0].skipped = [];
+	await world.machine('two').cli('sectors', 'forget');
+	await world.epochs(2);
+	await world.machine('one').restart();
+	await landed(world, 3);
+	assert.deepEqual([world.chain.faults(1000), await signatures(world)], [[2], 1]);
+});
+
+test('a sector that the mesh cannot read either does not count against the program', LONG, async () => {
 	using world = await start('standby');
 	world.machine('two').disks[0].delete(1000, [2]);
 	await landed(world, 2);
@@ -163,24 +174,28 @@ test('a member that cannot reach a healthy program does not make standby send', 
 	assert.deepEqual([world.chain.faults(1000), await signatures(world), spare], [[], 0, 0]);
 });
 
-test('a sector whose damage only the challenge of its deadline hits casts no doubt on the program', LONG, async (t) => {
-	using world = await start('watch');
-	const { challenge } = epochsOf(1);
-	const entropy = encodeCbor(addressBytes(parseAddress('f01000')));
-	const seed = draw(drawTag.windowPost, digestOf(beaconEntry(world.chain.seed, challenge).data), challenge, entropy);
-	const { generate } = DiskSource.prototype;
-	t.mock.method(DiskSource.prototype, 'generate', async function* (request, signal) {
-		// The last byte of the randomness is masked.
-		const isHit = request.randomness.startsWith(seed.slice(0, -2));
-		for await (const result of generate.call(this, request, signal))
-			yield isHit && result.sector === 2 ? { sector: 2, failure: 'failed', detail: 'a bad block' } : result;
-	});
-	world.callers[0].skipped = [2];
-	await landed(world, 1);
-	await world.epochs(12);
-	assert.deepEqual(world.chain.faults(1000), [2]);
-	assert.doesNotMatch(world.notifications.map(({ text }) => text).join(), /the mesh could read/);
-});
+test(
+	'a sector whose damage only the challenge of its deadline hits does not count against the program',
+	LONG,
+	async (t) => {
+		using world = await start('watch');
+		const { challenge } = epochsOf(1);
+		const entropy = encodeCbor(addressBytes(parseAddress('f01000')));
+		const seed = draw(drawTag.windowPost, digestOf(beaconEntry(world.chain.seed, challenge).data), challenge, entropy);
+		const { generate } = DiskSource.prototype;
+		t.mock.method(DiskSource.prototype, 'generate', async function* (request, signal) {
+			// The last byte of the randomness is masked.
+			const isHit = request.randomness.startsWith(seed.slice(0, -2));
+			for await (const result of generate.call(this, request, signal))
+				yield isHit && result.sector === 2 ? { sector: 2, failure: 'failed', detail: 'a bad block' } : result;
+		});
+		world.callers[0].skipped = [2];
+		await landed(world, 1);
+		await world.epochs(12);
+		assert.deepEqual(world.chain.faults(1000), [2]);
+		assert.doesNotMatch(world.notifications.map(({ text }) => text).join(), /the mesh could read/);
+	},
+);
 
 test('Curio machines that both prove and store lose nothing when they start one after the other', async () => {
 	const softwareMachines = [
@@ -199,7 +214,7 @@ test('Curio machines that both prove and store lose nothing when they start one 
 	assert.deepEqual([world.chain.faults(1000), await signatures(world)], [[], 1]);
 });
 
-test('a proof that skips one lost sector still goes before a program in doubt', LONG, async () => {
+test('a proof that skips one lost sector still goes before a program that has skipped', LONG, async () => {
 	const [onA, onB] = [range(300).map((n) => 10 + n), range(100).map((n) => 400 + n)];
 	const machines = [
 		{ ...ONE, disks: { '/a': { 1000: [1, ...onA] } } },

@@ -28,7 +28,7 @@ import { findSoftware, type ProvingSoftware, startEpochsOf } from '../find-softw
 import { unwatchedMachines } from '../probes/machine-workers.ts';
 import { probedMachines } from '../probes/machines.ts';
 import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
-import { type InterruptionSources, Interruptions } from './interruptions.ts';
+import type { Interruptions } from './interruptions.ts';
 import { LateProofs } from './late-proofs.ts';
 import { diagnose, type Finding, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
@@ -38,7 +38,8 @@ import { StandbyWatch } from './standby-watch.ts';
 /** A message that enters the mpool needs this long to show in the chain's state. */
 const SHOWING_EPOCHS = 3;
 
-export interface SoftwareSources extends InterruptionSources, Needs<'alarms' | 'roster'> {
+export interface SoftwareSources extends Needs<'core' | 'values' | 'alarms' | 'roster'> {
+	readonly interruptions: Interruptions;
 	readonly chain: Chain;
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly history: Pick<History, 'get' | 'add'>;
@@ -83,7 +84,6 @@ export class DeadlineWatch {
 	readonly #adapterDownEpochs = new Map<ActorId, number>();
 	/** The first epoch of this run, or -1 until it is known. We have not seen the requests that failed before it. */
 	#firstEpoch = -1;
-	readonly #interruptions: Interruptions;
 	readonly #late: LateProofs;
 	readonly #silent: SilentSoftware;
 	readonly #standby: StandbyWatch;
@@ -93,7 +93,6 @@ export class DeadlineWatch {
 	constructor(sources: SoftwareSources) {
 		this.#sources = sources;
 		this.#requests = new RequestLog(sources.core, sources.history);
-		this.#interruptions = new Interruptions(sources);
 		this.#late = new LateProofs(sources);
 		this.#silent = new SilentSoftware(sources, this.#requests);
 		this.#standby = new StandbyWatch(sources);
@@ -127,17 +126,17 @@ export class DeadlineWatch {
 
 	/** `views` are those of the miners that are not active. `notActive` also has the miners that lack a view for now. */
 	update(views: readonly ChainView[], notActive: readonly ActorId[]): void {
-		const { core, members, values } = this.#sources;
+		const { core, members, values, interruptions } = this.#sources;
 		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
 		const all = notActive.length > 0 ? members.list() : [];
 		const waiting = this.#requests.list().flatMap(({ item, state }) => (state === 'open' ? item.miner : []));
-		this.#interruptions.update(notActive, all, new Set(waiting));
+		interruptions.update(notActive, all, new Set(waiting));
 		this.#late.update(core.epoch());
 		const watched = new Map(
 			views.map((view) => {
 				const software = findSoftware(all, setupsIn(values), view.miner);
-				this.#interruptions.noteSession(view.miner, software.setup.session);
-				const interruption = this.#interruptions.last(view.miner);
+				interruptions.noteSession(view.miner, software.setup.session);
+				const interruption = interruptions.last(view.miner);
 				return [view.miner, { view, interruption, ...software }];
 			}),
 		);

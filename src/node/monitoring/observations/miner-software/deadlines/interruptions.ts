@@ -1,5 +1,6 @@
 /**
- * Remembers when the software of each miner was last unable to prove, because its next proofs then come later.
+ * Remembers when the software of each miner was last unable to prove, because its next proofs then come later. Standby
+ * asks here too (standby/last-fault.ts).
  *
  * Invariant: an interruption needs evidence. That is a failed probe, a new process, a request without a prover, or the
  * operator's mute for a time in which no probe could see the program. A restart of this node alone delays no page.
@@ -12,7 +13,7 @@ import { limits } from '../../../../../domain/limits.ts';
 import { isGranted } from '../../../../../domain/roster.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Member } from '../../members/members.ts';
-import { isDown } from '../doubt.ts';
+import { isDown } from '../probes/outages.ts';
 import { passedProbesIn } from '../probes/probe-results.ts';
 import type { Outage } from './expectation.ts';
 
@@ -32,7 +33,7 @@ export interface Interruption extends Outage {
 	readonly wasRunning?: boolean;
 }
 
-export interface InterruptionSources extends Needs<'core' | 'values'> {
+interface InterruptionSources extends Needs<'core' | 'values'> {
 	readonly announcement: () => Announcement;
 }
 

@@ -17,7 +17,7 @@ import { countOf } from '../../../../../text/format.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import { rescueMeansIn } from '../../members/rescue-means.ts';
-import { MinerNotes } from '../miner-notes.ts';
+import { MinerNotes, noteType } from '../miner-notes.ts';
 import { skipsConcerning } from '../skips/skipped-stores.ts';
 
 const Landing = z.object({
@@ -38,7 +38,7 @@ export class RescueWatch {
 
 	constructor(node: RescueSources) {
 		this.#node = node;
-		this.#landings = new MinerNotes(node, 'rescue-landing', Landing);
+		this.#landings = new MinerNotes(node, noteType('rescue-landing', Landing));
 	}
 
 	/** Returns the `standby-sending` alarms of the rescues, by subject. */

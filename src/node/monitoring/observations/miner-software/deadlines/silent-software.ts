@@ -17,7 +17,7 @@ import { PROGRAM_KINDS as KINDS } from '../../../../../domain/program-kinds.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
 import { provingOff } from '../find-software.ts';
-import { MinerNotes } from '../miner-notes.ts';
+import { MinerNotes, noteType } from '../miner-notes.ts';
 import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
 import { STALL_EPOCHS } from './progress.ts';
 import type { RequestLog } from './request-log.ts';
@@ -45,7 +45,7 @@ export class SilentSoftware {
 	constructor(node: Needs<'core' | 'values' | 'alarms'>, requests: RequestLog) {
 		this.#node = node;
 		this.#requests = requests;
-		this.#silences = new MinerNotes(node, 'silent-caller', SilentProgram);
+		this.#silences = new MinerNotes(node, noteType('silent-caller', SilentProgram));
 	}
 
 	has(miner: ActorId): boolean {

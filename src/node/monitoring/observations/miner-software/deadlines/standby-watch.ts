@@ -17,7 +17,7 @@ import type { ActorId } from '../../../../../domain/ids.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Program } from '../../../../programs/common/program.ts';
-import { MinerNotes } from '../miner-notes.ts';
+import { MinerNotes, noteType } from '../miner-notes.ts';
 import { hasFailedProbe } from '../probes/outages.ts';
 import type { Watched } from './activity.ts';
 import { type RescueSources, RescueWatch } from './rescue-watch.ts';
@@ -52,7 +52,7 @@ export class StandbyWatch {
 	constructor(node: RescueSources & Needs<'alarms'>) {
 		this.#rescues = new RescueWatch(node);
 		this.#node = node;
-		this.#outages = new MinerNotes(node, 'standby-outage', Outage);
+		this.#outages = new MinerNotes(node, noteType('standby-outage', Outage));
 	}
 
 	hasOutage(miner: ActorId): boolean {
@@ -69,7 +69,7 @@ export class StandbyWatch {
 			if (mode?.mode === 'standby') this.#check(one, mode.beforeCloseEpochs);
 			else this.#forget(miner);
 		}
-		const alarms = [...this.#outages.list()].map(([miner, outage]) => outageFacts(miner, outage));
+		const alarms = [...this.#outages.list()].map(([miner, outage]) => outageFacts(miner, outage, watched));
 		const outages = alarms.map((facts) => [facts.miner, facts] as const);
 		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
 	}
@@ -141,11 +141,16 @@ export class StandbyWatch {
 	}
 }
 
-function outageFacts(id: ActorId, { program, deadline, firstClose }: Outage): Facts<'standby-sending'> {
+function outageFacts(
+	id: ActorId,
+	{ program, deadline, firstClose }: Outage,
+	watched: readonly Watched[],
+): Facts<'standby-sending'> {
 	const miner = minerAddress(id);
+	const first = watched.find(({ view }) => view.miner === id)?.view.software?.sendsFirstText;
 	return {
 		miner,
 		outage: firstClose,
-		reason: `${program} did not prove deadline ${deadline} of ${miner} in time, so the mesh is sending the proofs. Its blocks and recoveries may have stopped too, and standby mode replaces neither.`,
+		reason: `${program} did not prove deadline ${deadline} of ${miner} in time, so the mesh is sending the proofs. Its blocks and recoveries may have stopped too, and standby mode replaces neither.${first ? ` The mesh ${first}.` : ''}`,
 	};
 }

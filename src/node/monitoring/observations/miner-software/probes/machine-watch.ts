@@ -43,17 +43,15 @@ export class MachineWatch {
 		const known = new Map(this.#previous().flatMap(({ machines }) => machines.map((one) => [one.address, one])));
 		const targets = targetsOf(record).machines;
 		const describeOne = async (server: Server, index: number): Promise<SharedMachine> => {
-			const { host, problem, isRefusing = false, idle, miners } = server;
+			const { host, problem, isRefusing = false, idle, miners, session } = server;
 			const before = known.get(host) ?? newMachine(host);
-			if (problem !== undefined) {
-				// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
-				this.#schedule(host, FIRST_PAUSE_MS);
-				return this.#withState(before, isRefusing);
-			}
+			// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
+			if (problem !== undefined || hasRestarted(before, session)) this.#schedule(host, FIRST_PAUSE_MS);
+			if (problem !== undefined) return this.#withState(before, isRefusing);
 			const proves = (miner: ActorId): boolean => idle === undefined && (miners?.includes(miner) ?? true);
 			const stores = await this.#storesIfDue(record, host, targets[index] as RpcTarget, signal);
 			return {
-				...this.#withState(before, true),
+				...this.#withState(before, true, session),
 				provesFor: record.miners?.filter(proves) ?? [],
 				stores: stores ?? localStores ?? before.stores,
 			};
@@ -71,9 +69,19 @@ export class MachineWatch {
 		this.#clusters = clusters;
 	}
 
-	#withState(before: SharedMachine, isUp: boolean): SharedMachine {
-		const hasReturned = isUp && !before.isUp;
-		return { ...before, isUp, failedEpoch: hasReturned ? this.#ports.core.epoch() : before.failedEpoch };
+	#withState(before: SharedMachine, isUp: boolean, session?: string): SharedMachine {
+		const epoch = this.#ports.core.epoch();
+		const hasChanged = isUp !== before.isUp || hasRestarted(before, session);
+		// It may have restarted while this node was down. Only an unchanged session shows that it has not.
+		const hasGap = this.#clusters === undefined && isUp && (session === undefined || session !== before.session);
+		// The epoch is -1 until a starting node has learned it. What we saw until then gets the first real epoch.
+		return {
+			...before,
+			isUp,
+			failedEpoch: hasChanged || before.failedEpoch === -1 ? epoch : before.failedEpoch,
+			...((hasGap || before.watchedEpoch === -1) && { watchedEpoch: epoch }),
+			...(session !== undefined && { session }),
+		};
 	}
 
 	#previous(): readonly Cluster[] {
@@ -102,5 +110,9 @@ export class MachineWatch {
 }
 
 function newMachine(address: string): SharedMachine {
-	return { address, isUp: true, provesFor: [], stores: null, failedEpoch: null };
+	return { address, isUp: true, provesFor: [], stores: null, failedEpoch: null, watchedEpoch: -1 };
+}
+
+function hasRestarted(before: SharedMachine, session: string | undefined): boolean {
+	return session !== undefined && before.session !== undefined && session !== before.session;
 }

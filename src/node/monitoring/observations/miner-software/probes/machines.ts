@@ -25,8 +25,15 @@ const SharedMachine = z.object({
 	provesFor: z.array(z.int()),
 	/** The `storeKey` of each store that it serves. Null if it has never told. */
 	stores: z.array(z.string()).nullable(),
-	/** The epoch in which it came back from its last failed probe. Null if none has failed, and before release 0.12. */
+	/**
+	 * The epoch in which the author last saw it stop, return or change its session. Null if that has never happened.
+	 * Release 0.12 records only a return, and earlier ones nothing.
+	 */
 	failedEpoch: z.int().nullable().default(null),
+	/** The author knows nothing about it before this epoch. Absent before release 0.13. */
+	watchedEpoch: z.int().optional(),
+	/** The last `ApiAnswer.session` that it gave. */
+	session: z.string().optional(),
 	/** The proofs that a worker computes for the program. Absent for a machine of the record. */
 	workerFor: z.array(ProofKind).optional(),
 });

@@ -15,7 +15,7 @@ const POSSIBLE_RUNS = 1_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Those sectors, and all others that it may skip. */
+	/** Those sectors, and all others that it may skip. Only releases before 0.13 read this. */
 	possible: bitfield(Number.MAX_SAFE_INTEGER),
 	/** It skips at most this many. `possible` has more if it was simplified to fit. */
 	count: z.int(),
@@ -39,6 +39,11 @@ export function hasFailedProbe(values: Values, miner: ActorId): boolean {
 	return values.list(OUTAGES).some(({ subject }) => subject === String(miner));
 }
 
+/** True while the probes show that the miner's software can send no proof at all. */
+export function isDown(values: Values, miner: ActorId): boolean {
+	return hasFailedProbe(values, miner) && sharedSkips(values, miner).count === 0;
+}
+
 /** Fits the sets into one statement. That can only remove sectors from `certain`, and only add some to `possible`. */
 export function skipsOf(certain: Bitfield, possible = certain): Skips {
 	const { bounds, size } = possible;
@@ -51,11 +56,10 @@ export function skipsOf(certain: Bitfield, possible = certain): Skips {
 }
 
 /** What a miner's running software will skip, because a machine that it needs is down. */
-export function sharedSkips(values: Values, miner: ActorId): Skips {
+export function sharedSkips(values: Values, miner: ActorId): Omit<Skips, 'possible'> {
 	const all = values.list(OUTAGES).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
 	return {
 		certain: unionOf(all.map(({ certain }) => certain)),
-		possible: unionOf(all.map(({ possible }) => possible)),
 		count: Math.max(0, ...all.map(({ count }) => count)),
 	};
 }

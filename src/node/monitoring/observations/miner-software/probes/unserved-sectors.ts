@@ -85,7 +85,7 @@ export class UnservedSectors {
  * `listed` has the sectors of each store that a storage node lists, by `storeKey`. `partitions` are the miner's, or
  * undefined on a node that does not have its state.
  */
-export function unservedSectors(
+function unservedSectors(
 	machines: Machines,
 	listed: ReadonlyMap<string, Bitfield>,
 	partitions: readonly PartitionState[] | undefined,

@@ -1,7 +1,7 @@
 /**
  * Writes the form of `sectors-at-risk` for miner software that has skipped sectors which the mesh could read.
  *
- * Invariant: the alarm lasts exactly as long as that doubt (doubt.ts). It is critical while further sectors can be lost,
+ * Invariant: the alarm lasts exactly as long as that skip is open. It is critical while further sectors can be lost,
  * and a warning if standby sends their proofs in time.
  *
  * Example: in shadow mode, Curio skips 12 sectors of /disk1. The alarm names /disk1 and its machine, and puts the
@@ -84,7 +84,7 @@ function adviceOf({ program, standby }: SkipSituation, { sector }: MinerSkip): s
 	const ending =
 		standby === undefined
 			? `This alarm ends when ${program} lands a proof of that store without a skip, which can take a day. ${LAST_RESORT} only if you are sure of the repair, end this alarm with \`poster-node sectors forget\`. The mesh then trusts ${program} again.`
-			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it.';
+			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it. Standby then waits again from the next challenge.';
 	return `Look for sector ${sector} in the log of ${program}, and repair the cause. ${ending}`;
 }
 

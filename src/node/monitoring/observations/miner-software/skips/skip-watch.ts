@@ -1,14 +1,14 @@
 /**
  * Looks at each proof that the miner software lands. If it skips sectors that the mesh can read, it records their
- * stores, which puts the program in doubt (doubt.ts). A skip that a failed machine or disk explains needs no record,
- * because that fault has its own alarm.
+ * stores, and standby sends first while such a skip is open. A skip after a fault that the mesh has seen needs no
+ * record, because the mesh also sees that fault end.
  *
- * Invariant: the doubt ends only when the program lands a later deadline that has sectors of the store and skips none of
+ * Invariant: a skip ends only when the program lands a later deadline that has sectors of the store and skips none of
  * them, or by `sectors forget`. A declared recovery is no evidence, because it can read on another machine than the proof
  * does: lotus-miner checks a recovery itself (storage/sealer/faults.go), and leaves the proof to a worker.
  *
  * Example: lotus-miner skips sector 2 of the store A in deadline 1, and the operator repairs the cause. In shadow mode,
- * its next proof of A ends the doubt. In standby mode the mesh sends that proof first, so the operator must end it.
+ * its next proof of A ends the skip. In standby mode the mesh sends that proof first, so the operator must end it.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
@@ -19,10 +19,9 @@ import type { Needs } from '../../../../base/node-base.ts';
 import type { History } from '../../history/history.ts';
 import { rowKey } from '../../history/row.ts';
 import type { MemberDirectory } from '../../members/members.ts';
-import type { DeadlineSectors, Health, MinerState } from '../../sectors/api.ts';
-import type { Doubts } from '../doubt.ts';
+import type { DeadlineSectors, Health, MinerState, Stores } from '../../sectors/api.ts';
 import { type LandedProof, type LandedProofs, readLandedProofs } from './landed-proofs.ts';
-import { ended, type MinerSkip, recordSkips, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
+import { ended, keyOfStore, type MinerSkip, recordSkips, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
 
 /** The skipped sectors of each store that the mesh tries to read. One that passes is enough. */
 const SAMPLE_SECTORS = 8;
@@ -32,9 +31,10 @@ const CLOSING_EPOCHS = 2;
 interface SkipSources extends Needs<'core' | 'values'> {
 	readonly chain: Chain;
 	readonly history: Pick<History, 'get' | 'add'>;
-	readonly health: Pick<Health, 'state' | 'check'>;
+	readonly health: Pick<Health, 'state' | 'check'> & Stores;
 	readonly members: Pick<MemberDirectory, 'list'>;
-	readonly doubts: Doubts;
+	/** True if the mesh has seen a fault of the miner's software since this challenge. */
+	readonly isExplained: (miner: ActorId, challenge: number) => boolean;
 }
 
 /** By close: the proofs of a miner's open deadline and of the previous one. */
@@ -94,7 +94,7 @@ export class SkipWatch {
 			.filter(({ item }) => item.kind === 'post' && item.miner === miner)
 			.filter(({ item }) => item.close === close && item.partition === partition)
 			.map((one) => core.outcomeOf(one));
-		// A node that has missed the deadline does not know the mesh's messages. It errs on the side of doubt.
+		// A node that has missed the deadline does not know the mesh's messages. To be safe, it blames the program for a skip.
 		if (outcomes.length === 0) return skipped.size > 0 || sendsNothing(core.chainView(miner)?.mode?.mode);
 		return !outcomes.some(({ message }) => message?.signer && message.skipped === skipped.size);
 	}
@@ -105,11 +105,10 @@ export class SkipWatch {
 		proofs: readonly LandedProof[],
 		signal: AbortSignal,
 	): Promise<MinerSkip[]> {
-		const { chain, doubts, health } = this.#sources;
+		const { chain, health, isExplained } = this.#sources;
 		const all = unionOf(proofs.map(({ skipped }) => skipped));
-		if (all.size === 0) return [];
-		const unexplained = all.subtract(await doubts.afterStorageFailure(miner, deadline, signal));
-		const stores = [...byStore(await doubts.storesOf(miner, signal), unexplained)];
+		if (all.size === 0 || isExplained(miner, deadline.challenge)) return [];
+		const stores = [...byStore(await health.stores(miner, signal), all)];
 		const samples = stores.map(([, sectors]) => Bitfield.of(Iterator.from(sectors).take(SAMPLE_SECTORS)));
 		// Partial damage fails only some challenges, so the mesh must pass the very one that the program has failed.
 		const randomness = await chain.postRandomness(miner, epoch(deadline.challenge), head.key);
@@ -133,16 +132,16 @@ export class SkipWatch {
 		proofs: readonly LandedProof[],
 		signal: AbortSignal,
 	): Promise<MinerSkip[]> {
-		const { core, doubts, members, values } = this.#sources;
+		const { core, health, members, values } = this.#sources;
 		// The program lands nothing for a miner that has become active. Its proofs for the others then have to do.
 		const canEnd = (skip: MinerSkip): boolean =>
 			skip.miner === miner || !softwareProves(core.chainView(skip.miner)?.mode?.mode);
 		const earlier = skipsConcerning(values, members, miner).filter((skip) => skip.close < close && canEnd(skip));
 		if (earlier.length === 0) return [];
-		const stores = await doubts.storesOf(miner, signal);
+		const stores = await health.stores(miner, signal);
 		const proven = byStore(stores, unionOf(proofs.map((proof) => proof.proven)));
 		const skipped = byStore(stores, unionOf(proofs.map((proof) => proof.skipped)));
-		// A sector with a copy in a store that was never in doubt may have been read from there.
+		// A sector with a copy in a store without an open skip may have been read from there.
 		const trusted = [...proven].filter(([store]) => !earlier.some((skip) => skip.store === store));
 		const elsewhere = unionOf(trusted.map(([, sectors]) => sectors));
 		return earlier
@@ -171,9 +170,9 @@ function recentDeadlines({ head, current, deadlines }: MinerState): DeadlineSect
 	return (isReadable ? [closed, open] : [open]).filter(({ partitions }) => partitions.length > 0);
 }
 
-/** Splits the sectors by the stores that have them. A store without any is left out. */
+/** Splits the sectors by the stores that have them, from store ids to keys. A store without any is left out. */
 function byStore(stores: ReadonlyMap<string, Bitfield>, sectors: Bitfield): ReadonlyMap<string, Bitfield> {
-	const listed = [...stores].map(([store, stored]) => [store, stored.intersect(sectors)] as const);
+	const listed = [...stores].map(([id, stored]) => [keyOfStore(id), stored.intersect(sectors)] as const);
 	const unlisted = sectors.subtract(unionOf(listed.map(([, some]) => some)));
 	return new Map([...listed, [UNKNOWN_STORE, unlisted] as const].filter(([, some]) => some.size > 0));
 }

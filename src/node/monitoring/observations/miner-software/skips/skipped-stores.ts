@@ -3,10 +3,10 @@
  * values that never expire, so they outlast restarts and the member that wrote them.
  *
  * Invariant: for each store the latest skip wins, and a skip that has ended stays in the list. So a member that returns
- * with an old record cannot bring a doubt back.
+ * with an old record cannot open it again.
  *
- * Example: chain-1 records a skip in the store A at the close 1060, and dies. The operator ends that doubt on chain-2.
- * When chain-1 returns, its record changes nothing. A skip at the close 1120 would begin a new doubt.
+ * Example: chain-1 records a skip in the store A at the close 1060, and dies. The operator ends that skip on chain-2.
+ * When chain-1 returns, its record changes nothing. A skip at the close 1120 would be open again.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -57,7 +57,7 @@ export function machineKey({ address, namedBy }: SoftwareMachine): string {
 	return isLoopback(address.replace(/:\d+$/, '')) ? `${namedBy.id}/${address}` : address;
 }
 
-/** The miner's skips whose doubt has not ended, the latest first. */
+/** The miner's skips that have not ended, the latest first. */
 function openSkips(values: Values, miner: ActorId): StoreSkip[] {
 	return merge(recordsOf(values, miner).flatMap(({ value }) => value)).filter(({ isEnded }) => !isEnded);
 }
@@ -91,7 +91,7 @@ export function recordSkips(node: Needs<'core' | 'values'>, miner: ActorId, chan
 	if (!isDeepStrictEqual(merged, own)) node.values.publish(SKIPPED_STORES, String(miner), merged);
 }
 
-/** Ends every doubt from a skip, because the operator says so. Returns the miners that had one. */
+/** Ends every open skip, because the operator says so. Returns the miners that had one. */
 export function forgetSkips(node: Needs<'core' | 'values'>): ActorId[] {
 	const miners = recordedMiners(node.values).filter((miner) => openSkips(node.values, miner).length > 0);
 	for (const miner of miners) recordSkips(node, miner, openSkips(node.values, miner).map(ended));

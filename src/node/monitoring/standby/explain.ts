@@ -1,0 +1,39 @@
+/** Tells the operator when standby sends first, why, and what ends that. `status`, `claims`, `mode` and the warning share it. */
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { MinerModes, ModeRow } from '../../proving/modes/miner-modes.ts';
+import type { MemberDirectory } from '../observations/members/members.ts';
+import type { Health } from '../observations/sectors/api.ts';
+import { soundnessOf } from './soundness.ts';
+
+interface Sources extends Needs<'values' | 'roster'> {
+	readonly modes: MinerModes;
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly health: Pick<Health, 'summaries'>;
+}
+
+export function modeRows(sources: Sources): ModeRow[] {
+	const roster = sources.roster();
+	return roster.miners.map((entry) => {
+		const sendsFirst = sendsFirstText(sources, entry.miner);
+		return { ...sources.modes.row(entry, roster), ...(sendsFirst && { sendsFirst }) };
+	});
+}
+
+/** The text follows "the mesh". It is undefined if standby waits in the open deadline, and so in the next one too. */
+export function sendsFirstText({ values, members, health }: Sources, miner: ActorId): string | undefined {
+	const { since, cause, address } = soundnessOf(values, members.list(), miner);
+	const summary = health.summaries().find(({ minerId }) => minerId === miner);
+	if (since < (summary?.deadlines[summary.currentDeadline]?.challenge ?? Infinity)) return undefined;
+	const program = address === undefined ? 'your miner software' : `your miner software on ${address}`;
+	const [reason, repair] = {
+		outage: [`${program} has been unable to prove`, 'it works again'],
+		unreadable: [`${program} has been unable to read some sectors`, 'it can read them again'],
+		skip: [`${program} has skipped sectors`, 'you repair the cause and run `poster-node sectors forget`'],
+		unwatched: [`no member has been watching ${program}`, 'a member with its [[miner_software]] entry runs'],
+		machine: [`${program} has stopped or started`],
+		disk: ['a storage path has failed or returned'],
+	}[cause];
+	const end = since === Infinity ? repair : `epoch ${since}`;
+	return `sends every proof first, because ${reason}. It waits again from the first challenge after ${end}`;
+}

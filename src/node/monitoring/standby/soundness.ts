@@ -1,0 +1,87 @@
+/**
+ * Says since when the software of a miner is known to be sound. Standby waits for that program only if this was before
+ * the deadline's challenge, and otherwise sends first (core/submission/schedule/modes.ts).
+ *
+ * The program reads each sector once, some time after the challenge, and skips it if that fails. The chain keeps only
+ * the first proof. So waiting can cost a day of power, while sending first costs only gas.
+ *
+ * Invariant: waiting needs evidence. A time in which no member saw a machine counts against it, unless it still has the
+ * same session afterwards. Only a program that no member has ever probed is judged by its skips alone.
+ *
+ * Example: deadlines are challenged at epochs 980 and 1040. A Curio machine restarts at 985, between two probes, and
+ * then reports another start time. Standby sends the first deadline first, and waits for Curio in the second.
+ */
+import type { ActorId } from '../../../domain/ids.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { Member } from '../observations/members/members.ts';
+import { MACHINES, probedMachines, type SoftwareMachine } from '../observations/miner-software/probes/machines.ts';
+import { machineKey } from '../observations/miner-software/skips/skipped-stores.ts';
+import { LAST_FAULTS, type LastFault } from './last-fault.ts';
+
+export interface Soundness {
+	/**
+	 * The program is known to have been sound after this epoch. It is Infinity while the cause lasts, and then becomes the
+	 * epoch of the repair. So a repair never helps a deadline that is already challenged.
+	 */
+	readonly since: number;
+	/**
+	 * What happened in that epoch, or still lasts. Besides the faults of last-fault.ts, a `machine` may have stopped or
+	 * started, or the program may have been `unwatched`. Standby treats all causes alike, and only reports them.
+	 */
+	readonly cause: LastFault['cause'] | 'machine' | 'unwatched';
+	/** The host and port of the machine, if the cause concerns only one. */
+	readonly address?: string;
+}
+
+type Values = Pick<SharedValues, 'list'>;
+
+const ALWAYS: Soundness = { since: -Infinity, cause: 'unwatched' };
+
+/** It uses only what the members publish, so all submitters agree, and `status` can show it on any member. */
+export function soundnessOf(values: Values, members: readonly Member[], miner: ActorId): Soundness {
+	return evidenceOf(values, members, miner).reduce((a, b) => (b.since > a.since ? b : a), ALWAYS);
+}
+
+/** True if a member has seen a fault since the challenge. An earlier skip or a gap in our probes explains nothing. */
+export function explainsSkips(values: Values, members: readonly Member[], miner: ActorId, challenge: number): boolean {
+	return evidenceOf(values, members, miner).some(
+		({ since, cause }) => since >= challenge && cause !== 'skip' && cause !== 'unwatched',
+	);
+}
+
+function evidenceOf(values: Values, members: readonly Member[], miner: ActorId): Soundness[] {
+	const faults = values
+		.list(LAST_FAULTS)
+		.filter(({ subject }) => subject === String(miner))
+		.map(({ author, epoch, value: { cause, endEpoch } }): Soundness => {
+			// A dead member cannot report the repair. If the fault still lasts, the running ones report that.
+			const isRunning = members.some(({ id, state }) => id === author && state !== 'down');
+			return { cause, since: endEpoch ?? (isRunning ? Infinity : epoch) };
+		});
+	const machines = probedMachines(values, members, miner);
+	const hasProber = values.list(MACHINES).some(({ value }) => value.some(({ miners }) => miners.includes(miner)));
+	if (hasProber && machines.length === 0) return [...faults, { cause: 'unwatched', since: Infinity }];
+	return [...faults, ...Map.groupBy(machines, machineKey).values().flatMap(machineEvidence)];
+}
+
+/**
+ * `entries` are what each member knows of one machine. One member that has seen no change is enough, because the others
+ * may have restarted or lost their link. But it must be among the best informed: those that read the machine's session,
+ * or else those that reach it.
+ */
+function machineEvidence(entries: readonly SoftwareMachine[]): Soundness[] {
+	const reached = entries.filter(({ isUp }) => isUp);
+	const witnesses = [reached.filter(({ session }) => session), reached].find((some) => some.length > 0) ?? entries;
+	const needed = witnesses.find(({ proves, stores }) => proves || stores?.length !== 0);
+	if (needed === undefined) return [];
+	const { address } = needed;
+	const changed = ({ failedEpoch }: SoftwareMachine): number => failedEpoch ?? -Infinity;
+	const steady = witnesses.map((one) => Math.max(changed(one), one.watchedEpoch ?? -Infinity));
+	// A member that began to watch after a change cannot deny it.
+	const since = Math.min(...steady);
+	const lastChange = Math.max(...witnesses.map(changed).filter((epoch) => epoch <= since));
+	return [
+		{ cause: 'machine', address, since: lastChange },
+		{ cause: 'unwatched', address, since },
+	];
+}

@@ -1,0 +1,116 @@
+/** Keeps this node's knowledge of the miner software up to date, and passes it to the core's standby rule and to the alarms. */
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { SoftwareView } from '../../../core/api.ts';
+import { expected } from '../../../domain/errors.ts';
+import type { ActorId, WorkId } from '../../../domain/ids.ts';
+import { softwareProves } from '../../../domain/mode.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { setupsIn } from '../../programs/common/setup.ts';
+import type { MinerModes } from '../../proving/modes/miner-modes.ts';
+import type { History } from '../observations/history/history.ts';
+import { meshIsSlower } from '../observations/history/mesh-lead.ts';
+import { findSoftware } from '../observations/miner-software/find-software.ts';
+import { MinerNotes } from '../observations/miner-software/miner-notes.ts';
+import { probedMachines } from '../observations/miner-software/probes/machines.ts';
+import { isDown, sharedSkips } from '../observations/miner-software/probes/outages.ts';
+import { skipAlarm } from '../observations/miner-software/skips/skip-alarm.ts';
+import { SkipWatch } from '../observations/miner-software/skips/skip-watch.ts';
+import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
+import type { Health, Stores } from '../observations/sectors/api.ts';
+import type { ReportedAlarm } from '../observations/sectors/sector-alarms.ts';
+import { sendsFirstText } from './explain.ts';
+import { type FaultSources, LAST_FAULTS, lastFault } from './last-fault.ts';
+import { explainsSkips, soundnessOf } from './soundness.ts';
+
+/** The core gets the facts with each head, so a few updates per epoch are enough. */
+const UPDATES_PER_EPOCH = 6;
+
+interface Sources extends FaultSources, Needs<'roster' | 'tasks'> {
+	readonly chain: Chain;
+	readonly health: FaultSources['health'] & Pick<Health, 'check'> & Stores;
+	readonly history: History;
+	readonly modes: MinerModes;
+	/** The sector watch adds these to each miner's report. */
+	readonly skipAlarms: Map<ActorId, ReportedAlarm>;
+}
+
+export function watchStandbyFacts(sources: Sources): void {
+	const { core, roster, tasks, values, members, modes, skipAlarms } = sources;
+	const faults = new MinerNotes(sources, LAST_FAULTS);
+	const skips = new SkipWatch({
+		...sources,
+		isExplained: (miner, challenge) => explainsSkips(values, members.list(), miner, challenge),
+	});
+	const isMeshSlower = meshIsSlower(sources, sources.history);
+	const pauseMs = (): number => core.shortEpochMs() / UPDATES_PER_EPOCH;
+	tasks.onChange('standby-facts', pauseMs, () => {
+		// A node that has just started takes its peers for dead, and lacks what they have seen meanwhile.
+		if (!core.hasSynced(true) || !modes.isKnown || core.epoch() < 0) return;
+		const entries = roster().miners.filter((entry) => softwareProves(modes.of(entry).mode));
+		const standby = modes.minersIn('standby', roster());
+		for (const miner of modes.software.keys()) if (!standby.includes(miner)) modes.software.delete(miner);
+		for (const miner of skipAlarms.keys()) if (!entries.some((one) => one.miner === miner)) skipAlarms.delete(miner);
+		const known = faults.list();
+		for (const miner of known.keys()) if (!entries.some((one) => one.miner === miner)) faults.set(miner, null);
+		const comingProofs = standby.length > 0 ? findComingProofs(sources) : new Map();
+		for (const { miner } of entries) {
+			faults.set(miner, lastFault(sources, miner, known.get(miner)) ?? null);
+			// A task of its own, because a look at a skip reads the chain and the disks. After a failed read, it is repeated.
+			// The full node has its own alarms.
+			void tasks.run(`standby-facts/skips/${minerAddress(miner)}`, async (signal) => {
+				await skips.check(miner, signal).catch(expected);
+			});
+			const isStandby = standby.includes(miner);
+			updateAlarm(sources, miner, { isStandby, isMeshSlower });
+			if (isStandby) modes.software.set(miner, { ...softwareView(sources, miner), comingProofs });
+		}
+	});
+}
+
+function softwareView(sources: Sources, miner: ActorId): SoftwareView {
+	const { members, values } = sources;
+	const { program, setup } = findSoftware(members.list(), setupsIn(values), miner);
+	return {
+		partitionsPerMessage: program.partitionsPerMessage,
+		unreadable: sharedSkips(values, miner).certain.union(setup.unindexed),
+		soundSince: soundnessOf(values, members.list(), miner).since,
+		sendsFirstText: sendsFirstText(sources, miner),
+		isDown: isDown(values, miner),
+	};
+}
+
+/**
+ * No prover has read a partition that still waits for a slot, so we go by the storage nodes' lists and pre-checks. Those
+ * count by deadline. A sector that we read only through the program counts as lacking, because that program may be down.
+ */
+function findComingProofs({ core, health }: Sources): ReadonlyMap<WorkId, number> {
+	const proofs = new Map<WorkId, number>();
+	for (const { item } of core.timelyProofs(Infinity).flatMap((work) => core.partition(work) ?? [])) {
+		const deadline = health.summaries().find(({ minerId }) => minerId === item.miner)?.deadlines[item.deadline];
+		if (deadline) proofs.set(item.id, deadline.atRisk + (deadline.arriving ?? 0) + (deadline.onlyProxied ?? 0));
+	}
+	return proofs;
+}
+
+function updateAlarm(
+	{ health, members, values, skipAlarms }: Sources,
+	miner: ActorId,
+	{ isStandby, isMeshSlower }: { readonly isStandby: boolean; readonly isMeshSlower: (miner: ActorId) => boolean },
+): void {
+	const skips = skipsConcerning(values, members, miner);
+	const summary = health.summaries().find(({ minerId }) => minerId === miner);
+	if (skips.length === 0 || summary === undefined) {
+		skipAlarms.delete(miner);
+		return;
+	}
+	const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
+	const alarm = skipAlarm({
+		summary,
+		program: findSoftware(members.list(), setupsIn(values), miner).program.name,
+		machines: probedMachines(values, members.list(), miner),
+		skips,
+		standby: isStandby ? timing : undefined,
+	});
+	skipAlarms.set(miner, alarm);
+}

@@ -1,0 +1,97 @@
+/** When standby waits for the miner software. The chain shows who has sent, and what was lost. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Layout, type MachineLayout, range } from '../../../../sim/whole/layout.ts';
+import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { complete, inject, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
+import { World } from '../../../../sim/whole/world.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
+
+const EPOCH_MS = 4_000;
+const { challenge, open, close } = epochsOf(1);
+const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [0, 2, 4] }, '/old': {} } };
+const TWO: MachineLayout = { name: 'two', roles: ['storage'], disks: { '/b': { 1000: [1, 3, 5] } } };
+
+/** The deadline has three partitions, each with one sector of each machine. */
+async function start(caller: Layout['caller'], machines = [ONE, TWO], more: Partial<Layout> = {}): Promise<World> {
+	const miners = [{ id: 1000, mode: 'standby', partitionSectors: 2, deadlines: { 1: range(6) } }] as const;
+	const times = { epochMs: EPOCH_MS, proveMs: 8 * EPOCH_MS, startEpoch: challenge - 30 };
+	const world = await World.start(layoutOf(machines, { caller, miners, ...times, ...more }));
+	await world.epochs(15);
+	return world;
+}
+
+/** Waits until the deadline has landed without a loss, and counts the mesh's messages. */
+async function sentByMesh(world: World): Promise<number> {
+	const { chain } = world;
+	await world.until('the proofs', () => chain.hasLanded(1000, 1), close - chain.height);
+	assert.deepEqual(chain.faults(1000), []);
+	return chain.call('Filecoin.MpoolGetNonce', chain.senderOf(1000));
+}
+
+test('a restart of Curio between two probes makes standby send first, and any member says why', LONG, async () => {
+	using world = await start('curio');
+	await world.runTo(challenge + 5);
+	await world.callers[0].restart();
+	await world.runTo(open);
+	for (const command of ['status', 'claims', 'mode']) {
+		const text = (await world.machine('two').cli(command)).stdout.replaceAll(/\s+/g, ' ');
+		assert.match(text, /sends every proof first, because .* stopped or started.* first challenge after epoch \d+/);
+		assert.doesNotMatch(text, /near the close/);
+	}
+	assert.equal(await sentByMesh(world), 3);
+});
+
+for (const [witness, caller, two, sent] of sweep(1, [
+	['the start time of Curio', 'curio', TWO, 0],
+	['the session of lotus-miner', 'lotus', TWO, 0],
+	['another member', 'damocles', { ...TWO, hasRecord: true }, 0],
+	['nothing', 'damocles', TWO, 3],
+] as const)) {
+	test(`if ${witness} covers a restart of our node beside old faults, it sends ${sent} proofs`, SWEPT, async () => {
+		using world = await start(caller, [ONE, two]);
+		await inject(world, 'disk-unmounted /old');
+		world.callers[0].parts.at(1)?.kill();
+		await world.runTo(challenge + 2);
+		await world.machine('one').restart();
+		assert.equal(await sentByMesh(world), sent);
+	});
+}
+
+test('standby sends first while the only member that probes the program is down', LONG, async () => {
+	const prober: MachineLayout = { name: 'prober', roles: ['chain'], hasRecord: true };
+	using world = await start('curio', [{ ...ONE, hasRecord: false }, TWO, prober]);
+	world.machine('prober').kill();
+	assert.equal(await sentByMesh(world), 3);
+});
+
+test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves the rest of it', LONG, async () => {
+	const softwareMachines = [
+		{ name: 'store', stores: ['/b'] },
+		{ name: 'gpu', proves: 'window' },
+	] as const;
+	using world = await start('lotus', [ONE, TWO], { softwareMachines });
+	const node = world.machine('one');
+	node.hardware.proveMs = 12 * EPOCH_MS;
+	world.callers[0].part('store').kill();
+	await world.runTo(open + 10);
+	const { stderr } = await node.cli('mode', 'f01000', 'shadow');
+	const [, command] = /only part of .*?`poster-node (mode \w+ \w+)/.exec(stderr.replaceAll(/\s+/g, ' '));
+	await world.runTo(open + 25);
+	assert.deepEqual((await world.verdicts())[0].rescue.proofs, { ready: 1, due: 1 });
+	await node.cli(...command.split(' '));
+	assert.equal(await sentByMesh(world), 3);
+});
+
+test('a slow mesh leaves the batch alone if it cannot read a partition that waits for its slot', LONG, async () => {
+	const disks = [{ '/a': { 1000: [0, 1, 2, 3, 4] } }, { '/b': { 1000: [5] } }];
+	using world = await start('lotus', [
+		{ ...ONE, disks: disks[0] },
+		{ ...TWO, disks: disks[1] },
+	]);
+	world.machine('one').hardware.proveMs = 12 * EPOCH_MS;
+	world.machine('two').kill();
+	await world.runTo(challenge + 5);
+	await world.callers[0].restart();
+	assert.equal(await sentByMesh(world), 0);
+});
