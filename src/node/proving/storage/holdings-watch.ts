@@ -9,6 +9,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { countOf } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -43,6 +44,7 @@ type Pages = Holdings['pages'];
 export class HoldingsWatch {
 	readonly #ports: HoldingsPorts;
 	readonly #options: HoldingsOptions;
+	readonly #failure: LastingError;
 	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
 	#unavailable: readonly string[] = [];
@@ -54,6 +56,7 @@ export class HoldingsWatch {
 	constructor(ports: HoldingsPorts, options: HoldingsOptions) {
 		this.#ports = ports;
 		this.#options = options;
+		this.#failure = new LastingError(ports.log, 'cannot scan the storage paths');
 	}
 
 	start(fatal: (error: unknown) => void): void {
@@ -87,7 +90,7 @@ export class HoldingsWatch {
 	}
 
 	async #scan(): Promise<void> {
-		const { source, alarms, log } = this.#ports;
+		const { source, alarms } = this.#ports;
 		const node = this.#options.name();
 		const scans = new Map<ActorId, Holdings>();
 		let failure: Facts<'storage-unavailable'> | undefined;
@@ -97,12 +100,13 @@ export class HoldingsWatch {
 				scans.set(miner, holdings);
 				this.#options.scanned?.(miner, holdings);
 				await this.#report(miner, holdings.pages);
+				this.#failure.succeeded(miner);
 			} catch (error) {
 				// The last reported holdings and problems stay valid until a scan succeeds.
 				const last = this.#scans.get(miner);
 				if (last !== undefined) scans.set(miner, last);
 				if (!isPosterError(error)) throw error;
-				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
+				this.#failure.failed(error, { code: error.code, miner }, miner);
 				const cause = error.cause instanceof Error ? `: ${error.cause.message}` : '';
 				failure = {
 					reason: `${error.message}${cause}`,

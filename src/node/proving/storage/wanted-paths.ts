@@ -6,6 +6,7 @@
  * Example: Damocles lists /a and /b. Then /b is unmounted, and drops out of the list. It stays wanted, so that it raises
  * its alarm. If the operator has retired /b, a reload removes it.
  */
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 
 /** Lists the paths that Lotus and Damocles have now. */
@@ -16,17 +17,16 @@ export class WantedPaths {
 	listed: readonly string[] = [];
 	/** Those of `listed` that the latest list lacks. */
 	dropped: readonly string[] = [];
-	readonly #log: Log;
+	readonly #failure: LastingError;
 	#configured: readonly string[];
 	#listPaths: ListPaths | undefined;
 	/** True from a reload until the next list has been read. */
 	#mayRemove = false;
 	/** A hung mount can block `#listPaths`, so only one call runs at a time. */
 	#isRefreshing = false;
-	#hasWarned = false;
 
 	constructor(log: Log, configured: readonly string[], listPaths: ListPaths | undefined) {
-		this.#log = log;
+		this.#failure = new LastingError(log, 'cannot check for new storage paths');
 		this.#configured = configured;
 		this.#listPaths = listPaths;
 	}
@@ -55,11 +55,10 @@ export class WantedPaths {
 			this.listed = [...new Set(this.#mayRemove ? paths : [...this.listed, ...paths])];
 			this.dropped = [...new Set(this.listed).difference(new Set(paths))];
 			this.#mayRemove = false;
-			this.#hasWarned = false;
+			this.#failure.succeeded();
 			onRead();
 		} catch (error) {
-			if (!this.#hasWarned) this.#log.warn({ error }, 'cannot check for new storage paths');
-			this.#hasWarned = true;
+			this.#failure.failed(error, {});
 		} finally {
 			this.#isRefreshing = false;
 		}

@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
 import { PathWorker } from './path-worker.ts';
@@ -37,11 +38,13 @@ export class WorkerSwitch {
 	/** Includes a successor that is scanning, and replaced workers that are finishing their reads. */
 	readonly #running = new Set<PathWorker>();
 	readonly #closing = new AbortController();
+	readonly #failure: LastingError;
 	#generation = 0;
 	#isSwitching = false;
 
 	constructor(parts: WorkerSwitchParts, paths: readonly string[]) {
 		this.#parts = parts;
+		this.#failure = new LastingError(parts.log, 'cannot start a vanilla worker for the changed storage paths');
 		this.current = this.#start(paths);
 	}
 
@@ -50,6 +53,7 @@ export class WorkerSwitch {
 		if (this.#isSwitching || this.#closing.signal.aborted) return;
 		if (this.#isWanted(this.current)) {
 			this.unserved = [];
+			this.#failure.succeeded();
 			return;
 		}
 		const successor = this.#start(this.#parts.wantedPaths());
@@ -108,7 +112,7 @@ export class WorkerSwitch {
 	}
 
 	#reportFailure(successor: PathWorker, error: unknown): void {
-		this.#parts.log.error({ error }, 'cannot start a vanilla worker for the changed storage paths');
+		this.#failure.failed(error, {});
 		const reason = 'the vanilla worker for this new path does not start';
 		this.unserved = this.#changesOf(successor).added.map((path) => ({ path, kind: 'unavailable', reason }));
 	}

@@ -115,5 +115,6 @@ test('a listing that fails or hangs leaves the known paths in service', async (t
 	const hanging = t.mock.fn(() => Promise.withResolvers().promise);
 	const failing = await setUp(['/a'], () => Promise.reject(new Error('unreadable')));
 	for (const { held } of [failing, await setUp(['/a'], hanging)]) assert.deepEqual(await held(), ['/a']);
-	assert.deepEqual([failing.log.entries.length, hanging.mock.callCount()], [1, 1]);
+	const warnings = failing.log.entries.filter(({ level }) => level === 'warn');
+	assert.deepEqual([warnings.length, hanging.mock.callCount()], [1, 1]);
 });
