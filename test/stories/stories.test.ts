@@ -6,11 +6,17 @@ import { Story } from './story.ts';
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 const stories = readdirSync(import.meta.dirname).filter((file) => file.endsWith('.story'));
+const known = decisions();
 
 function tell(text: string): void {
 	const story = new Story();
 	story.tell(text);
 	story.end();
+	for (const { name, reason } of story.world.trace.happenings) {
+		// These reasons are the name of a slot, or the code of an outside error.
+		if (name === 'prove' || name === 'submission-refused') continue;
+		assert.ok(known.has(`${name} ${reason}`), `docs/development/decisions.md lacks ${name} ${reason}`);
+	}
 }
 
 for (const name of stories) {
@@ -31,7 +37,6 @@ function decisions(): ReadonlySet<string> {
 }
 
 test('stories name only documented decisions and reasons', () => {
-	const known = decisions();
 	const unknown = (text: string): readonly string[] =>
 		[...text.matchAll(/^(?:await|never|count) (\S+)(?:.* reason=(\S+))?/gm)]
 			.map(([, name, reason]) =>

@@ -4,33 +4,36 @@ import type { NodeId, WorkId } from '../../domain/ids.ts';
 
 export type { Alarm } from '../../domain/alarms.ts';
 
-export type DecisionName =
-	| 'claim'
-	| 'takeover'
-	| 'hedge'
-	| 'yield'
-	| 'release'
-	| 'prove'
-	| 'skip'
-	| 'result-stored'
-	| 'result-refused'
-	| 'result-acknowledged'
-	| 'ask'
-	| 'object'
-	| 'reopen'
-	| 'sign'
-	| 'push'
-	| 'replace'
-	| 'adopt'
-	| 'submission-refused'
-	| 'included'
-	| 'displaced'
-	| 'reverted'
-	| 'done'
-	| 'announce'
-	| 'retire'
-	| 'suspect'
-	| 'presume-dead';
+export const DECISION_NAMES = [
+	'claim',
+	'takeover',
+	'hedge',
+	'yield',
+	'release',
+	'prove',
+	'skip',
+	'result-stored',
+	'result-refused',
+	'result-acknowledged',
+	'ask',
+	'object',
+	'reopen',
+	'sign',
+	'push',
+	'replace',
+	'adopt',
+	'submission-refused',
+	'included',
+	'displaced',
+	'reverted',
+	'done',
+	'announce',
+	'retire',
+	'suspect',
+	'presume-dead',
+] as const;
+
+export type DecisionName = (typeof DECISION_NAMES)[number];
 
 export interface Decision {
 	readonly name: DecisionName;

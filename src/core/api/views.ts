@@ -14,40 +14,12 @@ import type {
 	WorkId,
 } from '../../domain/ids.ts';
 import type { Role } from '../../domain/roster.ts';
+import type { WaitReason } from '../../domain/wait-reasons.ts';
 import type { ChallengeKey, WorkItem, WorkKind } from '../../domain/work.ts';
 import type { Alarm } from './decisions.ts';
 import type { SlotOut } from './events.ts';
 
-/** Why this node is not working on a partition. `own` means that it is. */
-export type WaitReason =
-	| 'own'
-	| 'no-prover-role'
-	| 'not-my-miner'
-	| 'proof-type'
-	| 'slot-filter'
-	| 'not-held-here'
-	| 'quarantined'
-	| 'too-late'
-	| 'not-synced'
-	| 'stopping'
-	| 'key-cloned'
-	| 'one-announcer'
-	| 'announcement-differs'
-	| 'cancelled'
-	| 'no-manifest'
-	| 'result-known'
-	| 'result-unverified'
-	| 'already-posted'
-	| 'leased'
-	| 'better-ranked'
-	| 'no-free-slot'
-	| 'mass-loss'
-	| 'incomplete'
-	| 'nothing-left-to-prove'
-	| 'failed-recently'
-	| 'requests-first'
-	| 'watch-mode'
-	| 'past-close';
+export type { WaitReason };
 
 /** `waiting` means that this node has nothing to send, and comes with a reason. */
 export type SubmissionPhase = 'waiting' | 'preparing' | 'signing' | 'signed' | 'pending' | 'included' | 'done' | 'dead';

@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { RULE_FILES } from '../../../scripts/alert-rules.ts';
 import { metricsPage } from '../../../scripts/docs-metrics.ts';
+import { DECISION_NAMES } from '../../../src/core/api/decisions.ts';
 import { createMetrics } from '../../../src/io/observe/metrics.ts';
 import { METRICS, type MetricName } from '../../../src/ports/metric-catalogue.ts';
-import { alarmCodes, unionOf } from './source.ts';
+import { alarmCodes } from './source.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(join(repository, file), 'utf8');
@@ -99,7 +100,7 @@ test('only alerts-mesh.yaml has rules that need the metrics of several nodes', (
 test('alert rules refer only to existing alarms and decisions', () => {
 	for (const [label, known] of [
 		['code', alarmCodes()],
-		['decision', unionOf('DecisionName')],
+		['decision', DECISION_NAMES],
 	] as const) {
 		const queries = [...dashboardQueries(), ...alertQueries()].join('\n');
 		const named = [...queries.matchAll(new RegExp(`${label}=~"([^"]+)"`, 'g'))].flatMap(([, list = '']) =>

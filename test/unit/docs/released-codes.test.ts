@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
+import { DECISION_NAMES } from '../../../src/core/api/decisions.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
+import { WAIT_REASONS } from '../../../src/domain/wait-reasons.ts';
 import { DOUBTS } from '../../../src/node/monitoring/verdict/path/evidence.ts';
 import { RELEASES } from '../../support/release.ts';
-import { alarmCodes, literalsIn, sourceOf, unionOf } from './source.ts';
+import { alarmCodes, literalsIn, sourceOf } from './source.ts';
 
 for (const release of RELEASES.filter((one) => one.has('codes'))) {
 	const codes = release.read('codes');
@@ -13,9 +15,9 @@ for (const release of RELEASES.filter((one) => one.has('codes'))) {
 	test(`the alarms, verdict causes, reasons and decisions of ${release.name} exist`, () => {
 		release.assertKept('alarms', codes.alarms, alarmCodes());
 		release.assertKept('verdict causes', codes.verdictCauses, ['cause', ...DOUBTS]);
-		release.assertKept('reasons not to claim', codes.whyNotUs, unionOf('WaitReason'));
+		release.assertKept('reasons not to claim', codes.whyNotUs, Object.keys(WAIT_REASONS));
 		release.assertKept('reasons not to send', codes.whyNoMessage, literalsIn(sourceOf('src/core/**/*.ts')));
-		release.assertKept('decisions', codes.decisions, unionOf('DecisionName'));
+		release.assertKept('decisions', codes.decisions, DECISION_NAMES);
 		if (codes.meshWaits === undefined) return;
 		const waits = literalsIn(sourceOf('src/node/operations/control/*.ts'));
 		release.assertKept('reasons why the mesh waits', codes.meshWaits, waits);

@@ -1,5 +1,4 @@
-/** Reads string union types from the source, because they do not exist at run time. */
-import assert from 'node:assert/strict';
+/** Searches the source for codes that no table lists, such as those of errors. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ALARMS } from '../../../src/domain/alarms.ts';
@@ -13,13 +12,5 @@ export const sourceOf = (pattern: string): string =>
 		.join('\n');
 
 export const literalsIn = (code: string): string[] => [...code.matchAll(/'([a-z-]+)'/g)].map(([, name = '']) => name);
-
-const source = sourceOf('src/{core,node}/**/*.ts');
-
-export function unionOf(type: string): string[] {
-	const members = literalsIn(new RegExp(`\\btype ${type} =([^;]+);`).exec(source)?.[1] ?? '');
-	assert.ok(members.length > 0, `the source has no union type ${type}`);
-	return members;
-}
 
 export const alarmCodes = (): string[] => Object.keys(ALARMS);

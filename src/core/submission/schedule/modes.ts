@@ -17,6 +17,7 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { limits } from '../../../domain/limits.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import { type StandbyTurn, standbySendEpoch } from '../../../domain/standby.ts';
+import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView, SoftwareView } from '../../api.ts';
 import { manifestOf, type Partition, partitionsIn, partitionsOf } from '../../deadlines/index.ts';
 import { awaitedSkips, bestResult, hasManySkips } from '../../proofs/index.ts';
@@ -46,7 +47,7 @@ export function isBorrowed({ mode }: ChainView): boolean {
 }
 
 /** Why the miner's mode forbids a message for the partition now, or null. */
-export function whyModeHolds(state: StandbyContext, partition: Partition, view: ChainView): string | null {
+export function whyModeHolds(state: StandbyContext, partition: Partition, view: ChainView): UnsentReason | null {
 	const { mode, pendingPosts } = view;
 	if (mode?.mode === 'unknown') return 'mode-unknown';
 	if (mode?.mode === 'watch') return 'watch';

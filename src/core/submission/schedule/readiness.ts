@@ -16,6 +16,7 @@
 
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView } from '../../api.ts';
 import { type Partition, partitionsIn } from '../../deadlines/index.ts';
 import { isSynced } from '../../membership/index.ts';
@@ -41,7 +42,7 @@ export const STALE_VIEW_EPOCHS = 2;
  * already paid for. Near the close that risk is better than a miss. Urgency is judged by heads, which arrive before
  * views.
  */
-export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>, view: ChainView): string | null {
+export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>, view: ChainView): UnsentReason | null {
 	if (!state.chain.reachable) return 'no-full-node';
 	const hasPool = view.sender.pool !== null;
 	if (hasPool && !isEpochReached(state, view.epoch + STALE_VIEW_EPOCHS + 1)) return null;
@@ -66,7 +67,7 @@ export function whyNotSign(
 	partition: Partition,
 	view: ChainView,
 	sender: Sender,
-): string | null {
+): UnsentReason | null {
 	const progress = progressOf(state, partition);
 	const reason =
 		whyNotDue(state, partition, view) ??
@@ -79,7 +80,7 @@ export function whyNotSign(
 }
 
 /** This node may not sign at all, or its own view does not show the partition as open and unproven. */
-function whyNotDue(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+function whyNotDue(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
 	if (state.identity.cloned) return 'key-cloned';
 	if (!mayLand(view.epoch, partition.item.close)) return 'closed';
 	if (partition.localView !== 'agrees') return 'not-in-own-view';
@@ -88,7 +89,7 @@ function whyNotDue(state: SubmissionContext, partition: Partition, view: ChainVi
 }
 
 /** The partition has a message, or may have one. At the last chance, only a message that is certain counts. */
-function whyDuplicate(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+function whyDuplicate(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
 	if (liveMessageOf(state, partition) !== undefined) return 'message-known';
 	const messages = trackedMessagesOf(state, partition).filter((message) => !isDead(message));
 	if (messages.some(({ withheld }) => withheld)) return 'message-held';
@@ -100,7 +101,7 @@ function whyDuplicate(state: SubmissionContext, partition: Partition, view: Chai
 }
 
 /** There is no proof, or it waits for the miner software, the previous sender or a better proof. */
-function whyProofWaits(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+function whyProofWaits(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
 	if (proofToSend(state, view, partition) === null) return 'no-result';
 	const modeReason = whyModeHolds(state, partition, view);
 	if (modeReason !== null) return modeReason;
@@ -123,7 +124,7 @@ function awaitsObjections(state: SubmissionContext, partition: Partition, view: 
 	return !isLastChance(view.epoch, partition.item.close) && !isEpochReached(state, best.storedEpoch + 1);
 }
 
-function whyWrongEpoch(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+function whyWrongEpoch(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
 	// Standby has its own epochs, because it may have to be faster than the miner software.
 	const isStandby = view.mode?.mode === 'standby';
 	if (!isStandby && view.epoch < partition.item.open + limits.submitDelayEpochs) return 'too-early';
@@ -138,7 +139,7 @@ function whyNotOnTurn(
 	view: ChainView,
 	sender: Sender,
 	readyEpoch: number,
-): string | null {
+): UnsentReason | null {
 	const { open, close } = partition.item;
 	const { epoch } = view;
 	const { self } = state.config;

@@ -14,6 +14,7 @@
 
 import { decodeKeyless } from '../../../codec/mesh/keyless.ts';
 import type { NodeId } from '../../../domain/ids.ts';
+import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView } from '../../api.ts';
 import { isPresent, ranking, senderOf } from '../../membership/index.ts';
 import { derived, isReached, longEpochMs, type StatementOf } from '../../runtime/index.ts';
@@ -98,7 +99,7 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
  * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would
  * each get a nonce and be paid. So each epoch belongs to one of them, except a proof's last epochs.
  */
-export function whyNotStart(state: Turns & Uses<'chain'>, view: ChainView, target: Target): string | null {
+export function whyNotStart(state: Turns & Uses<'chain'>, view: ChainView, target: Target): UnsentReason | null {
 	const { kind, close } = target.item;
 	if (!isBorrowed(view)) return null;
 	if (kind !== 'recovery' && isLastChance(view.epoch, close)) return null;
