@@ -3,7 +3,6 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { checkService } from '../../../../src/cli/doctor/service.ts';
 import { EXIT, exitCodeOf } from '../../../../src/cli/exit.ts';
 import { InstalledUnit, PROGRAM } from '../../../../src/cli/service/installed.ts';
@@ -15,6 +14,7 @@ import { parseConfig } from '../../../../src/node/base/config/config.ts';
 import { homePaths } from '../../../../src/node/base/home/home.ts';
 import { cliWith } from '../../../support/cli.ts';
 import { configured, found } from '../../../support/founder.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const OWNER = { name: userInfo().username, folder: '/home/sp' };
 const GPU = '[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "/tmp/lotus" }]\n';
