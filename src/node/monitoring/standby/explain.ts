@@ -1,4 +1,5 @@
 /** Tells the operator when standby sends first, why, and what ends that. `status`, `claims`, `mode` and the warning share it. */
+import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes, ModeRow } from '../../proving/modes/miner-modes.ts';
@@ -13,10 +14,9 @@ interface Sources extends Needs<'values' | 'roster'> {
 }
 
 export function modeRows(sources: Sources): ModeRow[] {
-	const roster = sources.roster();
-	return roster.miners.map((entry) => {
-		const sendsFirst = sendsFirstText(sources, entry.miner);
-		return { ...sources.modes.row(entry, roster), ...(sendsFirst && { sendsFirst }) };
+	return sources.modes.rows(sources.roster()).map((row) => {
+		const sendsFirst = sendsFirstText(sources, actorIdOfAddress(row.miner));
+		return { ...row, ...(sendsFirst && { sendsFirst }) };
 	});
 }
 
