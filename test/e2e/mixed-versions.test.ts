@@ -16,7 +16,7 @@ import { SWEPT, sweep } from '../support/sweep.ts';
  * with the oldest release and the latest, and the gate runs them all.
  */
 const MESHES = [
-	['0.1', '0.11'],
+	['0.1', '0.12'],
 	['0.2', '0.10'],
 	['0.5', '0.9'],
 	['0.6', '0.8'],

@@ -19,6 +19,7 @@ import {
 	RELEASE_0_9,
 	RELEASE_0_10,
 	RELEASE_0_11,
+	RELEASE_0_12,
 	RELEASES,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
@@ -58,8 +59,8 @@ test('the interface of every release', async (t) => {
 	});
 
 	await t.test('the miner software stops, and the mesh borrows a key', async (t) => {
-		const { curio, start, outputs, onHome } = await unpackHome(t, RELEASE_0_10);
-		curio.close();
+		const { software, start, outputs, onHome } = await unpackHome(t, RELEASE_0_10);
+		software.close();
 		await start();
 		for (const key of ['isInGrace', 'outage']) {
 			await eventually(`an incident has ${key}`, async () =>
@@ -89,6 +90,18 @@ test('the interface of every release', async (t) => {
 				name,
 				JSON.parse((await cli(...name.split(' '), ...args, '--home', node.home.paths.root, '--json')).stdout),
 			);
+		moreOutputs.push(outputs);
+	});
+
+	await t.test('lotus-miner has skipped a sector', async (t) => {
+		const { start, outputs, record, cli, node, onHome } = await unpackHome(t, RELEASE_0_12);
+		await start();
+		await eventually('a verdict advises standby mode', async () =>
+			(await onHome('status')).verdicts.some(({ rescue }) => rescue?.standsBy),
+		);
+		for (const name of ['alerts show', 'history', 'mode']) await onHome(name);
+		const name = 'maintenance --software --minutes 5';
+		record(name, JSON.parse((await cli(...name.split(' '), '--home', node.home.paths.root, '--json')).stdout));
 		moreOutputs.push(outputs);
 	});
 
@@ -146,7 +159,9 @@ test('the interface of every release', async (t) => {
 		await node.control.post('/compute', { miner: 1000, deadline: 5, includeFaulty: true });
 		const dryRun = async () => (await node.claims()).claims.find(({ kind }) => kind === 'dry');
 		await eventually('the dry run is claimed', async () => Boolean((await dryRun())?.holders.length));
-		await onHome('claims', '--detail');
+		await eventually('its attempt has found a holder', async () =>
+			(await onHome('claims', '--detail')).claims.some(({ detail }) => detail?.log[0]?.holders.length > 0),
+		);
 		const work = String((await dryRun())?.work);
 		await onHome('claims reset', work);
 		await onHome('claims remove', work);

@@ -19,6 +19,7 @@ import {
 	RELEASE_0_9,
 	RELEASE_0_10,
 	RELEASE_0_11,
+	RELEASE_0_12,
 	RELEASES,
 } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
@@ -28,8 +29,8 @@ import { SWEPT, sweep } from '../support/sweep.ts';
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
-/** Together, these homes have every kind of data that the test checks. Only the gate starts the others. */
-const SAMPLE = [RELEASE_0_11, RELEASE_0_10, RELEASE_0_9, RELEASE_0_8, RELEASE_0_2];
+/** Together, these homes have nearly every kind of data that the test checks. Only the gate starts the others. */
+const SAMPLE = [RELEASE_0_12, RELEASE_0_11, RELEASE_0_8, RELEASE_0_2];
 const HOMES = [...new Set([...SAMPLE, ...RELEASES])];
 const BACKUPS = RELEASES.filter((release) => 'backup' in release.read('home')).reverse();
 const STORED = [
@@ -39,7 +40,7 @@ const STORED = [
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, SWEPT, async (t) => {
-		const { stored, folder, cluster, node, curio, pushed, start, onHome } = await unpackHome(t, release, source);
+		const { stored, folder, cluster, node, software, pushed, start, onHome } = await unpackHome(t, release, source);
 		await start();
 		const firstVersion = (cid) => Object.values(pushed).find((versions) => versions.includes(cid))?.[0];
 		/** Skips a check of something that this release did not store. */
@@ -88,8 +89,8 @@ for (const [release, source] of STORED) {
 		await keeps('curio', 'miner software, and probes it with its token', async () => {
 			const { tokenFile } = stored.curio;
 			const token = tokenFile && (await readFile(join(node.home.paths.root, tokenFile), 'utf8'));
-			await eventually('Curio is probed', async () => curio.authorizations.length > 0);
-			assert.equal(curio.authorizations[0], token && `Bearer ${token.trim()}`);
+			await eventually('Curio is probed', async () => software.authorizations.length > 0);
+			assert.equal(software.authorizations[0], token && `Bearer ${token.trim()}`);
 		});
 
 		await keeps('blocks', 'blocks', async () => {
@@ -121,6 +122,8 @@ for (const [release, source] of STORED) {
 			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
 			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
 			const message = stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message;
+			// A shadow proof is never sent.
+			if (message === null) return;
 			await eventually('the stored message is pushed', async () => firstVersion(message) === message);
 			// A message that failed is pending again on the new chain, and has the lower nonce.
 			const first = stored.events?.find(({ kind }) => kind === 'message-failed')?.id ?? message;
@@ -156,9 +159,10 @@ for (const [release, source] of STORED) {
 			);
 			// A backup has no proofs. If its deadline is inside the safety margin, the node is late until it has proven again.
 			const late = source === 'backup' ? ['infeasible'] : [];
+			const doubts = stored.doubt ? ['miner-software-down', stored.doubt.skip.code] : [];
 			const raised = async () =>
 				(await onHome('status')).alarms
-					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents, ...late].includes(code))
+					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents, ...late, ...doubts].includes(code))
 					.map(({ code, subject }) => `${code} ${subject}`)
 					.filter((alarm) => !unfunded.includes(alarm));
 			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
@@ -213,6 +217,25 @@ for (const [release, source] of STORED) {
 				),
 			);
 		}
+
+		await keeps('doubt', "lotus-miner's workers and skips, and its config for blocks", async () => {
+			const { savedWorker, sharedWorker, skip, winningOnly } = stored.doubt;
+			const { settings } = await onHome('config show', '--config', join(folder, winningOnly.file));
+			for (const setting of winningOnly.settings) assert.partialDeepStrictEqual(settings, [setting]);
+			// A backup has only the worker that `init` saved, and does not say that it has ever answered.
+			if (source === 'backup') {
+				return eventually('the saved worker is reported', async () =>
+					JSON.stringify(await onHome('status')).includes(savedWorker),
+				);
+			}
+			await eventually('the skip and both dead workers are reported', async () => {
+				const { meshAlarms } = await node.status();
+				const down = JSON.stringify(meshAlarms.filter(({ code }) => code === 'miner-software-down'));
+				return includes(meshAlarms, [skip]) && down.includes(savedWorker) && down.includes(sharedWorker);
+			});
+			// The other miner's skip was forgotten before, and must not return.
+			assert.deepEqual((await onHome('sectors forget')).trustedMiners, skip.miners);
+		});
 
 		await keeps('afterLoan', 'borrowed token, and returns it with the key', async () => {
 			const { root, config } = node.home.paths;

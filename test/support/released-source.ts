@@ -16,6 +16,7 @@ const COMMITS = {
 	'0.9': '20cf2d68',
 	'0.10': '70d5ed3d',
 	'0.11': 'ba7a3a09',
+	'0.12': '733c89f7',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({

@@ -23,9 +23,9 @@ import { until } from './until.ts';
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
 const MOVED_SERVER = import.meta.resolve('./fakes/moved-server.ts');
 const RECORDED_RECEIVER = 'http://127.0.0.1:23506';
-const RECORDED_CURIO = 'http://127.0.0.1:23505';
-/** The machines of Curio that were dead when release 0.11 was recorded. Its store knows them by these addresses. */
-const RECORDED_DEAD_CURIO = ['http://127.0.0.1:23504', 'http://127.0.0.1:23507'];
+const RECORDED_SOFTWARE = 'http://127.0.0.1:23505';
+/** The dead machines of the miner software in releases 0.11 and 0.12. Their stores know them by these addresses. */
+const RECORDED_DEAD_MACHINES = ['http://127.0.0.1:23504', 'http://127.0.0.1:23507'];
 export const HELD_PROVER = join(import.meta.dirname, 'fakes/held-prover.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
@@ -78,9 +78,10 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	// Only the ports and the directory change: the recorded ones may be in use.
 	const { port } = new URL(fullNode.url);
 	const receiver = await alertReceiver(t);
-	const curio = stored.curio && (await recordedCurio(t, stored.curio.info));
-	if (curio) await editConfig((text) => text.replace(RECORDED_CURIO, curio.url));
-	for (const url of stored.writeToken ? RECORDED_DEAD_CURIO : [])
+	const answers = stored.curio ? { Info: stored.curio.info } : stored.lotusMiner;
+	const software = answers && (await recordedSoftware(t, answers));
+	if (software) await editConfig((text) => text.replace(RECORDED_SOFTWARE, software.url));
+	for (const url of stored.writeToken || stored.lotusMiner ? RECORDED_DEAD_MACHINES : [])
 		preloadInChildren(t, `${MOVED_SERVER}?from=${url}&to=http://127.0.0.1:${await freePort()}`);
 	await editConfig((text) =>
 		text
@@ -129,7 +130,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		cluster,
 		node,
 		receiver,
-		curio,
+		software,
 		pushed,
 		editConfig,
 		start,
@@ -141,12 +142,13 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	};
 }
 
-/** A Curio that gives the recorded answer to `Info`, and notes the authorization header of each call. */
-async function recordedCurio(t: TestContext, info: object) {
+/** Miner software that gives the recorded answers, and notes the authorization header of each call. */
+async function recordedSoftware(t: TestContext, answers: object) {
 	const authorizations: string[] = [];
+	const methods = Object.fromEntries(Object.entries(answers).map(([name, answer]) => [name, () => answer]));
 	const server = await jsonServer((call, { headers }) => {
 		authorizations.push(headers.authorization);
-		return dispatch('Filecoin', { Info: () => info }, call);
+		return dispatch('Filecoin', methods, call);
 	});
 	t.after(() => server.close());
 	return { ...server, authorizations };

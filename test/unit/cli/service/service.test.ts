@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -14,6 +14,7 @@ import { parseConfig } from '../../../../src/node/base/config/config.ts';
 import { homePaths } from '../../../../src/node/base/home/home.ts';
 import { cliWith } from '../../../support/cli.ts';
 import { configured, found } from '../../../support/founder.ts';
+import { RELEASE_0_12 } from '../../../support/release.ts';
 import { fc } from '../../../support/seeded.ts';
 
 const OWNER = { name: userInfo().username, folder: '/home/sp' };
@@ -101,12 +102,17 @@ test('no value adds a line to the unit, or joins two', () => {
 			}
 		}
 	});
-	fc.assert(keepsLines, { seed: 1, numRuns: 200 });
+	fc.assert(keepsLines, { numRuns: 200 });
 });
 
 test('a unit is read back with the lines that systemd sees', () => {
 	const path = '/tmp/a\u2028Environment=FORGED=1\u2028';
 	assert.equal(read(unitFor('', '/srv/node', { writable: [{ path, use: 'spool' }] })).variables().FORGED, undefined);
+});
+
+test('the unit of release 0.12 still tells which directories it shows', async () => {
+	const unit = read(await readFile(join(RELEASE_0_12.dir, 'poster-node.service'), 'utf8'));
+	assert.deepEqual(unit.mounted(), ['/home/lotus/raid', '/home/lotus/.lotusminer']);
 });
 
 test('the config names the variables that it needs', async (t) => {
