@@ -1,6 +1,7 @@
 /**
  * Advice that allows nothing would also lose nothing, so no drawn seed can tell whether it is useful. These cases do.
- * In other cases the advice rightly keeps more in reserve, such as the time to repeat a running proof.
+ * In each, the mesh knows how long the proofs take. Elsewhere the advice rightly keeps more in reserve, for the reasons
+ * under "Advice" in docs/development/benchmarks.md.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +12,7 @@ import { Trial } from './trial.ts';
 
 const FIVE_MINUTES_EPOCHS = 10;
 
-for (const one of sweep(1, [13, 1, 30]).map(drawCase)) {
+for (const one of sweep(1, [30, 1, 22]).map(drawCase)) {
 	test(`the advice for a ${one.task} (${one.part}, ${one.setup}) gives away five minutes at most`, SWEPT, async () => {
 		const trial = new Trial(one);
 		const { outcome, detail, allowed } = await PLAYERS[one.task](trial);
