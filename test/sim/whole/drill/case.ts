@@ -17,8 +17,8 @@ export interface Naming {
 export interface Fault extends Naming {
 	/** Default: `LEAN`. */
 	readonly layout?: Layout;
-	/** The fault may send one message beyond those that name it. */
-	readonly furtherMessages?: 1;
+	/** The messages that it may send beyond the one that names it. Default: none. */
+	readonly furtherMessages?: number;
 	/** The miner whose power is at risk. Default: `MINER`. */
 	readonly miner?: string;
 	/** The mesh would still prove every deadline, so the verdict may stay safe. */

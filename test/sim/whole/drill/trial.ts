@@ -8,7 +8,7 @@
  * - The printed fix has no placeholder and repairs the fault. It names no program or setting that the case's mesh
  *   lacks. The drill runs a `poster-node` command as printed, and takes any other step only if the fix names it.
  * - The alarm is resolved, and every node calls the power safe again.
- * - No other message is sent, unless the case allows one.
+ * - No other message is sent, unless the case allows it.
  *
  * A healthy proving period and a planned restart of each node must send nothing.
  *

@@ -31,6 +31,8 @@ const tunnel = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 /** The operator also runs `doctor`, and the printed `ping`. */
 const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 	...tunnel(fault, cause, advice),
+	// With real timing, the tunnel's two links can fail too far apart for one message.
+	furtherMessages: 1,
 	// Real connections do not fail faster with a shorter epoch. A stall takes about 30 s to confirm, and a reset shows only
 	// at the next packet, up to 40 s later. With 4 s epochs, these waits would use up to half of the allowed epochs.
 	layout: { ...REMOTE_STORAGE, epochMs: 10_000 },
@@ -60,7 +62,8 @@ export const LINK_FAULTS: Record<string, Fault> = {
 	mtu: tunnel('mtu', MTU, /lower the MTU/),
 	'mtu-one-way': tunnel('mtu-one-way', MTU, /lower the MTU/),
 	resets: tunnel('resets', RESETS, /firewall or NAT/),
-	'prover-mtu': { ...tunnel('mtu', MTU, /lower the MTU/), ...EITHER_END, layout: REMOTE_PROVER },
-	'sites-mtu': { ...tunnel('mtu', MTU, /between the sites/), layout: TWO_SITES },
-	'sites-resets': { ...tunnel('resets', RESETS, /between the sites/), layout: TWO_SITES },
+	// These tunnels carry several links, which can each be notified.
+	'prover-mtu': { ...tunnel('mtu', MTU, /lower the MTU/), ...EITHER_END, layout: REMOTE_PROVER, furtherMessages: 1 },
+	'sites-mtu': { ...tunnel('mtu', MTU, /between the sites/), layout: TWO_SITES, furtherMessages: 3 },
+	'sites-resets': { ...tunnel('resets', RESETS, /between the sites/), layout: TWO_SITES, furtherMessages: 1 },
 };
