@@ -1,6 +1,6 @@
 /** Plays a standby plan: the faults come and go, and the first deadline after them shows whether all is well again. */
 
-import { chunksOf } from '../chain.ts';
+import { chunksOf } from '../../../support/programs/site.ts';
 import { endDoubt } from '../end-doubt.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Repair } from '../faults/fault.ts';
