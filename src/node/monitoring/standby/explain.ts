@@ -26,11 +26,13 @@ export function sendsFirstText({ values, members, health }: Sources, miner: Acto
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
 	if (since < (summary?.deadlines[summary.currentDeadline]?.challenge ?? Infinity)) return undefined;
 	const program = address === undefined ? 'your miner software' : `your miner software on ${address}`;
+	// After the repair, the text must not sound as if the operator still had to act.
+	const isOrWas = since === Infinity ? 'is' : 'was';
 	const [reason, repair] = {
-		outage: [`${program} has been unable to prove`, 'it works again'],
-		unreadable: [`${program} has been unable to read some sectors`, 'it can read them again'],
+		outage: [`${program} ${isOrWas} unable to prove`, 'it works again'],
+		unreadable: [`${program} ${isOrWas} unable to read some sectors`, 'it can read them again'],
 		skip: [`${program} has skipped sectors`, 'you repair the cause and run `poster-node sectors forget`'],
-		unwatched: [`no member has been watching ${program}`, 'a member with its [[miner_software]] entry runs'],
+		unwatched: [`no member ${isOrWas} watching ${program}`, 'a member with its [[miner_software]] entry runs'],
 		machine: [`${program} has stopped or started`],
 		disk: ['a storage path has failed or returned'],
 	}[cause];

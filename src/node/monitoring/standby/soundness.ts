@@ -59,7 +59,9 @@ function evidenceOf(values: Values, members: readonly Member[], miner: ActorId):
 			return { cause, since: endEpoch ?? (isRunning ? Infinity : epoch) };
 		});
 	const machines = probedMachines(values, members, miner);
-	const hasProber = values.list(MACHINES).some(({ value }) => value.some(({ miners }) => miners.includes(miner)));
+	// These lists include those of dead members. An entry without `api` has no machines, so nobody could probe it.
+	const clusters = values.list(MACHINES).flatMap(({ value }) => value);
+	const hasProber = clusters.some((cluster) => cluster.miners.includes(miner) && cluster.machines.length > 0);
 	if (hasProber && machines.length === 0) return [...faults, { cause: 'unwatched', since: Infinity }];
 	return [...faults, ...Map.groupBy(machines, machineKey).values().flatMap(machineEvidence)];
 }
@@ -68,20 +70,22 @@ function evidenceOf(values: Values, members: readonly Member[], miner: ActorId):
  * `entries` are what each member knows of one machine. One member that has seen no change is enough, because the others
  * may have restarted or lost their link. But it must be among the best informed: those that read the machine's session,
  * or else those that reach it.
+ *
+ * Example: chain-1 saw a worker return at epoch 990, and chain-2 has watched it only since 1000. The worker is steady
+ * since 990. If chain-2 had watched it since 900 without a change, only the link of chain-1 would have failed.
  */
 function machineEvidence(entries: readonly SoftwareMachine[]): Soundness[] {
 	const reached = entries.filter(({ isUp }) => isUp);
 	const witnesses = [reached.filter(({ session }) => session), reached].find((some) => some.length > 0) ?? entries;
-	const needed = witnesses.find(({ proves, stores }) => proves || stores?.length !== 0);
-	if (needed === undefined) return [];
-	const { address } = needed;
-	const changed = ({ failedEpoch }: SoftwareMachine): number => failedEpoch ?? -Infinity;
-	const steady = witnesses.map((one) => Math.max(changed(one), one.watchedEpoch ?? -Infinity));
-	// A member that began to watch after a change cannot deny it.
-	const since = Math.min(...steady);
-	const lastChange = Math.max(...witnesses.map(changed).filter((epoch) => epoch <= since));
+	// A machine that only seals or mines blocks may come and go. One that has never named its stores may have some.
+	const address = witnesses.find(({ proves, stores }) => proves || stores?.length !== 0)?.address;
+	if (address === undefined) return [];
+	const changeEpoch = ({ failedEpoch }: SoftwareMachine): number => failedEpoch ?? -Infinity;
+	const steadySince = Math.min(...witnesses.map((one) => Math.max(changeEpoch(one), one.watchedEpoch ?? -Infinity)));
+	// Standby needs only `steadySince`. The last change that no witness can deny gives its cause, and explains a skip.
+	const lastChange = Math.max(...witnesses.map(changeEpoch).filter((epoch) => epoch <= steadySince));
 	return [
 		{ cause: 'machine', address, since: lastChange },
-		{ cause: 'unwatched', address, since },
+		{ cause: 'unwatched', address, since: steadySince },
 	];
 }

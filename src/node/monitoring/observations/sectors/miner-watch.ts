@@ -54,7 +54,7 @@ export interface WatchPorts extends Needs<'queries' | 'clock' | 'values'> {
 	readonly chain: Chain;
 	readonly members: MinerMembers;
 	readonly cursors: PrecheckCursors;
-	/** By miner: the alarm about the skips of its software, which miner-software/standby-facts.ts keeps up to date. */
+	/** By miner: the alarm about the skips of its software, which monitoring/standby/start.ts keeps up to date. */
 	readonly skipAlarms?: ReadonlyMap<ActorId, ReportedAlarm>;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal;

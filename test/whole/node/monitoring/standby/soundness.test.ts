@@ -11,6 +11,7 @@ const EPOCH_MS = 4_000;
 const { challenge, open, close } = epochsOf(1);
 const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [0, 2, 4] }, '/old': {} } };
 const TWO: MachineLayout = { name: 'two', roles: ['storage'], disks: { '/b': { 1000: [1, 3, 5] } } };
+const PROBER: MachineLayout = { name: 'prober', roles: ['chain'], hasRecord: true };
 
 /** The deadline has three partitions, each with one sector of each machine. */
 async function start(caller: Layout['caller'], machines = [ONE, TWO], more: Partial<Layout> = {}): Promise<World> {
@@ -59,10 +60,25 @@ for (const [witness, caller, two, sent] of sweep(1, [
 }
 
 test('standby sends first while the only member that probes the program is down', LONG, async () => {
-	const prober: MachineLayout = { name: 'prober', roles: ['chain'], hasRecord: true };
-	using world = await start('curio', [{ ...ONE, hasRecord: false }, TWO, prober]);
+	using world = await start('curio', [{ ...ONE, hasRecord: false }, TWO, PROBER]);
 	world.machine('prober').kill();
 	assert.equal(await sentByMesh(world), 3);
+});
+
+test('standby waits for a program whose entry has no API to probe', LONG, async () => {
+	using world = await start('curio');
+	world.machine('one').editConfig((config) => Object.assign(config.miner_software[0], { api: [] }));
+	await world.machine('one').restart();
+	assert.equal(await sentByMesh(world), 0);
+});
+
+test('standby waits again although a member that saw the outage has died', LONG, async () => {
+	using world = await start('lotus', [ONE, TWO, PROBER], { startEpoch: challenge - 90 });
+	world.callers[0].kill();
+	await world.epochs(6);
+	world.machine('prober').kill();
+	await world.callers[0].start();
+	assert.equal(await sentByMesh(world), 0);
 });
 
 test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves the rest of it', LONG, async () => {

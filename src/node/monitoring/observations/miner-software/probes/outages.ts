@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
-import { limits } from '../../../../../domain/limits.ts';
 import { bitfield } from '../../../../base/messaging/fields.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
@@ -29,7 +28,8 @@ export type Skips = z.infer<typeof Skips>;
 const OUTAGES: ValueType<Skips> = {
 	name: 'software-outage',
 	schema: Skips,
-	epochs: limits.operationsEpochs,
+	// A member that dies during an outage cannot report the repair, so its statement must expire soon.
+	epochs: 60,
 	renew: true,
 };
 
