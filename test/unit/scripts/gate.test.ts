@@ -35,7 +35,7 @@ test('CI or the gate runs each test file, and no file runs twice', () => {
 
 test('the gate runs every case that CI leaves out', () => {
 	const divided = find('test/**/*.ts').filter((file) => /^import .*\/sweep\.ts';$/m.test(read(file)));
-	assert.deepEqual([...GATE.simulations.files, ...GATE.processes.files].sort(), divided);
+	assert.deepEqual(new Set([...GATE.simulations.files, ...GATE.processes.files]), new Set(divided));
 	for (const file of divided) {
 		const count = (pattern) =>
 			read(file)
