@@ -5,7 +5,7 @@ import { Story } from './story.ts';
 
 const FULL = limits.manifestSectors;
 /** The first deadline of a story closes at epoch 85. */
-const LOST_DISK = 85 - limits.doubtfulEpochs;
+const LOST_DISK = 85 - limits.skipHoldEpochs;
 const ARRIVING = 85 - limits.arrivingEpochs;
 
 /** `count` sector numbers from `first` on. */

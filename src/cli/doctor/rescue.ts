@@ -35,7 +35,7 @@ function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly 
 		'add the full node with the keys to chain.fallback, or create a sender (docs/miners.md#create-the-senders).';
 	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${otherWay}`);
 	const { label, member } = wallet;
-	const doubt = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
+	const caveat = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
 	const { origin, hostname } = new URL(label);
 	// See token-file.ts. An operator who has prepared the command must learn this before the outage.
 	const rule = isSeparated()
@@ -45,11 +45,11 @@ function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly 
 		const advice = tokenFileAdvice(wallet, 'sign');
 		const search = wallet.searches ? ` ${member} will then search its own machine. If that fails too:` : '';
 		return skip(
-			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${rule}${doubt}`,
+			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${rule}${caveat}`,
 		);
 	}
 	const source = wallet.canSign ? `${member} holds` : 'the command finds on this machine';
 	// A remote daemon's token may come from the miner software's process, which is gone in an outage.
 	const isLasting = wallet.canSign || isLoopback(hostname);
-	return ok(`borrows a key from ${label}, with a token that ${source}.${isLasting ? '' : rule}${doubt}`);
+	return ok(`borrows a key from ${label}, with a token that ${source}.${isLasting ? '' : rule}${caveat}`);
 }

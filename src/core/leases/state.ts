@@ -131,7 +131,7 @@ export interface ProverHistory {
 export interface ReserveWatch {
 	/** When an idle reserve slot next looks for late partitions. */
 	checkAt: number;
-	/** Since when some partition has been late, or would be if the slots in doubt failed. */
+	/** Since when some partition has been late, or would be if the unreliable slots failed. */
 	shortAt: number | null;
 	/** The latest partition that each reserve slot took, until its close. */
 	readonly taken: SortedMap<string, WorkId>;

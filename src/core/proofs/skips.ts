@@ -60,8 +60,8 @@ export function awaitedSkips(state: HoldContext, partition: Partition): Bitfield
 	return isReopened(state, partition) ? skipped : skipped.subtract(givenUp(state, partition, skipped));
 }
 
-/** True if the skips may cost healthy sectors, or much power. */
-export function isDoubtful(state: HoldContext, partition: Partition, skipped: Bitfield): boolean {
+/** True if the skips may cost healthy sectors, or much power. The reason code for this is `doubtful-skips`. */
+export function hasRiskySkips(state: HoldContext, partition: Partition, skipped: Bitfield): boolean {
 	return hasUnbackedSkip(state, partition, skipped) || hasManySkips(partition, skipped);
 }
 
@@ -84,9 +84,25 @@ export interface Hold {
 }
 
 /**
- * Why and until when submitters hold the best result, or null if they do not. After an objection they wait longer, for
- * the better proof. A few arriving sectors are not worth a risk to the partition. So that wait ends earlier, and at
- * once if messages are slow to land. A hold lasts at least until `modeEpoch`, before which the miner's mode sends nothing.
+ * How many epochs before the close a hold ends. It gets longer than `base` once an objection has `reopened` the
+ * partition, and again while a prover is `improving` the result. A few arriving sectors are not worth a risk to the
+ * whole partition, so their hold ends earlier.
+ *
+ * Example: a deadline closes at 160, and its proof skips the sectors of an offline storage node. It is held until 148.
+ * The node returns and objects, which moves the end to 152. While the better proof runs, the end is 154.
+ */
+const HOLD_EPOCHS = {
+	'sectors-arriving': {
+		base: limits.arrivingEpochs,
+		reopened: limits.skipHoldEpochs,
+		improving: limits.skipHoldEpochs,
+	},
+	'doubtful-skips': { base: limits.skipHoldEpochs, reopened: limits.marginEpochs, improving: IMPROVING_EPOCHS },
+} as const;
+
+/**
+ * Why and until when submitters hold the best result, or null if they do not. They do not wait for arriving sectors
+ * while messages are slow to land. A hold lasts at least until `modeEpoch`, before which the miner's mode sends nothing.
  */
 export function holdOf(
 	state: HoldContext,
@@ -96,25 +112,25 @@ export function holdOf(
 ): Hold | null {
 	const { kind, close } = partition.item;
 	if (kind !== 'post' || partition.posted) return null;
-	// Use the head epoch: a lagging view might reach this epoch only after the close.
-	const hold = (reason: Hold['reason'], epochs: number): Hold | null => {
-		const until = Math.max(close - epochs, modeEpoch);
-		return isEpochReached(state, until) ? null : { until: epoch(until), reason };
-	};
 	const skipped = awaitedSkips(state, partition);
-	const reopened = isReopened(state, partition);
-	if (awaitsOnlyArrivals(state, partition, skipped)) {
-		return isLandingSlow ? null : hold('sectors-arriving', reopened ? limits.doubtfulEpochs : limits.arrivingEpochs);
-	}
-	if (!isDoubtful(state, partition, skipped)) return null;
-	if (!reopened) return hold('doubtful-skips', limits.doubtfulEpochs);
-	return hold('doubtful-skips', resultsOf(state, partition).improving ? IMPROVING_EPOCHS : limits.marginEpochs);
+	const reason = holdReason(state, partition, skipped);
+	const isHeld = reason === 'sectors-arriving' ? !isLandingSlow : hasRiskySkips(state, partition, skipped);
+	if (!isHeld) return null;
+	const { base, reopened, improving } = HOLD_EPOCHS[reason];
+	const afterObjection = resultsOf(state, partition).improving ? improving : reopened;
+	const until = Math.max(close - (isReopened(state, partition) ? afterObjection : base), modeEpoch);
+	// Use the head epoch: a lagging view might reach this epoch only after the close.
+	return isEpochReached(state, until) ? null : { until: epoch(until), reason };
 }
 
-/** The epoch until which `holdOf` waits for a better proof that is running. */
+/** The epoch at which the hold would end while a better proof runs. A prover asks this before it starts one. */
 export function longestHold(state: HoldContext, partition: Partition): number {
-	const isBrief = awaitsOnlyArrivals(state, partition, awaitedSkips(state, partition));
-	return partition.item.close - (isBrief ? limits.doubtfulEpochs : IMPROVING_EPOCHS);
+	const reason = holdReason(state, partition, awaitedSkips(state, partition));
+	return partition.item.close - HOLD_EPOCHS[reason].improving;
+}
+
+function holdReason(state: HoldContext, partition: Partition, skipped: Bitfield): Hold['reason'] {
+	return awaitsOnlyArrivals(state, partition, skipped) ? 'sectors-arriving' : 'doubtful-skips';
 }
 
 export function noteImproving(state: Uses<'results'>, partition: Partition, improving: boolean): void {

@@ -61,10 +61,10 @@ export const operatorLimits = {
 	 * Results with unbacked or many skips are held until this many epochs before the close. That leaves two submitter
 	 * turns before `marginEpochs`. Every release uses the same value.
 	 */
-	doubtfulEpochs: 12,
+	skipHoldEpochs: 12,
 	/**
 	 * A result that skips a few sectors whose files are still arriving is held until this many epochs before the close.
-	 * If they arrive by then, it waits for the better proof until `doubtfulEpochs`.
+	 * If they arrive by then, it waits for the better proof until `skipHoldEpochs`.
 	 */
 	arrivingEpochs: 20,
 	/** A sector is new if it was activated or updated less than this long before its deadline opens. */

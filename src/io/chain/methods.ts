@@ -52,7 +52,7 @@ export class MethodCheck {
 		// If this check gets no answer, the next one starts over, because another server may then have the address.
 		this.#found.delete(endpoint);
 		const failure = await drawChallenge(endpoint, signal);
-		// A method that has just gone missing makes all earlier answers doubtful.
+		// A method that has just gone missing means that all earlier answers may be outdated.
 		if (isMissingMethod(failure) && found.has('StateGetRandomnessFromBeacon')) found.clear();
 		const missing = await this.#missing(found, METHODS[needed] ?? READS, (method) =>
 			hasMethod(endpoint, method, signal),

@@ -107,7 +107,7 @@ export async function submitProofs(mesh: Mesh, { open, close }: Epochs) {
 		// The submitter learns that a push succeeded only at the next head, so ask the full node.
 		for (const { submission } of claims) if (submission?.cid && !(await isKnown(submission.cid))) return false;
 		// A proof with many skips is held back until shortly before the close.
-		if (states.includes('doubtful-skips')) await mesh.skipTo(close - limits.doubtfulEpochs);
+		if (states.includes('doubtful-skips')) await mesh.skipTo(close - limits.skipHoldEpochs);
 		// Standby miners send only after the others are done.
 		const waiting = claims.filter(({ submission }) => submission?.reason === 'standby');
 		if (waiting.length > 0 && done.length + waiting.length === claims.length) await mesh.skipTo(close - STANDBY_EPOCHS);

@@ -88,7 +88,7 @@ export class Doubles {
 		if (signed.some((ms) => cut(MESH_CUTS, ms) && cut(CHAIN_CUTS, ms))) return 'split';
 		if (cut(MESH_CUTS, at) && apartMs < plan.epochMs) return 'at-once';
 		// With more time, the retry would have waited for the failure to be confirmed.
-		const waits = slot.close - limits.doubtfulEpochs - limits.confirmationEpochs;
+		const waits = slot.close - limits.skipHoldEpochs - limits.confirmationEpochs;
 		if (at < waits * plan.epochMs) return 'other';
 		const failedAt = this.#failedAt.get(item?.id ?? '') ?? Number.POSITIVE_INFINITY;
 		const isReverted = plan.faults.some((fault) => fault.kind === 'reorg' && endOf(fault, plan.epochMs) >= failedAt);

@@ -158,7 +158,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	await t.test('a sector whose only holder is gone is skipped alone, and the proof is held for it', async () => {
 		const isProven = () => decisions(world, 'result-stored').some(({ work }) => work === workOf(GONE));
 		await world.until('the proof without the lost sector', isProven, 20);
-		await world.skipTo(close - limits.doubtfulEpochs - 2);
+		await world.skipTo(close - limits.skipHoldEpochs - 2);
 		assert.equal(chain.hasLanded(GONE, 1), false);
 		await untilLanded(world, [GONE], 1, close - limits.lastEpochs);
 		assert.deepEqual(chain.faults(GONE), [1]);

@@ -2,6 +2,10 @@
  * Claims partitions and takes over expired leases. eligibility.ts says whether this node may, and turns.ts says when.
  *
  * Invariant: a lease's term is stored before the lease is published, so terms also grow across a restart.
+ *
+ * Example: the free provers p1, p2 and p3 rank in that order for a new partition. p1 claims it at once, with term 1.
+ * The others see that lease before their turns come, and leave the partition alone. Then p1 dies. The partition is
+ * available again, and p2 takes it over with term 2.
  */
 
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
@@ -40,41 +44,77 @@ export interface ClaimOutcome {
 	readonly hadUnclaimed: boolean;
 }
 
-/** Claims every available partition for which it is this node's turn. */
+/**
+ * Claims every available partition for which it is this node's turn, the most urgent first.
+ *
+ * Two kinds of work use only spare time. A dry run is a test. An early proof skips sectors that may still return, and
+ * may have to be made again. Neither starts while an ordinary partition is available, which would only displace it.
+ */
 export function claimPartitions(state: LeasesContext, partitions: readonly Partition[], load: Load): ClaimOutcome {
 	if (!selfHasRole(state, 'prover')) return { claimed: false, hadUnclaimed: false };
 	releaseImprovements(state, load);
-	const served = new Set<ActorId>();
-	const free = partitions.filter((partition) => {
-		const leases = liveLeases(state, partition);
-		const leased = observeLeases(state, partition, leases) && !allLeasesStalled(state, partition, load, leases);
-		if (leased || state.jobs.has(partition.item.id)) served.add(partition.item.miner);
-		else observeShortfall(state, partition);
-		const claim = claimOf(state, partition);
-		const isAvailable = !leased && whyNotClaim(state, partition, load) === null;
-		claim.availableAt = isAvailable ? (claim.availableAt ?? state.now) : null;
-		// A partition that is left to a peer must not hold up this node's backups and early proofs.
-		return claim.availableAt !== null && isReached(state, claim.availableAt + waitForRetryMs(state, partition));
-	});
-	const early = new Set(free.filter((partition) => isEarlyClaim(state, partition, load)));
-	const hadUnclaimed = free.some((partition) => partition.item.kind !== 'dry' && !early.has(partition));
+	const { available, servedMiners } = trackAvailability(state, partitions, load);
+	const early = new Set(available.filter((partition) => isEarlyClaim(state, partition, load)));
+	const isOrdinary = (partition: Partition): boolean => partition.item.kind !== 'dry' && !early.has(partition);
+	const hadUnclaimed = available.some(isOrdinary);
 	let claimed = false;
-	for (const partition of inClaimOrder(state, free, served)) {
-		const claim = claimOf(state, partition);
-		claim.availableAt ??= state.now;
-		// A dry run would only be displaced by the real partition that is waiting for its turn.
-		if (partition.item.kind === 'dry' && hadUnclaimed) continue;
-		if (early.has(partition) && (hadUnclaimed || !hasIdleSlot(state))) continue;
+	for (const partition of inClaimOrder(state, available, servedMiners)) {
+		if (hadUnclaimed && !isOrdinary(partition)) continue;
+		if (early.has(partition) && !hasIdleSlot(state)) continue;
+		// The turn depends on this node's free slots, so a dry run must give way before we ask.
 		releaseExpendable(state, partition);
-		const wait = claimDelayMs(state, partition);
-		if (wait === null || !isReached(state, claim.availableAt + wait + waitForRetryMs(state, partition))) continue;
-		const other = jobToDisplace(state, partition);
-		if (other !== undefined) releaseJob(state, other.work, 'withdrawn', other.why);
-		const isBackup = liveLeases(state, partition).length > 0;
-		acquireLease(state, partition, isBackup, isBackup ? null : claim.lastHolder);
+		if (!isOwnTurn(state, partition)) continue;
+		takePartition(state, partition);
 		claimed = true;
 	}
 	return { claimed, hadUnclaimed };
+}
+
+interface OpenWork {
+	/** The partitions that no peer is working on, and that this node may take. */
+	readonly available: readonly Partition[];
+	/** The miners for which this node or a peer is already working on a partition. */
+	readonly servedMiners: ReadonlySet<ActorId>;
+}
+
+/** Also records in each claim since when its partition has been available, because the turns count from then. */
+function trackAvailability(state: LeasesContext, partitions: readonly Partition[], load: Load): OpenWork {
+	const available: Partition[] = [];
+	const servedMiners = new Set<ActorId>();
+	for (const partition of partitions) {
+		const leases = liveLeases(state, partition);
+		rememberHolder(state, partition, leases);
+		const isPeerWorking = leases.length > 0 && !allLeasesStalled(state, partition, load, leases);
+		if (isPeerWorking || state.jobs.has(partition.item.id)) servedMiners.add(partition.item.miner);
+		else observeShortfall(state, partition);
+
+		const claim = claimOf(state, partition);
+		if (isPeerWorking || whyNotClaim(state, partition, load) !== null) {
+			claim.availableAt = null;
+			continue;
+		}
+		claim.availableAt ??= state.now;
+		// A peer that has gathered some of the sectors gets time to try again. Meanwhile the partition is not listed, so
+		// that it does not hold up this node's backups and early proofs.
+		if (isReached(state, claim.availableAt + waitForRetryMs(state, partition))) available.push(partition);
+	}
+	return { available, servedMiners };
+}
+
+/** The turns begin after the wait for a peer's retry. Otherwise all provers would claim together when that wait ends. */
+function isOwnTurn(state: LeasesContext, partition: Partition): boolean {
+	const { availableAt } = claimOf(state, partition);
+	const delayMs = claimDelayMs(state, partition);
+	if (availableAt === null || delayMs === null) return false;
+	return isReached(state, availableAt + delayMs + waitForRetryMs(state, partition));
+}
+
+/** Makes room for the partition and leases it. Beside a peer's stalled lease, ours is a backup and replaces nobody. */
+function takePartition(state: LeasesContext, partition: Partition): void {
+	const displaced = jobToDisplace(state, partition);
+	if (displaced !== undefined) releaseJob(state, displaced.work, 'withdrawn', displaced.why);
+	const isBackup = liveLeases(state, partition).length > 0;
+	acquireLease(state, partition, isBackup, isBackup ? null : claimOf(state, partition).lastHolder);
 }
 
 /** True while this node is waiting for its turn to claim or hedge the partition. */
@@ -129,10 +169,10 @@ function compareKeys(a: readonly number[], b: readonly number[]): number {
 	return 0;
 }
 
-/** Returns true if a peer holds a live lease, and remembers its holder and term for a takeover. */
-function observeLeases(state: Uses<'claims'>, partition: Partition, leased: readonly LiveLease[]): boolean {
+/** If a peer holds a live lease, remembers its holder and term for a takeover. */
+function rememberHolder(state: Uses<'claims'>, partition: Partition, leased: readonly LiveLease[]): void {
 	const [first] = leased;
-	if (first === undefined) return false;
+	if (first === undefined) return;
 	const claim = claimOf(state, partition);
 	claim.lastHolder = first.node;
 	// Cap a bogus term, or a takeover would spread it.
@@ -140,7 +180,6 @@ function observeLeases(state: Uses<'claims'>, partition: Partition, leased: read
 	for (const { lease } of leased) {
 		claim.term = Math.max(claim.term, Math.min(lease.term, lowest + MAX_TERM_JUMP));
 	}
-	return true;
 }
 
 /** Persists the next term and starts a job. The next record publishes the lease. */
@@ -161,11 +200,10 @@ export function acquireLease(
 	createJob(state, partition, { term: claim.term, backup, replaces, reserve: reserve?.slot ?? null });
 	markRecordChanged(state);
 	const name = backup ? 'hedge' : replaces === null ? 'claim' : 'takeover';
-	const facts = { term: claim.term, partition: item.partition, deadline: item.deadline };
 	logDecision(state, name, reserve?.reason ?? reasonOf(state, partition, backup, replaces), {
 		work: item.id,
 		...(replaces === null ? {} : { peer: replaces }),
-		facts,
+		facts: { term: claim.term, partition: item.partition, deadline: item.deadline },
 	});
 }
 

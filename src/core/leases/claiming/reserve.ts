@@ -42,7 +42,7 @@ const RESERVE_CHECK_MS = 1_000;
 /** The latest start of a reserve slot allows this long for `limits.reserveWaitEpochs` and for gathering. */
 const RESERVE_LEAD_EPOCHS = 3;
 /** Slots that fail or hang get this many proof times to recover: enough to detect a hang and retry once. */
-const RESERVE_DOUBT_PROOFS = 4;
+const RESERVE_PATIENCE_PROOFS = 4;
 
 /** Returns true if this node took a lease. */
 export function scheduleReserves(state: LeasesContext, load: Load): boolean {
@@ -65,14 +65,14 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 
 function takeLatePartition(state: LeasesContext, idle: readonly string[], load: Load): boolean {
 	const partitions = uncoveredPartitions(state, load.partitions);
-	const inDoubt = latePartitions(state, partitions, 'wary');
-	const shortAt = inDoubt.length === 0 ? null : (state.reserve.shortAt ?? state.now);
+	const maybeLate = latePartitions(state, partitions, 'wary');
+	const shortAt = maybeLate.length === 0 ? null : (state.reserve.shortAt ?? state.now);
 	state.reserve.shortAt = shortAt;
 	if (shortAt === null) return false;
 	const late = latePartitions(state, partitions, 'hopeful');
 	for (const slot of idle) {
 		const certain = choose(state, slot, late, load);
-		const partition = certain ?? choose(state, slot, pastPatience(state, slot, inDoubt, shortAt), load);
+		const partition = certain ?? choose(state, slot, pastPatience(state, slot, maybeLate, shortAt), load);
 		if (partition === undefined || !isReached(state, shortAt + waitMs(state, partition))) continue;
 		const { id } = partition.item;
 		const job = state.jobs.get(id);
@@ -87,7 +87,7 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 	return false;
 }
 
-/** The slots in doubt keep their partitions for a few proof times, unless that would cost the reserve slot a proof. */
+/** The unreliable slots keep their partitions for a few proof times, unless that would cost the reserve slot a proof. */
 function pastPatience(
 	state: LeasesContext,
 	slot: string,
@@ -97,7 +97,7 @@ function pastPatience(
 	const leadMs = RESERVE_LEAD_EPOCHS * longEpochMs(state.clock);
 	return late.filter(({ partition }, before) => {
 		const { proofType } = partition.item;
-		if (isReached(state, sinceMs + RESERVE_DOUBT_PROOFS * nodeProofMs(state, partition))) return true;
+		if (isReached(state, sinceMs + RESERVE_PATIENCE_PROOFS * nodeProofMs(state, partition))) return true;
 		const proofMs = measuredMs(state, proofType, slot);
 		// An untimed slot has no known time to spare.
 		if (proofMs === undefined) return true;

@@ -48,7 +48,7 @@ export function makeLastCall(state: Context, gather: Gather, sectors: Bitfield):
 	let isWaiting = false;
 	for (const holder of failedHolders(state, gather, sectors)) {
 		const staleAt = holder.attempts.failedAt + GATHER_RETRY_MS;
-		if (staleAt > Math.max(lastCallAt, doubtEndsAt(state, gather, holder))) continue;
+		if (staleAt > Math.max(lastCallAt, answerCountsAt(state, gather, holder))) continue;
 		askAgain(state, gather, holder, staleAt);
 		const share = job.shares.get(holder.id);
 		const isHung =
@@ -62,7 +62,7 @@ export function makeLastCall(state: Context, gather: Gather, sectors: Bitfield):
  * A holder that cannot tell yet may only be slow to read. After the latest start no better proof follows, so such an
  * answer counts only once the sectors have had the normal time of a gather.
  */
-function doubtEndsAt(state: Context, { job, partition, lateness }: Gather, { attempts }: FailedHolder): number {
+function answerCountsAt(state: Context, { job, partition, lateness }: Gather, { attempts }: FailedHolder): number {
 	if (!lateness.late || !attempts.inconclusive) return job.startedAt;
 	return Math.min(job.startedAt, claimOf(state, partition).missingAt ?? job.startedAt) + limits.gatherShareMs;
 }

@@ -2,6 +2,9 @@
  * The core's one description of the mesh's slots: whose they are, what they accept, how fast they are and what they
  * are proving. The latest start, the overload alarm, the reserve slots and the hand-back all plan with it.
  *
+ * These are the slots that can work now, as far as the heartbeats show them. The operator's forecast also needs broken
+ * and absent ones, and lists those from the members' profiles, which the core does not read (`ForecastSlot`).
+ *
  * Invariant: each slot counts with the planning time of its own prover, as it does in the operator's forecast.
  *
  * Example: p1 needs 4 minutes per proof, and p2 needs 10. Both find that the mesh needs 10 minutes for three proofs.
@@ -31,7 +34,7 @@ import { isSlotStalled, type RunningProof, runningIn, runningOn } from './runnin
 import { needsProof } from './unproven.ts';
 
 /**
- * A slot is in doubt if its latest proof failed or is slow, or if its node is still syncing. `hopeful` counts on it, so
+ * A slot is unreliable if its latest proof failed or is slow, or if its node is still syncing. `hopeful` counts on it, so
  * that a retry or a restart causes no skips. `wary` does not.
  */
 export type Outlook = 'hopeful' | 'wary';
@@ -69,11 +72,11 @@ export function slotAccepts(state: LeasesContext, name: string, partition: Parti
 
 function localSlots(state: LeasesContext, outlook: Outlook): readonly MeshSlot[] {
 	const { names, busy } = state.slots;
-	const isInDoubt = (slot: string): boolean =>
+	const isUnreliable = (slot: string): boolean =>
 		hasFailedLast(state, slot) ||
 		names.some((other) => mainSlotOf(state, other) === mainSlotOf(state, slot) && isSlotStalled(state, other));
 	return names
-		.filter((slot) => (outlook === 'hopeful' ? !hasFailedRetry(state, slot) : !isInDoubt(slot)))
+		.filter((slot) => (outlook === 'hopeful' ? !hasFailedRetry(state, slot) : !isUnreliable(slot)))
 		.sort((a, b) => Number(busy.has(b)) - Number(busy.has(a)))
 		.slice(0, ownCapacity(state))
 		.map((slot) => localSlot(state, slot));
@@ -109,11 +112,11 @@ function peerSlots(state: LeasesContext, id: NodeId, peer: Peer, outlook: Outloo
 		};
 		return { holder: id, accepts, proofMs, running: running[index] };
 	});
-	return outlook === 'wary' && isPeerInDoubt(state, record, slots) ? [] : slots;
+	return outlook === 'wary' && isPeerUnreliable(state, record, slots) ? [] : slots;
 }
 
-/** A record does not say which device runs which lease, so one slow or failed proof puts all the peer's slots in doubt. */
-function isPeerInDoubt(state: LeasesContext, record: NodeRecord, slots: readonly MeshSlot[]): boolean {
+/** A record does not say which device runs which lease, so one slow or failed proof counts against all its slots. */
+function isPeerUnreliable(state: LeasesContext, record: NodeRecord, slots: readonly MeshSlot[]): boolean {
 	const hasFailed = record.ended.some(({ work, reason }) => {
 		const partition = state.partitions.get(work);
 		return (reason === 'failed' || reason === 'unverified') && partition !== undefined && needsProof(state, partition);

@@ -1,4 +1,4 @@
-/** Finds the proofs that do not exist yet, but need no operator. They hold back a page, so every doubt counts against them. */
+/** Finds the proofs that do not exist yet, but need no operator. They hold back a page, so an uncertain one is left out. */
 
 import type { WorkId } from '../../../domain/ids.ts';
 import { type Partition, recentPartitions } from '../../deadlines/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Tells a requester when its proofs will end, with all the other work that shares the slots. If that is too late, the
- * caller discards the mesh's proofs and starts again. So every doubt counts in favour of the mesh.
+ * caller discards the mesh's proofs and starts again. So whatever is uncertain counts in favour of the mesh.
  */
 
 import type { NodeId, WorkId } from '../../../domain/ids.ts';

@@ -96,7 +96,7 @@ function isProofUrgent(state: Runtime, { challenges }: ChainView): boolean {
 	return challenges.some(
 		({ challenge, due, posted }) =>
 			posted !== null &&
-			isEpochReached(state, challenge.close - limits.doubtfulEpochs) &&
+			isEpochReached(state, challenge.close - limits.skipHoldEpochs) &&
 			due.some(({ partition }) => !posted.has(partition)),
 	);
 }

@@ -51,7 +51,7 @@ export function firstBid(state: Pricing, view: ChainView, target: Target, nonce:
 	const { close } = target.item;
 	const limit = firstGasLimit(state, view, target, nonce, estimate.limit);
 	const hasRoom = paysMarket(state, view, { target, nonce, gasLimit: limit }, limits.feeRoom);
-	const hasTime = view.epoch < close - limits.doubtfulEpochs;
+	const hasTime = view.epoch < close - limits.skipHoldEpochs;
 	// Near the close there is no time for rounds of replacement, so start at the premium that they would have reached.
 	const missedRounds = Math.max(0, view.epoch - urgentFrom(close));
 	const premium =

@@ -210,7 +210,7 @@ function noteFailedMessage(
 	const isRepeated = codes.length >= limits.refusalsAlarming;
 	// Restart the turns only once. A submitter whose messages always fail must not stay first.
 	if (!isRepeated) progressOf(state, target).readyEpoch = null;
-	const hasTime = epoch + limits.confirmationEpochs < target.item.close - limits.doubtfulEpochs;
+	const hasTime = epoch + limits.confirmationEpochs < target.item.close - limits.skipHoldEpochs;
 	const pause = isRepeated ? limits.refusedRetryEpochs : 1;
 	// After a second failure every submitter is on turn, so their retries are staggered instead.
 	const rank = rotatedRank(state, target, codes.length);

@@ -20,7 +20,7 @@ import type { UnsentReason } from '../../../domain/wait-reasons.ts';
 import type { ChainView } from '../../api.ts';
 import { type Partition, partitionsIn } from '../../deadlines/index.ts';
 import { isSynced } from '../../membership/index.ts';
-import { bestResult, isDoubtful } from '../../proofs/index.ts';
+import { bestResult, hasRiskySkips } from '../../proofs/index.ts';
 import { isEpochReached, isReached } from '../../runtime/index.ts';
 import { proofToSend } from '../content/fallback.ts';
 import { awaitsValidation, liveMessageOf, pendingMessages, trackedMessagesOf } from '../messages.ts';
@@ -116,11 +116,11 @@ function whyProofWaits(state: SubmissionContext, partition: Partition, view: Cha
 }
 
 /**
- * Even after its hold has ended, a result with doubtful skips leaves one epoch for objections and for a better proof.
+ * Even after its hold has ended, a result with risky skips leaves one epoch for objections and for a better proof.
  */
 function awaitsObjections(state: SubmissionContext, partition: Partition, view: ChainView): boolean {
 	const best = bestResult(state, partition);
-	if (best === null || !isDoubtful(state, partition, best.result.skipped)) return false;
+	if (best === null || !hasRiskySkips(state, partition, best.result.skipped)) return false;
 	return !isLastChance(view.epoch, partition.item.close) && !isEpochReached(state, best.storedEpoch + 1);
 }
 

@@ -43,14 +43,14 @@ interface SectorRequest {
 export function checkSkips(state: SubmissionContext, partitions: readonly Partition[]): void {
 	if (!selfHasRole(state, 'submitter') || state.identity.stopping) return;
 	let open = 0;
-	const doubtful: Partition[] = [];
+	const toCheck: Partition[] = [];
 	for (const partition of partitions) {
 		if (progressOf(state, partition).skipChecks.open !== null) open++;
 		else if ((bestResult(state, partition)?.result.skipped.size ?? 0) > 0 && isOwnTurn(state, partition))
-			doubtful.push(partition);
+			toCheck.push(partition);
 	}
-	doubtful.sort((a, b) => a.item.close - b.item.close || (a.item.id < b.item.id ? -1 : 1));
-	for (const partition of doubtful) {
+	toCheck.sort((a, b) => a.item.close - b.item.close || (a.item.id < b.item.id ? -1 : 1));
+	for (const partition of toCheck) {
 		if (open >= limits.questions) return;
 		const request = nextRequest(state, partition);
 		if (request === null) continue;

@@ -19,8 +19,7 @@ import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 export function adapterChecks(path: MinerPath): readonly Check[] {
 	const { situation } = path;
-	const attached = path.attached();
-	const checks = attached.flatMap((software) => attachedCheck(software) ?? []);
+	const checks = path.attached().flatMap((software) => attachedCheck(software) ?? []);
 	// A member of release 0.6 raises only a warning if lotus-miner requests nothing. That miner must not be called
 	// safe.
 	const silent = path.incidents.find((incident) => incident.component === 'caller');
@@ -30,7 +29,7 @@ export function adapterChecks(path: MinerPath): readonly Check[] {
 	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
 	const faults = unlisted.flatMap((member) => path.faults('adapter', member));
 	if (faults.length > 0) checks.push(failedBy(faults) as Check);
-	const lacksAdapter = provesOnRequest(path) && !attached.some(({ needsWindow }) => needsWindow);
+	const lacksAdapter = provesOnRequest(path) && path.requesters().length === 0;
 	if (lacksAdapter) checks.push(noAdapterDoubt(path, unlisted[0]));
 	return checks;
 }
@@ -55,11 +54,8 @@ function attachedCheck(software: AttachedSoftware): Check | undefined {
 /** `older` is a member that does not list its adapters, and so may have one. */
 function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
 	if (older !== undefined) {
-		return unknown(
-			'earlier-release',
-			`${older.name} has not listed its adapters.`,
-			`If this lasts, upgrade ${older.name}.`,
-		);
+		const advice = `If this lasts, upgrade ${older.name}.`;
+		return unknown('earlier-release', `${older.name} has not listed its adapters.`, advice);
 	}
 	const { address } = path;
 	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;

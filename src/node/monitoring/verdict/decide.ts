@@ -22,7 +22,7 @@ import { FALLBACK_TEXTS, STANDBY_TEXT, type Verdict } from './api.ts';
 import { deadSoftwareFaults } from './attached-checks.ts';
 import { fallbackOf, handBackDoubt } from './fallback.ts';
 import { hiddenSectorsDoubt, mayOnlyHideSectors } from './hidden-sectors.ts';
-import { isCoveredOutage, makesSoftwareSkip } from './miner-software.ts';
+import { isCoveredOutage } from './miner-software.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
 import { MinerPath } from './path/miner-path.ts';
@@ -30,7 +30,7 @@ import { isUnfollowed, type Situation } from './path/situation.ts';
 import { rescueOf } from './rescue.ts';
 import { safeReason } from './safe-reason.ts';
 import { senderRefusal } from './signers.ts';
-import { stakesOf } from './stakes.ts';
+import { type Stakes, stakesOf } from './stakes.ts';
 import {
 	canHarm,
 	costsProofs,
@@ -72,8 +72,6 @@ export interface Decision {
 	readonly missingEvidence: Unknown | undefined;
 }
 
-export type Stakes = Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'>;
-
 /** What the checks and the incidents say about a miner. */
 interface Assessment {
 	readonly path: MinerPath;
@@ -90,7 +88,7 @@ interface Assessment {
 	/** There are threats, but the unreachable members may be proving the miner behind a network split. */
 	readonly isSplit: boolean;
 	/** A threat stops all the miner's proofs, whichever members work. */
-	readonly isStopped: boolean;
+	readonly stopsAllProofs: boolean;
 	/** The faults that no other member is known to make up for. */
 	readonly uncovered: readonly Incident[];
 	/** All that may cost power: the threats, and the incidents behind the doubts. */
@@ -100,23 +98,24 @@ interface Assessment {
 /** These doubts raise no `verdict-unknown`: the operator has chosen that state, or gets another alarm for it. */
 const EXPECTED_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
-const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 
 export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
 	const path = new MinerPath(situation, miner);
 	const { incidents, summary } = path;
 	const assessment = assess(path, standing);
 	const { whole, byId, threats, doubts, isSplit } = assessment;
-	const stopping = incidents.filter(
-		(one) => (threats.includes(one) || one.component === 'deadline') && costsProofs(path, one, whole),
-	);
+	// A late or missed deadline costs whole proofs, even if it is no threat, as when the operator has accepted the loss.
+	const candidates = incidents.filter((one) => threats.includes(one) || one.component === 'deadline');
+	const stopping = candidates.filter((one) => costsProofs(path, one, whole));
 	// During a split, our threats may not exist on the other side. Only a fault that the chain shows holds for both.
 	const mayBeLocal = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
-	const { rescue } = rescueOf(path, mayBeLocal ? [] : threats, stopping, standing.fitsWithReserve);
+	const rescue = rescueOf(path, mayBeLocal ? [] : threats, stopping, standing.fitsWithReserve);
 	const epoch = estimatedEpoch(assessment, standing);
 	const stakesOfIds = (ids: readonly string[]): Stakes =>
-		stakesWith(assessment, epoch, withConsequences(assessment, ids), rescue !== undefined);
+		stakesOf(path, whole, epoch, withConsequences(assessment, ids), rescue !== undefined);
 
+	// The verdict names one fault. It must be one that the operator can repair, such as a dead disk, and not a
+	// consequence, such as its unreadable sectors.
 	const roots = threats.filter((one) => rootCauseOf(one, byId) === one);
 	const leading = leadingFault(roots, stopping, ({ id }) => stakesOfIds([id]).epochsLeft);
 	const ordered = [...new Set(leading ? [leading, ...threats] : threats)];
@@ -135,7 +134,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		}),
 		// The time left is that of the fault which the verdict names. The power is that of all threats together.
 		...stakesOfIds(ordered.slice(0, 1).map(({ id }) => id)),
-		powerBytes: stakesWith(assessment, epoch, threats, false).powerBytes,
+		powerBytes: stakesOf(path, whole, epoch, threats, false).powerBytes,
 		...(rescue && { rescue }),
 		...senderRefusal(path),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
@@ -166,18 +165,18 @@ function assess(path: MinerPath, standing: Standing): Assessment {
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const threats = standing.inRoster ? certain : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
-	const isStopped = threats.some((one) => stopsAll(path, one));
-	const uncovered = [...threats, ...deadSoftwareFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
-	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
-	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, isStopped, uncovered, dangers };
+	const stopsAllProofs = threats.some((one) => stopsAll(path, one));
+	const dangers = [...new Set([...threats, ...doubts.flatMap((doubt) => doubt.incidents ?? [])])];
+	const uncovered = [...dangers, ...deadSoftwareFaults(path)];
+	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, stopsAllProofs, uncovered, dangers };
 }
 
 /** A member's fault is critical if nothing covers it, and a warning if the path works without that member. */
-function severitiesOf({ path, checks, hiding, doubts, isStopped, uncovered }: Assessment): Decision['severities'] {
+function severitiesOf({ path, checks, hiding, doubts, stopsAllProofs, uncovered }: Assessment): Decision['severities'] {
 	// While there are doubts, we usually cannot tell whether a fault is covered. Two causes of doubt must not turn a
 	// covered fault critical, though. A fault that stops all proofs also stops some rehearsals, whose evidence then
 	// gets old. And sectors that are hidden from this member may be visible to another.
-	const isCoverKnown = isStopped || hiding.length > 0 || doubts.length === 0;
+	const isCoverKnown = stopsAllProofs || hiding.length > 0 || doubts.length === 0;
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
@@ -205,21 +204,6 @@ function withConsequences({ dangers, byId }: Assessment, ids: readonly string[])
 	return selected.every(outlastsCause) ? selected : selected.filter((one) => !outlastsCause(one));
 }
 
-function stakesWith(
-	{ path, whole }: Assessment,
-	epoch: number,
-	faults: readonly Incident[],
-	hasRescue: boolean,
-): Stakes {
-	const costly = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
-	if (costly.length === 0) return NO_STAKES;
-	const stoppers = costly.filter((one) => stopsAll(path, one));
-	if (!stoppers.every(makesSoftwareSkip)) return stakesOf(path, epoch, costly, Infinity, hasRescue);
-	const skipped = stoppers.length > 0 ? path.situation.skippedSectors(path.miner) : 0;
-	const breaksPath = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
-	return stakesOf(path, epoch, costly, Math.max(skipped, breaksPath ? whole.sectors : 0), hasRescue);
-}
-
 /** Decides between safe and unknown, for the case that no incident puts the miner at risk. */
 function evidenceOf({ path, whole, threats, doubts, isSplit }: Assessment, { planDoubt }: Standing): Evidence {
 	if (isSplit) return splitDoubt(path, threats);
@@ -237,13 +221,17 @@ function isCoveredByStandby({ path, threats }: Assessment, evidence: Evidence): 
 	return path.incidents.some(({ code }) => code === 'standby-sending');
 }
 
+/**
+ * The doubt for `verdict-unknown`, which reports what no other alarm explains. For example, a prover's evidence has
+ * expired without an alarm. A rehearsal that the operator has turned off is not reported.
+ */
 function doubtToReport(
-	{ whole, doubts, isSplit, isStopped }: Assessment,
+	{ whole, doubts, isSplit, stopsAllProofs }: Assessment,
 	verdict: Verdict,
 	evidence: Evidence,
 ): Unknown | undefined {
 	// A few lost sectors make the verdict "at risk". That must not hide that the mesh knows nothing about the others.
-	const isRestUnknown = doubts.length > 0 && !isStopped && whole.state !== 'failed';
+	const isRestUnknown = doubts.length > 0 && !stopsAllProofs && whole.state !== 'failed';
 	if (verdict.state !== 'unknown' && !isRestUnknown) return undefined;
 	const isExplained = isSplit || doubts.some((one) => one.incidents || EXPECTED_DOUBTS.includes(one.doubt));
 	if (isExplained) return undefined;
@@ -254,23 +242,16 @@ function conclusion(
 	path: MinerPath,
 	root: Incident | undefined,
 	evidence: Evidence,
-	standing: Standing,
+	{ planDoubt, fitsWithReserve }: Standing,
 ): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice' | 'awaitsRequest'> {
 	if (root !== undefined)
 		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, path.incidents)}.`, advice: root.fix };
 	if (evidence.state === 'unknown')
 		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
-	return {
-		state: 'safe',
-		cause: null,
-		advice: null,
-		...safeReason(path, canProve(path, standing), standing.fitsWithReserve),
-	};
-}
-
-/** Whether the mesh could prove a safe miner. That needs its own check only if the miner proves without the mesh. */
-function canProve(path: MinerPath, { planDoubt, fitsWithReserve }: Standing): boolean {
-	return !path.isIndependent() || (planDoubt === undefined && canProveAlone(path, fitsWithReserve));
+	// A miner that proves without the mesh is safe whatever the mesh's provers do. Its reason may say that the mesh can
+	// prove only after a check of those.
+	const canProve = !path.isIndependent() || (planDoubt === undefined && canProveAlone(path, fitsWithReserve));
+	return { state: 'safe', cause: null, advice: null, ...safeReason(path, canProve, fitsWithReserve) };
 }
 
 function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknown {

@@ -15,7 +15,7 @@ import type { MinerPath } from './path/miner-path.ts';
 
 /** `stopping` are the incidents that stop whole proofs. Lotus's prover helps only if one is the fault of a member. */
 export function fallbackOf(path: MinerPath, stopping: readonly Incident[]): Verdict['fallback'] {
-	const software = path.attached().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
+	const software = path.requesters().find(({ provesItself }) => provesItself);
 	if (software === undefined) return undefined;
 	if (software.hasLeft) return 'in-use';
 	return stopping.some((one) => stoppedRoles(one) !== undefined) ? 'available' : undefined;

@@ -15,6 +15,12 @@ import { type Unknown, unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isStorageFault } from './threats.ts';
 
+/**
+ * True in three cases, also for the alarms about sectors that follow from them:
+ * - Only a chain node's connection is broken.
+ * - A storage node has a fault, and a chain node cannot reach a second one, which may have copies.
+ * - The miner software reads the disks itself, and a storage node has lost only its worker or its role.
+ */
 export function mayOnlyHideSectors(path: MinerPath, incident: Incident, whole: Check): boolean {
 	// The cause may be listed under another miner of the same node.
 	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
@@ -40,9 +46,8 @@ function isChainNodeLinkFault(path: MinerPath, fault: Incident, whole: Check): b
 	const isOnlyReader =
 		!path.isReadBySoftware() && path.members('prover').every(({ name }) => fault.nodes.includes(name));
 	const isNeeded = isOnlyReader || (whole.state === 'failed' && whole.incidents.includes(fault));
-	return (
-		!isNeeded && path.incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id)
-	);
+	if (isNeeded) return false;
+	return path.incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id);
 }
 
 /**

@@ -17,12 +17,13 @@ import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
 import { withGrace } from '../alarms/urgency.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
-import { type Decision, decide, type Stakes, type Standing } from './decide.ts';
+import { type Decision, decide, type Standing } from './decide.ts';
 import { withoutJoiningMembers } from './joining-members.ts';
 import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
 import { withSharedMachines } from './shared-machines.ts';
+import type { Stakes } from './stakes.ts';
 
 /**
  * A slot's first proof waits for a gap in real work, and can take 80 epochs. So `verdict-unknown` waits this long if
@@ -71,10 +72,9 @@ export class Judge {
 		const last = this.#last;
 		if (epoch !== this.#lastEpoch.epoch) this.#lastEpoch = { epoch, atMs: now };
 		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
-		const reported = [
-			...withSharedMachines(situation, delays),
-			...this.#raise('plan-does-not-fit', misfits, situation),
-		];
+		const planAlarms = this.#raise('plan-does-not-fit', misfits, situation);
+		const reported = [...withSharedMachines(situation, delays), ...planAlarms];
+
 		// The verdicts need the incidents linked to their causes. But those links depend on which miners a fault
 		// endangers, which only a verdict can tell. So we link them with the previous ratings first, and again below with
 		// the new ones.
@@ -94,13 +94,13 @@ export class Judge {
 			}),
 		);
 		const unknowns = this.#raise('verdict-unknown', this.#unknownTooLong(decisions, now, epochMs), situation);
-		// A page or an ack must go on counting the proofs that a paused fault stops, or each return would be growth.
-		const resting = paused.map((one): Incident => ({ ...one, stops: before.get(one.id)?.stops ?? [] }));
-		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns, ...resting]);
-		const incidents = explain(
-			rated.map((one) => withGrace(one, situation.wallMs, delays)),
-			delays,
-		);
+
+		// A paused fault keeps the list of miners that it stopped. Otherwise each of its returns would look like new harm,
+		// which the last page or ack does not cover.
+		const stillPaused = paused.map((one): Incident => ({ ...one, stops: before.get(one.id)?.stops ?? [] }));
+		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns, ...stillPaused]);
+		const graced = rated.map((one) => withGrace(one, situation.wallMs, delays));
+		const incidents = explain(graced, delays);
 		const verdicts = decisions.map(({ verdict }) => withOpenAlarms(verdict, incidents));
 		const stakesOf: Judgment['stakesOf'] = (miner, some) =>
 			decisions.find(({ verdict }) => verdict.miner === miner)?.stakesOf(some.map(({ id }) => id));
@@ -131,22 +131,22 @@ export class Judge {
 		now: number,
 		epochMs: number,
 	): ReadonlyMap<string, Facts<'verdict-unknown'>> {
-		const doubts = decisions.flatMap(({ verdict: { miner }, missingEvidence }) =>
-			missingEvidence ? { ...missingEvidence, miner } : [],
-		);
-		this.#unknownSince = new Map(
-			doubts.map(({ miner, doubt }) => {
-				const { sinceMs = now, otherCauseSinceMs = now } = this.#unknownSince.get(miner) ?? {};
-				return [miner, { sinceMs, otherCauseSinceMs: doubt === 'proof-pending' ? undefined : otherCauseSinceMs }];
-			}),
-		);
 		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>
 			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
-		const overdue = doubts.filter(({ miner }) => {
-			const { sinceMs, otherCauseSinceMs } = this.#unknownSince.get(miner) ?? {};
-			return hasLasted(otherCauseSinceMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS);
-		});
-		return new Map(overdue.map(({ miner, reason, advice }) => [miner, { miner, reason, advice: advice ?? '' }]));
+		const before = this.#unknownSince;
+		this.#unknownSince = new Map();
+		const overdue = new Map<string, Facts<'verdict-unknown'>>();
+		for (const { verdict, missingEvidence } of decisions) {
+			if (missingEvidence === undefined) continue;
+			const { miner } = verdict;
+			const { doubt, reason, advice } = missingEvidence;
+			const sinceMs = before.get(miner)?.sinceMs ?? now;
+			const otherCauseSinceMs = doubt === 'proof-pending' ? undefined : (before.get(miner)?.otherCauseSinceMs ?? now);
+			this.#unknownSince.set(miner, { sinceMs, otherCauseSinceMs });
+			if (hasLasted(otherCauseSinceMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS))
+				overdue.set(miner, { miner, reason, advice: advice ?? '' });
+		}
+		return overdue;
 	}
 
 	/** The gauges of a removed miner drop to 0. */

@@ -32,6 +32,11 @@ export function probersOf({ situation, miner }: MinerPath, part: Part): readonly
 	);
 }
 
+/** True while an alarm reports that a machine of the miner software, or its full node, has failed. */
+export function hasSoftwareOutage(path: MinerPath): boolean {
+	return SOFTWARE.some((part) => path.faults(part).length > 0);
+}
+
 /** True if the miner software still proves, but has lost a machine that alone serves some sectors. */
 export function makesSoftwareSkip({ component, count }: Incident): boolean {
 	return component === 'caller-process' && count !== undefined;
@@ -47,8 +52,7 @@ export function isCoveredOutage({ situation, miner }: MinerPath, incident: Incid
 /** Undefined if each probed part has passed, if an alarm already reports an outage, or if the miner is active. */
 export function probeDoubt(path: MinerPath): Check | undefined {
 	const { situation, miner } = path;
-	const hasOutage = SOFTWARE.some((part) => path.faults(part).length > 0);
-	if (situation.modeOf(miner) === 'active' || hasOutage) return undefined;
+	if (situation.modeOf(miner) === 'active' || hasSoftwareOutage(path)) return undefined;
 	for (const part of SOFTWARE) {
 		const probers = probersOf(path, part);
 		const running = probers.filter(({ state }) => state !== 'down');

@@ -88,36 +88,37 @@ export class PlanWatch {
 	}
 
 	#misfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
-		const { epoch, members, incidents, summaries } = situation;
+		const { epoch, summaries } = situation;
 		const miners = situation.miners.filter((miner) => epoch >= 0 && summaries.some(({ minerId }) => minerId === miner));
-		const key = JSON.stringify([
-			miners,
-			miners.map((miner) => situation.modeOf(miner)),
-			summaries.map(({ atRisk }) => atRisk),
-			incidents.map(({ id }) => id),
-			members.map(({ id, state, roles, slots, profile, record }) => [
-				[state, roles, slots, profile?.startedWallMs, profile?.slots.length, record?.estimates.length],
-				[profile?.reserves, profile?.adapters?.length],
-				// The plan reads the rehearsals of only these roles, and most members of a fleet have neither.
-				(roles.includes('prover') || roles.includes('submitter')) &&
-					miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
-			]),
-		]);
-		if (key !== this.#cached.key || now >= this.#cached.untilMs) {
-			const { deadlines } = plan({ ...situation, miners }, {});
-			const misfits = Map.groupBy(
-				deadlines.filter(({ fits }) => !fits),
-				({ miner }) => miner,
-			);
-			const onReserve = new Set(
-				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
-			);
-			const cannotRaiseAlarm = deadlines.every(lacksOnlySectors);
-			const reuseMs = PLAN_REUSE_MS * (cannotRaiseAlarm ? Math.max(1, miners.length / 2) : 1);
-			this.#cached = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
-		}
-		return this.#cached.misfits;
+		const key = planKey(situation, miners);
+		if (key === this.#cached.key && now < this.#cached.untilMs) return this.#cached.misfits;
+		const { deadlines } = plan({ ...situation, miners }, {});
+		const unfit = deadlines.filter(({ fits }) => !fits);
+		const misfits = Map.groupBy(unfit, ({ miner }) => miner);
+		const needingReserve = deadlines.filter(({ reservePartitions }) => reservePartitions > 0);
+		const onReserve = new Set(needingReserve.map(({ miner }) => miner));
+		const cannotRaiseAlarm = deadlines.every(lacksOnlySectors);
+		const reuseMs = PLAN_REUSE_MS * (cannotRaiseAlarm ? Math.max(1, miners.length / 2) : 1);
+		this.#cached = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
+		return misfits;
 	}
+}
+
+/** The inputs whose change needs a new plan at once, such as a member's state. A changed proof time can wait. */
+function planKey(situation: Situation, miners: readonly ActorId[]): string {
+	return JSON.stringify([
+		miners,
+		miners.map((miner) => situation.modeOf(miner)),
+		situation.summaries.map(({ atRisk }) => atRisk),
+		situation.incidents.map(({ id }) => id),
+		situation.members.map(({ id, state, roles, slots, profile, record }) => [
+			[state, roles, slots, profile?.startedWallMs, profile?.slots.length, record?.estimates.length],
+			[profile?.reserves, profile?.adapters?.length],
+			// The plan reads the rehearsals of only these roles, and most members of a fleet have neither.
+			(roles.includes('prover') || roles.includes('submitter')) &&
+				miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
+		]),
+	]);
 }
 
 /** False while a member drains, restarts or has only just started. One that is reported as down has settled. */
@@ -147,12 +148,10 @@ function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
 /** lotus-miner prefers a connected worker to its own prover. If the mesh is too slow, detaching it may help. */
 function detachAdvice(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): readonly string[] {
 	if (!misfits.some(({ problems }) => problems.includes('too-slow'))) return [];
-	const attached = new MinerPath(situation, parseMiner(miner)).attached();
-	return attached.flatMap(({ needsWindow, provesItself, program, adapters }) => {
+	const withOwnProver = new MinerPath(situation, parseMiner(miner)).requesters().filter((one) => one.provesItself);
+	return withOwnProver.map(({ program, adapters }) => {
 		const nodes = adapters.map(({ member }) => member.name).join(', ');
-		return needsWindow && provesItself
-			? `Until then, detach the mesh if the prover of ${program.name} is on and faster: set lotus_worker.window = false on ${nodes}, and restart the node.`
-			: [];
+		return `Until then, detach the mesh if the prover of ${program.name} is on and faster: set lotus_worker.window = false on ${nodes}, and restart the node.`;
 	});
 }
 

@@ -8,12 +8,11 @@
  * Example: f01000 is in shadow mode, and Curio dies during a deadline with 3 partitions. The mesh is healthy and has
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
  */
-import { SOFTWARE } from '../../../domain/path.ts';
 import { type RescueState, rescueAdvice, rescueCommand } from '../../../domain/rescue.ts';
 import { outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
-import { isCoveredOutage } from './miner-software.ts';
+import { hasSoftwareOutage, isCoveredOutage } from './miner-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { costsOnlyShadow } from './shadow-faults.ts';
 import { type Signer, signersOf } from './signers.ts';
@@ -27,46 +26,64 @@ export function rescueOf(
 	causes: readonly Incident[],
 	stopping: readonly Incident[],
 	fitsWithReserve: boolean,
-): Pick<Verdict, 'rescue'> {
-	const { situation, miner, address } = path;
-	const isAdapterNodeFault = ({ component, node }: Incident): boolean =>
-		component === 'member' &&
-		path.attached().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
-	const stopsMinerSoftware = (one: Incident): boolean => {
-		if (risksNoPower(one) || outlastsCause(one)) return false;
-		if (one.component === 'sectors' && situation.hasSkipped(miner)) return true;
-		// An alarm has `graceEpochs` if it looks like a restart of the miner software.
-		return isAdapterNodeFault(one) || stopping.includes(one) || one.graceEpochs !== undefined;
-	};
-	const mode = situation.modeOf(miner);
-	if (mode === 'active' || !causes.some(stopsMinerSoftware)) return {};
+): Verdict['rescue'] {
+	const mode = path.situation.modeOf(path.miner);
+	if (mode === 'active') return undefined;
+	if (!causes.some((cause) => makesSoftwareMiss(path, cause, stopping))) return undefined;
 	const [signer] = signersOf(path);
-	if (signer === undefined) return {};
+	if (signer === undefined) return undefined;
 	const hasSender = signer.key === 'sender';
 	// A standby mesh sends by itself. It needs a rescue only if both its sender and the miner software fail.
-	const missesProofs = (one: Incident): boolean => one.code === 'deadline-at-risk' || isCoveredOutage(path, one);
-	if (mode === 'standby' && (hasSender || !path.incidents.some(missesProofs))) return {};
-	if (!canProveAlone(path, fitsWithReserve)) return {};
-	// A mesh that is too slow for the requests or its shadow proofs is also too slow on its own.
-	const misfits = path.incidents.filter(({ component }) => component === 'plan');
-	if (misfits.some((one) => stopping.includes(one) || costsOnlyShadow(path, one))) return {};
-	if (causes.some(({ component }) => component === 'capacity')) return {};
-	const state = { hasSender, ...openProofs(path), ...waitForSoftware(path), ...placeOf(path, signer) };
-	return { rescue: { ...state, command: rescueCommand(address, state), advice: rescueAdvice(address, state) } };
+	const isSoftwareFailing = path.incidents.some((one) => one.code === 'deadline-at-risk' || isCoveredOutage(path, one));
+	if (mode === 'standby' && (hasSender || !isSoftwareFailing)) return undefined;
+	if (!canProveAlone(path, fitsWithReserve) || lacksCapacity(path, causes, stopping)) return undefined;
+	const state: RescueState = {
+		hasSender,
+		...openProofs(path),
+		...(prefersStandby(path) && { standsBy: true }),
+		...placeOf(path, signer),
+	};
+	return { ...state, command: rescueCommand(path.address, state), advice: rescueAdvice(path.address, state) };
+}
+
+/** True if the fault will make the miner software miss a proof, or skip sectors that the mesh can read. */
+function makesSoftwareMiss(path: MinerPath, cause: Incident, stopping: readonly Incident[]): boolean {
+	// Fee debt stops no proof, and a past loss does not show that anything is still broken.
+	if (risksNoPower(cause) || outlastsCause(cause)) return false;
+	const skipsSectors = cause.component === 'sectors' && path.situation.hasSkipped(path.miner);
+	// For example, the member that Curio calls is down. The other provers work, but get no request.
+	const adapters = path.attached().flatMap((software) => software.adapters);
+	const stopsAdapter = cause.component === 'member' && adapters.some(({ member }) => member.name === cause.node);
+	// An alarm has `graceEpochs` if it looks like a restart of the miner software.
+	const mayBeRestarting = cause.graceEpochs !== undefined;
+	return skipsSectors || stopsAdapter || mayBeRestarting || stopping.includes(cause);
+}
+
+/** A mesh that is too slow for the miner software's requests, or for its shadow proofs, is too slow for a rescue. */
+function lacksCapacity(path: MinerPath, causes: readonly Incident[], stopping: readonly Incident[]): boolean {
+	if (causes.some(({ component }) => component === 'capacity')) return true;
+	const planAlarms = path.incidents.filter(({ component }) => component === 'plan');
+	return planAlarms.some((one) => stopping.includes(one) || costsOnlyShadow(path, one));
 }
 
 /**
- * The miner software may be only slow, and read sectors that the mesh cannot. In active mode, the mesh's proof for one
- * partition would then make the chain refuse the software's whole batch. Software that only skips sectors needs no more
- * than standby either, which sends their proofs first.
+ * A rescue normally sets active mode. If the miner software still runs and proves by itself, standby is better in two
+ * cases:
+ * - The mesh cannot read some sectors. For example, a slow lotus-miner proves partitions 0 and 1 in one message, and the
+ *   mesh can read only partition 0. In active mode the mesh would send that proof. The chain would then refuse
+ *   lotus-miner's whole message, and partition 1 would become faulty.
+ * - The software skips sectors that the mesh can read. Standby is enough, because it sends their proofs first.
  */
-function waitForSoftware(path: MinerPath): Pick<RescueState, 'standsBy'> {
-	const mayStillProve = path.attached().length === 0 && SOFTWARE.every((part) => path.faults(part).length === 0);
-	const needsOnlyStandby = (path.summary?.atRisk ?? 0) > 0 || path.situation.hasSkipped(path.miner);
-	return mayStillProve && needsOnlyStandby ? { standsBy: true } : {};
+function prefersStandby(path: MinerPath): boolean {
+	if (path.attached().length > 0 || hasSoftwareOutage(path)) return false;
+	const lacksSectors = (path.summary?.atRisk ?? 0) > 0;
+	return lacksSectors || path.situation.hasSkipped(path.miner);
 }
 
-/** Where to run the command. The signer's machine is the most likely to have its full node's token in reach. */
+/**
+ * The command must run on a member that has an operator key. The signer comes first, because its machine is the most
+ * likely to have its full node's token.
+ */
 function placeOf({ situation }: MinerPath, signer: Signer): Pick<RescueState, 'member' | 'signer' | 'needsSudo'> {
 	const operator = [signer.member, ...situation.members].find(
 		({ id, state }) => state !== 'down' && situation.rescueMeansOf(id)?.hasOperatorKey,
@@ -81,6 +98,7 @@ function openProofs(path: MinerPath): Pick<RescueState, 'proofs' | 'isLate'> {
 	const open = summary?.deadlines[summary.currentDeadline];
 	if (open === undefined || open.provenPartitions >= open.duePartitions) return {};
 	// A partition on chain needs no rescue. To be safe, we assume that it is among those that the mesh has proven.
+	// For example, with 3 partitions, 1 on chain and 2 proven by the mesh, 1 of 2 is ready.
 	const due = open.duePartitions - open.provenPartitions;
 	const ready = Math.max(0, situation.proofsMade(miner, open.close) - open.provenPartitions);
 	return {

@@ -25,7 +25,7 @@ export function safeReason(
 	canProve: boolean,
 	isOnReserve: boolean,
 ): Pick<Verdict, 'reason' | 'awaitsRequest'> {
-	const attached = path.attached().filter(({ needsWindow }) => needsWindow);
+	const attached = path.requesters();
 	const software = attached.find(({ isUntested }) => isUntested) ?? attached[0];
 	const faultySectors = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
 	// Each part after the first is empty or begins with a space.

@@ -17,15 +17,20 @@ import { firstProver } from '../observations/miner-software/probes/start-order.t
 import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { Situation } from './path/situation.ts';
 
-/** Empty until a member has probed the software. A worker `proves` only if the software cannot prove without one. */
+/**
+ * Empty until a member has probed the software. A PoSt worker counts as one only if the software cannot prove without
+ * workers. For example, a lotus-miner whose built-in prover is on, or that has an adapter, can lose them all.
+ */
 export function machinesOf(situation: Situation, miner: ActorId): readonly SoftwareMachine[] {
 	const probed = situation.probedMachines(miner);
 	const { setup, offers } = findSoftware(situation.members, situation.setupOf, miner);
 	const { hasBuiltin } = withProbedWorkers(setup, probed, summaryOf(situation, miner)).window;
 	const namedBy = probed[0]?.namedBy;
-	if (namedBy === undefined || hasBuiltin !== false || offers.length > 0)
+	const needsWorkers = hasBuiltin === false && offers.length === 0;
+	if (namedBy === undefined || !needsWorkers)
 		return probed.map((one) => (one.isWorker ? { ...one, proves: false, isWorker: false } : one));
-	// An admin token also shows the workers' host names.
+	// An admin token also shows the workers' host names. Such a worker may be listed twice, so the entry with its
+	// host name has `proves: false`.
 	const { otherWorkers, workerHosts = [] } = setup.window;
 	const worker = { namedBy, isUp: otherWorkers > 0, proves: false, isWorker: true, stores: null, failedEpoch: null };
 	return [...probed, ...workerHosts.map((address) => ({ ...worker, address }))];
@@ -51,13 +56,13 @@ export function softwareWithout(
 		isUp: one.isUp && !isLost(one),
 		isLost: isLost(one),
 	}));
+	// One running machine of a group is enough. A group that loses no machine is no worse off than before.
 	const survives = (group: typeof machines): boolean =>
 		group.some((one) => one.isUp) || !group.some((one) => one.isLost);
-	const hasWorker = [
-		// The workers by their addresses, and the same ones by their host names.
-		machines.filter(({ proves, isWorker }) => isWorker && proves),
-		machines.filter(({ proves, isWorker }) => isWorker && !proves),
-	].every(survives);
+	// `machinesOf` lists the workers in two ways, and the loss may match only one of them.
+	const workersByAddress = machines.filter(({ proves, isWorker }) => isWorker && proves);
+	const workersByHostName = machines.filter(({ proves, isWorker }) => isWorker && !proves);
+	const hasWorker = survives(workersByAddress) && survives(workersByHostName);
 	// Without a PoSt worker, the program's own prover takes over at once, and it reads no worker's stores.
 	const serving = machines.map((one) => (hasWorker || !one.workerFor ? one : { ...one, isUp: false, isLost: true }));
 	const unserved = unservedStores(serving);

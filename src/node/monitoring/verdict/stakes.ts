@@ -12,28 +12,51 @@ import type { Incident } from '../alarms/incident.ts';
 import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { Verdict } from './api.ts';
+import { isCoveredOutage, makesSoftwareSkip } from './miner-software.ts';
+import type { Check } from './path/checks.ts';
 import type { MinerPath } from './path/miner-path.ts';
+import { risksNoPower, stopsAll } from './threats.ts';
 import { epochsLeftFor, hidesSectors, holdersHitBy } from './time-left.ts';
 
-/** The most power and the least time of any cause. `lostSectors` is Infinity if the causes stop all proofs. */
+export type Stakes = Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'>;
+
+/** The most power and the least time of any of the faults. `whole` is the check of the miner's whole path. */
 export function stakesOf(
 	path: MinerPath,
+	whole: Check,
 	epoch: number,
-	causes: readonly Incident[],
-	lostSectors: number,
+	faults: readonly Incident[],
 	hasRescue: boolean,
-): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
-	const { summary, situation } = path;
-	const knowsDeadlines = summary !== undefined && epoch >= 0;
-	const stopsAll = lostSectors === Infinity;
-	const epochsLeft = knowsDeadlines ? epochsLeftFor(path, epoch, { causes, stopsAll, hasRescue }) : null;
+): Stakes {
+	const causes = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
+	if (causes.length === 0) return { powerBytes: null, epochsLeft: null, leftMs: null };
+	const lostSectors = sectorsBehindBrokenParts(path, whole, causes);
+	const trouble = { causes, stopsAll: lostSectors === Infinity, hasRescue };
+	const knowsDeadlines = path.summary !== undefined && epoch >= 0;
+	const epochsLeft = knowsDeadlines ? epochsLeftFor(path, epoch, trouble) : null;
 	return {
 		powerBytes: powerOf(path, causes, lostSectors) || null,
 		epochsLeft,
-		leftMs: epochsLeft === null ? null : epochsLeft * situation.epochMs,
+		leftMs: epochsLeft === null ? null : epochsLeft * path.situation.epochMs,
 	};
 }
 
+/**
+ * Infinity if the causes stop all proofs, as the loss of the sender or of the miner software does. But if the software
+ * has lost only a machine that serves 300 sectors, it still proves, and the answer is 300.
+ */
+function sectorsBehindBrokenParts(path: MinerPath, whole: Check, causes: readonly Incident[]): number {
+	const irreplaceable = causes.filter((one) => stopsAll(path, one));
+	if (!irreplaceable.every(makesSoftwareSkip)) return Infinity;
+	const skipped = irreplaceable.length > 0 ? path.situation.skippedSectors(path.miner) : 0;
+	const breaksPath = whole.state === 'failed' && causes.some((one) => whole.incidents.includes(one));
+	return Math.max(skipped, breaksPath ? whole.sectors : 0);
+}
+
+/**
+ * In bytes. It takes the largest of four estimates: the power that an alarm reports, the deadlines that the alarms
+ * name, the sectors that they count as unreadable, and `lostSectors`.
+ */
 function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: number): number {
 	const { summary } = path;
 	// The figures of an incident that several miners share are not this miner's.
@@ -43,10 +66,8 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 	const { deadlines, sectorSize, atRisk, live } = summary;
 	// An incident that names a deadline and no power costs the whole deadline.
 	const namedDeadlines = own.flatMap(({ deadline, powerBytes }) => (powerBytes === undefined ? (deadline ?? []) : []));
-	const inNamedDeadlines = deadlines.reduce(
-		(sum, one) => sum + (namedDeadlines.includes(one.index) ? dueSectors(one) : 0),
-		0,
-	);
+	const named = deadlines.filter(({ index }) => namedDeadlines.includes(index));
+	const inNamedDeadlines = named.reduce((sum, deadline) => sum + dueSectors(deadline), 0);
 	const counts = own.flatMap(({ component, count = atRisk }) => (component === 'sectors' ? count : []));
 	const unreadable = counts.reduce((sum, count) => sum + count, 0);
 	let sectors = Math.max(reportedBytes / sectorSize, inNamedDeadlines, unreadable, lostSectors);
@@ -57,7 +78,7 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 		sectors = causes.every((one) => hidesSectors(path, one)) ? atRisk + sectorsLostWith(summary, holders) : Infinity;
 	}
 	// Only due sectors can still lose power. A past loss can be larger, because its sectors are no longer due.
-	const alreadyLost =
-		Math.max(0, ...own.filter(outlastsCause).flatMap(({ powerBytes }) => powerBytes ?? [])) / sectorSize;
-	return Math.min(sectors, Math.max(dueSectors(summary), alreadyLost), live) * sectorSize;
+	const lostBytes = Math.max(0, ...own.filter(outlastsCause).flatMap(({ powerBytes }) => powerBytes ?? []));
+	const mostSectors = Math.max(dueSectors(summary), lostBytes / sectorSize);
+	return Math.min(sectors, mostSectors, live) * sectorSize;
 }

@@ -14,11 +14,11 @@ import type { Incident } from '../alarms/incident.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import { provingStep, readingStep } from './held-up-step.ts';
+import { memoize } from './path/memoize.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import type { Situation } from './path/situation.ts';
 import { NOTHING } from './planning/absence.ts';
 import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
-import { memoize } from './planning/memoize.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
 import { shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
@@ -71,11 +71,8 @@ export function isBeyondRescue(path: MinerPath): boolean {
 function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 	const create = (from: number): Forecast => {
 		const moved = { ...situation, epoch: from };
-		return new Forecast(
-			moved,
-			NOTHING,
-			windowsOf(moved).filter(({ partitions }) => partitions > 0),
-		);
+		const due = windowsOf(moved).filter(({ partitions }) => partitions > 0);
+		return new Forecast(moved, NOTHING, due);
 	};
 	const byEpoch = FORECASTS.get(situation) ?? memoize(create);
 	FORECASTS.set(situation, byEpoch);

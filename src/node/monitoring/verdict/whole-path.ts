@@ -20,11 +20,21 @@ import { fromSummary, unknown } from './path/evidence.ts';
 import { type MinerPath, WINNING } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
-/** Set `countsReserves` only while the plan shows that the reserve slots are fast enough. */
+/**
+ * Every miner needs the checks of its miner software and of WinningPoSt, where they apply. The rest depends on its case:
+ *
+ *     the miner                          also needs
+ *     proves without the mesh            storage nodes, its sectors, a chain node
+ *     requests its proofs from the mesh  a prover, its sectors, a chain node
+ *     is followed by no chain node       a prover, every storage node and path
+ *     is in standby or active mode       a prover, its sectors, a chain node, a submitter, a storage node
+ *
+ * In the first two cases the proofs go on without a chain node, so its failure is only a doubt.
+ *
+ * Set `countsReserves` only while the plan shows that the reserve slots are fast enough.
+ */
 export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const { situation, miner } = path;
-	const anyMember = (name: Role): Check =>
-		anyOf(path.members(name).map((member) => allOf(...path.parts(member, name)))) ?? missingRole(path, name);
 	const isIndependent = path.isIndependent();
 	const needed: Checks = isIndependent
 		? [storageCheck(path), path.attached().length > 0 ? winningCheck(path) : undefined]
@@ -43,7 +53,7 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
 		return [...proving, ...[failedBy(path.faults('path')), ...nodes].map((check) => doubtIfMaybeCopied(path, check))];
 	}
-	const chain = anyMember('chain');
+	const chain = roleCheck(path, 'chain');
 	const provesWithoutChainNode = isIndependent || !path.needsChain();
 	if (provesWithoutChainNode && chain.state === 'failed') {
 		const effect = isIndependent ? 'It would not notice a late proof.' : 'It still answers requests.';
@@ -55,7 +65,12 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	// Without a storage node no sector counts as at risk, because the miner software may read them. A mesh that sends
 	// the proofs must read them itself, so it needs that role.
 	const storageRole = storage.length > 0 ? undefined : missingRole(path, 'storage');
-	return [...common, withMissingKeys(path, anyMember('submitter')), storageRole];
+	return [...common, submitterCheck(path), storageRole];
+}
+
+/** Passes if one member has all that the role needs. */
+function roleCheck(path: MinerPath, role: Role): Check {
+	return anyOf(path.members(role).map((member) => allOf(...path.parts(member, role)))) ?? missingRole(path, role);
 }
 
 /** Passes if the storage nodes that work can check every sector. */
@@ -74,7 +89,8 @@ function storageCheck(path: MinerPath): Check {
  * A submitter that lacks the sender's key gives up its role, so the check of that role does not see its fault. The
  * fault is added here once no other submitter works.
  */
-function withMissingKeys(path: MinerPath, submitters: Check): Check {
+function submitterCheck(path: MinerPath): Check {
+	const submitters = roleCheck(path, 'submitter');
 	const isLost = submitters.state === 'failed' || path.members('submitter').length === 0;
 	return isLost ? allOf(submitters, failedBy(path.faults('submitter'))) : submitters;
 }
@@ -82,7 +98,7 @@ function withMissingKeys(path: MinerPath, submitters: Check): Check {
 /** True if the mesh could prove every sector that is still readable, without the miner software. */
 export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
 	const provers = anyProver(path, { countsReserves, countsSoftware: false });
-	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
+	const chain = roleCheck(path, 'chain');
 	const sectors = fromSummary(path, path.situation.epoch);
 	return path.members('storage').length > 0 && [sectors, provers, chain].every((one) => one?.state === 'passed');
 }

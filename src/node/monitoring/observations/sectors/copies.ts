@@ -119,7 +119,7 @@ export class Copies {
 		const { node, last: states } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
-		const doubtfulDisks = this.viewChecks.disksIn(page, machines);
+		const unviewableDisks = this.viewChecks.disksIn(page, machines);
 		const viewed = new Map<number, OwnDisk>();
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
@@ -142,7 +142,7 @@ export class Copies {
 				const path = paths.get(index);
 				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
-					const disk = doubtfulDisks[offset];
+					const disk = unviewableDisks[offset];
 					if (disk !== undefined && machines.readsFrom(inventory, index, disk.node)) {
 						viewed.set(offset, disk);
 						continue;
@@ -213,8 +213,8 @@ export class Copies {
 			inventory.pathsOf(sector).flatMap((index) => {
 				const copy = copyAt(inventory, index);
 				if (copy === undefined) return [];
-				const isInDoubt = owner !== undefined && this.machines.readsFrom(inventory, index, owner);
-				const failure = isInDoubt ? `its disk in ${owner} is unavailable` : failureOf(inventory, sector);
+				const hasLostDisk = owner !== undefined && this.machines.readsFrom(inventory, index, owner);
+				const failure = hasLostDisk ? `its disk in ${owner} is unavailable` : failureOf(inventory, sector);
 				return { ...copy, problem: copy.problem ?? failure };
 			}),
 		);

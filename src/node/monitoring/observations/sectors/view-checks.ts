@@ -38,12 +38,12 @@ export class ViewChecks {
 	/** By `keyOf`, as of the last `update`. */
 	#outages: ReadonlyMap<string, Outage> = new Map();
 	/** The disks whose views do not count, by their inventory and their position in its paths. */
-	#inDoubt: ReadonlyMap<Inventory, ReadonlyMap<number, OwnDisk>> = new Map();
+	#unviewable: ReadonlyMap<Inventory, ReadonlyMap<number, OwnDisk>> = new Map();
 
 	/** Call after each poll. Returns true if other views count now. */
 	update(inventories: readonly Inventory[]): boolean {
 		const outages = new Map<string, Outage>();
-		const inDoubt = new Map<Inventory, Map<number, OwnDisk>>();
+		const unviewable = new Map<Inventory, Map<number, OwnDisk>>();
 		for (const inventory of inventories) {
 			const { name: node, reachable } = inventory.member;
 			for (const [index, { path, problem }] of inventory.paths.entries()) {
@@ -52,20 +52,20 @@ export class ViewChecks {
 				const outage = this.#outages.get(key) ?? { sample: Bitfield.empty, checkedMs: -Infinity, isViewable: false };
 				outages.set(key, outage);
 				if (outage.isViewable) continue;
-				const disks = inDoubt.get(inventory) ?? new Map<number, OwnDisk>();
-				inDoubt.set(inventory, disks.set(index, { node, path }));
+				const disks = unviewable.get(inventory) ?? new Map<number, OwnDisk>();
+				unviewable.set(inventory, disks.set(index, { node, path }));
 			}
 		}
-		const hasChanged = !isDeepStrictEqual([...inDoubt.values()], [...this.#inDoubt.values()]);
+		const hasChanged = !isDeepStrictEqual([...unviewable.values()], [...this.#unviewable.values()]);
 		this.#outages = outages;
-		this.#inDoubt = inDoubt;
+		this.#unviewable = unviewable;
 		return hasChanged;
 	}
 
-	/** By a sector's offset in the page, its disk if that is in doubt. */
+	/** By a sector's offset in the page, its disk if the views of that disk do not count. */
 	disksIn(page: number, machines: CopyMachines): readonly (OwnDisk | undefined)[] {
-		const byOffset = new Array<OwnDisk | undefined>(this.#inDoubt.size > 0 ? PAGE_SECTORS : 0);
-		for (const [inventory, disks] of this.#inDoubt) {
+		const byOffset = new Array<OwnDisk | undefined>(this.#unviewable.size > 0 ? PAGE_SECTORS : 0);
+		for (const [inventory, disks] of this.#unviewable) {
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				if (disks.has(index) && !machines.isView(inventory, index)) byOffset.fill(disks.get(index), first, last + 1);
 			});
@@ -75,7 +75,7 @@ export class ViewChecks {
 
 	/** Like `disksIn`, for one sector. */
 	diskOf(sector: number, machines: CopyMachines): OwnDisk | undefined {
-		const found = [...this.#inDoubt].flatMap(([inventory, disks]) => {
+		const found = [...this.#unviewable].flatMap(([inventory, disks]) => {
 			const own = inventory.pathsOf(sector).filter((index) => !machines.isView(inventory, index));
 			return own.flatMap((index) => disks.get(index) ?? []);
 		});

@@ -22,12 +22,13 @@ export interface Loss {
 	includes(address: string, namedBy: Member): boolean;
 	/** The members that lose all their full nodes. */
 	readonly withoutFullNode: readonly Member[];
-	software(miner: ActorId): SoftwareLoss;
+	software(miner: ActorId): LostServers;
 	/** One sentence for each fact that the mesh lacks. */
 	readonly unknown: readonly string[];
 }
 
-export interface SoftwareLoss {
+/** The servers that a miner's software loses. `SoftwareLoss` says what that means for its proofs. */
+interface LostServers {
 	/** The addresses of its lost machines. */
 	readonly machines: readonly string[];
 	readonly losesAllMachines: boolean;
@@ -37,7 +38,8 @@ export interface SoftwareLoss {
 	readonly losesFullNode: boolean;
 }
 
-interface Server {
+/** A server, as one member's config names it. */
+export interface Server {
 	readonly address: string;
 	readonly namedBy: Member;
 }

@@ -23,6 +23,7 @@ import { holdersOf, sectorsLostWith } from '../../observations/sectors/holders.t
 import { type AttachedSoftware, findAttached } from './attached-software.ts';
 import { anyOf, type Check, failedBy } from './checks.ts';
 import { fromHeartbeat, fromRehearsal, type RequiredStep, unknown, unrehearsed } from './evidence.ts';
+import { memoize } from './memoize.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './situation.ts';
 
 /** The slot that makes WinningPoSt. */
@@ -47,7 +48,7 @@ export class MinerPath {
 	readonly #stalledWallMs: number;
 
 	// The caches. Each is filled on first use.
-	readonly #parts = new Map<Role, Map<Member, readonly [Check, ...Check[]]>>();
+	readonly #parts = memoize((role: Role) => memoize((member: Member) => this.#partsOf(member, role)));
 	readonly #members = new Map<Role, readonly Member[]>();
 	/** The members that serve the miner's sectors. */
 	#holders: readonly Member[] | undefined;
@@ -93,10 +94,7 @@ export class MinerPath {
 
 	/** All that the member needs for the role, apart from a prover's slots and links. */
 	parts(member: Member, role: Role): readonly [Check, ...Check[]] {
-		const known = this.#parts.get(role) ?? new Map();
-		const parts = known.get(member) ?? this.#partsOf(member, role);
-		this.#parts.set(role, known.set(member, parts));
-		return parts;
+		return this.#parts(role)(member);
 	}
 
 	#partsOf(member: Member, role: Role): readonly [Check, ...Check[]] {
@@ -158,13 +156,8 @@ export class MinerPath {
 			// A tunnel between sites that drops large packets may also hold back this prover's alarm. So after any link has
 			// stalled, a link between sites must pass again before it counts.
 			const isOutdated = prover.site !== holder.site && wallMs - (prover.clockOffsetMs ?? 0) < this.#stalledWallMs;
-			const outcome = {
-				step: 'storage',
-				target: holder.name,
-				passed: passed && isOutdated ? null : passed,
-				wallMs,
-				validMs,
-			};
+			const result = passed && isOutdated ? null : passed;
+			const outcome = { step: 'storage', target: holder.name, passed: result, wallMs, validMs };
 			const cut = failedBy(this.#fetchFaults(prover, holder));
 			const supply = cut && countsSoftware ? this.#supplyCheck(prover) : undefined;
 			return { holder, check: supply ?? cut ?? this.#stepCheck(prover, outcome) };
@@ -182,6 +175,11 @@ export class MinerPath {
 	attached(): readonly AttachedSoftware[] {
 		this.#attached ??= findAttached(this);
 		return this.#attached;
+	}
+
+	/** The programs that get the miner's WindowPoSt from the mesh. */
+	requesters(): readonly AttachedSoftware[] {
+		return this.attached().filter(({ needsWindow }) => needsWindow);
 	}
 
 	/** True if the miner software proves and sends without the mesh, which only watches, shadows or proves blocks. */
@@ -204,7 +202,7 @@ export class MinerPath {
 
 	/** True if the miner software requests only WinningPoSt, and a member is there to prove just that. */
 	#provesOnlyBlocks(): boolean {
-		if (this.attached().some(({ needsWindow }) => needsWindow)) return false;
+		if (this.requesters().length > 0) return false;
 		return this.situation.members.some((member) => provesOnlyWinning(member) && isAssigned(member, this.miner));
 	}
 
@@ -216,7 +214,7 @@ export class MinerPath {
 	/** False if the proofs go on without a chain node, because the miner software requests them or makes them itself. */
 	needsChain(): boolean {
 		if (this.isOnlyWatched()) return false;
-		return this.situation.modeOf(this.miner) !== 'watch' && !this.attached().some(({ needsWindow }) => needsWindow);
+		return this.situation.modeOf(this.miner) !== 'watch' && this.requesters().length === 0;
 	}
 
 	/** True if the miner software supplies the vanilla proofs that the storage nodes cannot. */
@@ -254,9 +252,7 @@ export class MinerPath {
 	#cutFromSoftware(prover: Member): readonly Incident[] {
 		if (this.#linkFaults.length === 0) return [];
 		const hasWithdrawn = this.faults('capacity').length > 0;
-		const direct = this.attached().filter(
-			({ program, needsWindow }) => needsWindow && (program.choosesWorker || hasWithdrawn),
-		);
+		const direct = this.requesters().filter(({ program }) => program.choosesWorker || hasWithdrawn);
 		return [
 			...this.#suppliers('always').flatMap((one) => this.#faultsBetween(prover, one)),
 			...direct.flatMap((software) => this.cutFrom(software, prover)),
@@ -272,9 +268,7 @@ export class MinerPath {
 
 	/** The running members whose adapter gets vanilla proofs from the miner software in one of these ways. */
 	#suppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
-		const attached = this.attached().filter(
-			(software) => when.includes(software.program.suppliesVanilla) && software.needsWindow,
-		);
+		const attached = this.requesters().filter(({ program }) => when.includes(program.suppliesVanilla));
 		return attached.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 
@@ -294,7 +288,10 @@ export class MinerPath {
 		return [submission, ...(this.faults('params', member).length > 0 ? [] : this.#outcomes(member, 'params'))];
 	}
 
-	/** A failed step is a doubt until its alarm has arrived. */
+	/**
+	 * A failed step is a doubt until its alarm has arrived. A failed `storage` step belongs to the member's alarms about
+	 * reads. Any other step belongs to its other rehearsal alarms, and to those about its parameters.
+	 */
 	#stepCheck(member: Member, outcome: RequiredStep): Check {
 		const isOfStep = (incident: Incident): boolean =>
 			incident.nodes.includes(member.name) &&

@@ -7,10 +7,10 @@
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Member } from '../../observations/members/members.ts';
-import { type Loss, lostWithMachine, lostWithServer } from '../path/machine-loss.ts';
+import { type Loss, lostWithMachine, lostWithServer, type Server } from '../path/machine-loss.ts';
+import { memoize } from '../path/memoize.ts';
 import type { Situation } from '../path/situation.ts';
 import { canStartSafely, machinesOf, softwareWithout } from '../software-machines.ts';
-import { memoize } from './memoize.ts';
 
 export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'unknown'> {
 	/** The member whose node stops. */
@@ -35,12 +35,6 @@ export interface SoftwareLoss {
 	readonly skippedSectors: number;
 	/** Sentences about what we cannot see of the program. */
 	readonly unknown: readonly string[];
-}
-
-/** A server, as one member's config names it. */
-export interface Server {
-	readonly address: string;
-	readonly namedBy: Member;
 }
 
 export const NO_LOSS: SoftwareLoss = {
@@ -90,19 +84,15 @@ function absenceOf(situation: Situation, loss: Loss): Absence {
 	const software = memoize((miner: ActorId): SoftwareLoss => {
 		const { losesAllMachines: isStopped, mayLoseAllMachines, losesFullNode, machines } = loss.software(miner);
 		if (isStopped && !canStartSafely(situation, miner)) return { ...wholeLoss(situation, miner), losesFullNode };
+		// The configs say only which machines are lost. If a member has probed those, we also know what each one does.
+		const configured = { ...NO_LOSS, isStopped, losesAllProvers: mayLoseAllMachines, losesFullNode };
 		const probed = machinesOf(situation, miner).filter(isLost);
-		if (probed.length === 0)
-			return {
-				...NO_LOSS,
-				isStopped,
-				losesProver: machines.length > 0,
-				losesAllProvers: mayLoseAllMachines,
-				losesFullNode,
-			};
+		// Without a probe, we assume that every lost machine proves.
+		if (probed.length === 0) return { ...configured, losesProver: machines.length > 0 };
 		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
 		const losesAllProvers = mayLoseAllMachines || !canProve;
 		const losesProver = losesAllProvers || probed.some(({ proves }) => proves);
-		return { isStopped, losesProver, losesAllProvers, losesFullNode, skippedSectors, unknown };
+		return { ...configured, losesProver, losesAllProvers, skippedSectors, unknown };
 	});
 	return { ...NOTHING, ...loss, software };
 }

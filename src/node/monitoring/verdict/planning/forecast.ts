@@ -15,9 +15,9 @@ import { limits } from '../../../../domain/limits.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
+import { memoize } from '../path/memoize.ts';
 import type { Situation } from '../path/situation.ts';
 import { type Absence, machineOf, NOTHING } from './absence.ts';
-import { memoize } from './memoize.ts';
 import { MeshTime } from './mesh-time.ts';
 import { PlannedPath } from './planned-path.ts';
 import { ReadSchedule } from './reading.ts';
@@ -142,6 +142,6 @@ export class Forecast {
 		// The proving time includes the usual wait for the first sectors. Slow storage makes that wait longer.
 		const { gatherMs, epochMs } = this.situation;
 		const slowEpochs = Math.round(Math.max(0, readMs - gatherMs) / epochMs);
-		return Math.min(end - provingEpochs - slowEpochs, close - limits.doubtfulEpochs);
+		return Math.min(end - provingEpochs - slowEpochs, close - limits.skipHoldEpochs);
 	}
 }

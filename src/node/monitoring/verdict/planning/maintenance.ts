@@ -154,16 +154,14 @@ function soleSectorsOf(summary: MinerSummary, { member, hasDisks }: Absence): nu
 
 function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need | undefined): readonly string[] {
 	const notes = [...forecast.unknowns()];
-	const blockless = miners
-		.map(forecast.pathOf)
-		.filter(losesBlocks)
-		.map(({ address }) => address);
+	const paths = miners.map(forecast.pathOf);
+	const blockless = paths.filter(losesBlocks).map(({ address }) => address);
 	if (blockless.length > 0) notes.push(`${minersText(blockless)} may lose a block that is won during the downtime.`);
-	if (miners.map(forecast.pathOf).some(needsRestartOrder))
+	if (paths.some(needsRestartOrder))
 		notes.push(
 			'Stop the machines that make WindowPoSt first, and start them last. They skip the sectors of a machine that is down.',
 		);
-	if (miners.map(forecast.pathOf).some(hasNoSafeOrder))
+	if (paths.some(hasNoSafeOrder))
 		notes.push(
 			'All machines of your miner software must be running again by the end of the interval. A later start can skip sectors, in any order.',
 		);
@@ -187,9 +185,8 @@ function needsRestartOrder({ situation, miner, absence }: PlannedPath): boolean 
 }
 
 function hasNoSafeOrder({ situation, miner, absence }: PlannedPath): boolean {
-	return (
-		situation.modeOf(miner) !== 'active' && absence.software(miner).losesAllProvers && !canStartSafely(situation, miner)
-	);
+	if (situation.modeOf(miner) === 'active') return false;
+	return absence.software(miner).losesAllProvers && !canStartSafely(situation, miner);
 }
 
 /** The mute of a code also hides other machines' faults, so a code that would only warn is left out. */
@@ -222,14 +219,11 @@ function losesBlocks(path: PlannedPath): boolean {
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
-function recoverableSectors({
-	faulty,
-	recovering,
-	noHolder,
-	atRisk,
-	arriving = 0,
-}: DeadlineSummary | MinerSummary): number {
-	return Math.max(0, faulty - recovering - (noHolder - atRisk - arriving));
+function recoverableSectors(summary: DeadlineSummary | MinerSummary): number {
+	const { faulty, recovering, noHolder, atRisk, arriving = 0 } = summary;
+	// A sector without a holder is at risk, arriving, or faulty already.
+	const faultyWithoutCopy = noHolder - atRisk - arriving;
+	return Math.max(0, faulty - recovering - faultyWithoutCopy);
 }
 
 /**

@@ -10,10 +10,10 @@
 import { type Demand, type Fit, fitProofs, type Slot } from '../../../../core/reader.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { memoize } from '../path/memoize.ts';
 import type { Situation } from '../path/situation.ts';
-import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
-import { type ListedSlot, listSlots, type SlotState, slotStates } from './slots.ts';
+import { type Availability, type ForecastSlot, listSlots, slotStates } from './slots.ts';
 import { closingBetween, type Window } from './windows.ts';
 
 /** The assumed time of a proof while no prover's times are known: 10 minutes on mainnet. */
@@ -40,7 +40,7 @@ export class MeshTime {
 	readonly #situation: Situation;
 	readonly #windows: readonly Window[];
 	readonly #pathOf: (miner: ActorId) => PlannedPath;
-	readonly #slots: readonly ListedSlot[];
+	readonly #slots: readonly ForecastSlot[];
 	readonly #statesOf = memoize((miner: ActorId) => slotStates(this.#slots, this.#pathOf(miner)));
 	readonly #returnedSlots = memoize((waiting: Waiting) =>
 		memoize((miner: ActorId) => this.#slotsAfterReturn(miner, waiting)),
@@ -157,16 +157,16 @@ export class MeshTime {
 	}
 
 	/** The slots that make the waiting proofs. Untimed and broken ones count only if there is no other. */
-	#slotsAfterReturn(miner: ActorId, waiting: Waiting): ReadonlySet<ListedSlot> {
+	#slotsAfterReturn(miner: ActorId, waiting: Waiting): ReadonlySet<ForecastSlot> {
 		const all = [...this.#statesOf(miner)];
-		const inState = (...wanted: readonly SlotState[]): readonly ListedSlot[] =>
+		const inState = (...wanted: readonly Availability[]): readonly ForecastSlot[] =>
 			all.filter(([, state]) => wanted.includes(state)).map(([slot]) => slot);
 		const whole = waiting === 'late' ? inState('absent') : inState('absent', 'working');
 		const timed = whole.filter((slot) => typeof this.#timeOf(slot, miner) === 'number');
 		return new Set(timed.length > 0 ? timed : [...whole, ...inState('broken')]);
 	}
 
-	#timeOf(slot: ListedSlot, miner: ActorId): ReturnType<ListedSlot['timeOf']> {
+	#timeOf(slot: ForecastSlot, miner: ActorId): ReturnType<ForecastSlot['timeOf']> {
 		return slot.timeOf(this.#pathOf(miner).summary?.proofType ?? -1);
 	}
 

@@ -6,9 +6,9 @@
  * before 990, it must be back by 1040. From 990 on, this deadline does not need it.
  */
 import { limits } from '../../../../domain/limits.ts';
-import { SOFTWARE } from '../../../../domain/path.ts';
 import { standbySendEpoch } from '../../../../domain/standby.ts';
 import { LANDING_EPOCHS } from '../../observations/miner-software/deadlines/expectation.ts';
+import { hasSoftwareOutage } from '../miner-software.ts';
 import { isSubmitting } from '../path/situation.ts';
 import type { Absence } from './absence.ts';
 import type { Forecast, Step } from './forecast.ts';
@@ -123,9 +123,8 @@ function doneEpoch(forecast: Forecast, { window, endMs }: Outlook, step: Step): 
 function sendEpoch({ situation, software, pathOf }: Forecast, window: Window, meshEnd: number): number {
 	const path = pathOf(window.miner);
 	const mode = situation.modeOf(window.miner);
-	const isSoftwareDown = SOFTWARE.some((part) => path.faults(part).length > 0);
 	const standbyEpochs = situation.standbyEpochs(window.miner);
-	if (standbyEpochs !== undefined && isSoftwareDown)
+	if (standbyEpochs !== undefined && hasSoftwareOutage(path))
 		return Math.max(meshEnd, standbySendEpoch(window, standbyEpochs, 'usual'));
 	const sendsMeshProofs = mode === 'active' || path.requesters().length > 0;
 	return Math.max(window.open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));

@@ -16,10 +16,10 @@ import {
 	sharedSectors,
 	soleSectors,
 } from '../../observations/sectors/holders.ts';
+import { memoize } from '../path/memoize.ts';
 import { isSubmitting } from '../path/situation.ts';
 import { signersOf } from '../signers.ts';
 import type { Forecast } from './forecast.ts';
-import { memoize } from './memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
 import type { Misfit, Problem } from './problems.ts';
 import { type Reading, ReadSchedule } from './reading.ts';
@@ -149,17 +149,23 @@ function missingSectors(
 ): Pick<Outlook, 'lostSectors' | 'absentSectors'> {
 	if (partitions === 0) return { lostSectors: 0, absentSectors: 0 };
 	const { member } = path.absence;
-	const hidden = hiddenSectors(path, summary);
-	const lostSectors = Math.min(summary.live, summary.atRisk + sectorsLostWith(summary, holders) + hidden);
-	if (member === undefined || !path.members('storage').includes(member)) return { lostSectors, absentSectors: hidden };
+	const indirect = indirectlyLostSectors(path, summary);
+	const lostSectors = Math.min(summary.live, summary.atRisk + sectorsLostWith(summary, holders) + indirect);
+	if (member === undefined || !path.members('storage').includes(member))
+		return { lostSectors, absentSectors: indirect };
 	// The summary does not say whose sectors are missing already, or which nodes share a sector.
 	if (member.state === 'down') return { lostSectors, absentSectors: lostSectors };
 	const shared = holders.length > 1 ? sharedSectors(summary) : 0;
-	return { lostSectors, absentSectors: soleSectors(summary, member.name) + shared + hidden };
+	return { lostSectors, absentSectors: soleSectors(summary, member.name) + shared + indirect };
 }
 
-/** The sectors that a remaining storage node lists, but that are read through an absent disk or program. */
-function hiddenSectors(path: PlannedPath, summary: DeadlineSummary): number {
+/**
+ * The sectors that a remaining storage node lists, but that are read through an absent disk or program.
+ *
+ * Example: main mounts the disk of store-1, so both list its 300 sectors. Without the machine of store-1, main still
+ * lists them, but cannot read them.
+ */
+function indirectlyLostSectors(path: PlannedPath, summary: DeadlineSummary): number {
 	const { situation, miner, absence } = path;
 	const { member, hasDisks } = absence;
 	const mounted =

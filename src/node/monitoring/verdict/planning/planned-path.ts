@@ -17,7 +17,6 @@ import type { Member } from '../../observations/members/members.ts';
 import type { Profile } from '../../observations/members/profile.ts';
 import { type ProvingSoftware, startEpochsOf } from '../../observations/miner-software/find-software.ts';
 import { softwareOf } from '../miner-software.ts';
-import type { AttachedSoftware } from '../path/attached-software.ts';
 import type { Check } from '../path/checks.ts';
 import { MinerPath } from '../path/miner-path.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
@@ -47,11 +46,6 @@ export class PlannedPath extends MinerPath {
 	/** The epochs from a challenge until the mesh starts on the proofs that will be sent. */
 	requestEpochs(): number {
 		return this.requesters().length > 0 ? this.startEpochs() : 0;
-	}
-
-	/** The programs that get the miner's WindowPoSt from the mesh. */
-	requesters(): readonly AttachedSoftware[] {
-		return this.attached().filter(({ needsWindow }) => needsWindow);
 	}
 
 	/** False if the miner software makes its own WindowPoSt, and the mesh sends none. */

@@ -10,7 +10,7 @@
  */
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { sharedSectors, soleSectors } from '../../observations/sectors/holders.ts';
-import { memoize } from './memoize.ts';
+import { memoize } from '../path/memoize.ts';
 
 export interface Reading {
 	/** The path that finishes last. */
@@ -57,7 +57,7 @@ export class ReadSchedule {
 	/** The names of the members that are up. */
 	readonly #present: ReadonlySet<string>;
 	/** A cache that is filled at each miner's first deadline. */
-	readonly #readers = new Map<MinerSummary, Readers>();
+	readonly #readers = memoize((miner: MinerSummary) => this.#findReaders(miner));
 	/** By node and path. */
 	readonly #queueOf = memoize((_key: string): Reader['queue'] => ({ freeAtMs: 0 }));
 
@@ -67,18 +67,21 @@ export class ReadSchedule {
 
 	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
 	place(miner: MinerSummary, { summary, scale, startMs, closeMs }: ReadDemand): Reading | undefined {
-		const { present, sharers, isRedundant } = this.#readers.get(miner) ?? this.#findReaders(miner);
+		const { present, sharers, isRedundant } = this.#readers(miner);
 		const shared = sharers.length === 0 ? 0 : sharedSectors(summary);
 		const finish = (reader: Reader, sharedCount: number): Finished => {
 			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
 			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, reader.queue.freeAtMs) + ms };
 		};
+		// If a fast and a slow node have the same sectors, the fast one can serve them. So the slowest of the nodes that
+		// share sectors reads only those that it alone has.
 		const slowestSharer = isRedundant
 			? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader
 			: undefined;
 		let last: Finished | undefined;
 		for (const reader of present) {
 			const reading = finish(reader, reader === slowestSharer ? 0 : shared);
+			// Reads stop at the close, so a deadline that does not fit delays the next one only until then.
 			if (reading.endMs > 0) reader.queue.freeAtMs = Math.min(reading.endMs, closeMs);
 			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
 		}
@@ -96,9 +99,7 @@ export class ReadSchedule {
 		const all = readersOf(miner, this.#queueOf);
 		const present = all.filter(({ node }) => this.#present.has(node));
 		const sharers = present.filter(({ sharedPart }) => sharedPart > 0);
-		const readers = { present, sharers, isRedundant: present.length === all.length && sharers.length > 1 };
-		this.#readers.set(miner, readers);
-		return readers;
+		return { present, sharers, isRedundant: present.length === all.length && sharers.length > 1 };
 	}
 }
 

@@ -1,10 +1,20 @@
-/** Lists the mesh's proving slots with their measured times, from what the members publish. */
+/**
+ * Lists the slots for the forecast, from the members' profiles. The core's `MeshSlot` answers another question:
+ *
+ *                     MeshSlot                        ForecastSlot
+ *     question        who can prove this now?         would a deadline fit, also after a loss or a repair?
+ *     a peer's slots  a number, from its heartbeat    each with its name, device and filters
+ *     dead members    left out                        listed, so that their repair can be timed
+ *     reserve slots   only this node's                every member's
+ *
+ * Both get the proof time of a peer's ordinary slot from `publishedTimes`, and both are filled by `fitProofs`.
+ */
 import { publishedTimes } from '../../../../core/reader.ts';
 import type { Member } from '../../observations/members/members.ts';
-import { memoize } from './memoize.ts';
+import { memoize } from '../path/memoize.ts';
 import type { PlannedPath } from './planned-path.ts';
 
-export interface ListedSlot {
+export interface ForecastSlot {
 	readonly member: Member;
 	readonly name?: string | undefined;
 	readonly miners: readonly number[] | null;
@@ -19,13 +29,13 @@ export interface ListedSlot {
 }
 
 /** `absent`: it works, but the forecast takes its member away. */
-export type SlotState = 'working' | 'absent' | 'broken';
+export type Availability = 'working' | 'absent' | 'broken';
 
 const ANY_SLOT = { device: null, miners: null, proofTypes: null };
 
 /** Slots that are limited to some miners come first, so that ties leave the general ones free. */
-export function listSlots(members: readonly Member[]): readonly ListedSlot[] {
-	const isGeneral = ({ miners, member }: ListedSlot): boolean => miners === null && member.miners.length === 0;
+export function listSlots(members: readonly Member[]): readonly ForecastSlot[] {
+	const isGeneral = ({ miners, member }: ForecastSlot): boolean => miners === null && member.miners.length === 0;
 	return members
 		.filter(({ slots }) => slots > 0)
 		.flatMap((member) => [...ordinarySlots(member), ...reserveSlots(member)])
@@ -33,14 +43,14 @@ export function listSlots(members: readonly Member[]): readonly ListedSlot[] {
 }
 
 /** The state of each slot that accepts the miner's partitions. */
-export function slotStates(slots: readonly ListedSlot[], path: PlannedPath): ReadonlyMap<ListedSlot, SlotState> {
+export function slotStates(slots: readonly ForecastSlot[], path: PlannedPath): ReadonlyMap<ForecastSlot, Availability> {
 	const provers = new Set(path.members('prover'));
 	const working = new Set(path.inRole('prover'));
-	const accepts = ({ member, miners, proofTypes }: ListedSlot): boolean =>
+	const accepts = ({ member, miners, proofTypes }: ForecastSlot): boolean =>
 		provers.has(member) &&
 		miners?.includes(path.miner) !== false &&
 		proofTypes?.includes(path.summary?.proofType ?? -1) !== false;
-	const stateOf = ({ member, name, isOutOfService }: ListedSlot): SlotState => {
+	const stateOf = ({ member, name, isOutOfService }: ForecastSlot): Availability => {
 		const isAbsent = member === path.absence.member;
 		const isWhole = (isAbsent || working.has(member)) && !isOutOfService && path.hasSlot(member, name);
 		if (!isWhole) return 'broken';
@@ -50,7 +60,7 @@ export function slotStates(slots: readonly ListedSlot[], path: PlannedPath): Rea
 }
 
 /** The slots that a member lists, up to the number that the roster grants it. */
-function ordinarySlots(member: Member): readonly ListedSlot[] {
+function ordinarySlots(member: Member): readonly ForecastSlot[] {
 	const { profile, record } = member;
 	const listed = profile?.slots ?? Array.from({ length: record?.slots ?? 0 }, () => ANY_SLOT);
 	const isOutOfService = listed.length === 0;
@@ -76,7 +86,7 @@ function runningProofsMs({ record }: Member): readonly number[] {
 }
 
 /** Without a timing they give null instead of `untimed`. Otherwise a plan that fails would seem only to wait for it. */
-function reserveSlots(member: Member): readonly ListedSlot[] {
+function reserveSlots(member: Member): readonly ForecastSlot[] {
 	return (member.profile?.reserves ?? []).slice(0, member.slots).map(({ times, ...slot }) => ({
 		...slot,
 		member,

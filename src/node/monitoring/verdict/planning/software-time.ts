@@ -10,7 +10,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { Expectation, type Outage } from '../../observations/miner-software/deadlines/expectation.ts';
 import type { Pace } from '../../observations/miner-software/deadlines/usual-time.ts';
-import { memoize } from './memoize.ts';
+import { memoize } from '../path/memoize.ts';
 import { UNTIMED_EPOCHS } from './mesh-time.ts';
 import type { PlannedPath } from './planned-path.ts';
 import { closingBetween, type Window } from './windows.ts';

@@ -9,6 +9,7 @@ import { splitAddress } from '../../observations/members/machines.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { soleSectors } from '../../observations/sectors/holders.ts';
+import type { Server } from '../path/machine-loss.ts';
 import type { Situation } from '../path/situation.ts';
 import { machinesOf } from '../software-machines.ts';
 import {
@@ -19,7 +20,6 @@ import {
 	machineOf,
 	NO_LOSS,
 	NOTHING,
-	type Server,
 	type SoftwareLoss,
 	serverAt,
 } from './absence.ts';

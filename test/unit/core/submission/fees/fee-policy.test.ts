@@ -104,7 +104,7 @@ test('if the full node does not tell the market, the last epochs use the limit',
 
 test('if the full node never tells the market, a held proof outbids ordinary congestion, and the alarm says so', () => {
 	const prices = { premium: NANO_FIL / 5n, marketPremium: null, maxFee: FIL };
-	assert.deepEqual(run(new Market([0]), close - limits.doubtfulEpochs, close - 5, prices).posted, [0]);
+	assert.deepEqual(run(new Market([0]), close - limits.skipHoldEpochs, close - 5, prices).posted, [0]);
 	const { reason, advice } = run(new Market([0]), NOW, NOW + 12, prices).alarm('submission-stuck');
 	assert.match(reason, /does not tell what other messages pay/);
 	assert.match(advice, /GasEstimateGasPremium/);

@@ -99,7 +99,7 @@ test('a view more than two epochs old is used only near the close', () => {
 	assert.equal(signedAt(STALE_VIEW_EPOCHS), NOW + STALE_VIEW_EPOCHS);
 	assert.equal(signedAt(STALE_VIEW_EPOCHS + 1), close - limits.hurryEpochs);
 	// The delay for doubtful skips also follows the head epoch.
-	assert.equal(signedAt(limits.doubtfulEpochs, Bitfield.of([1])), close - limits.hurryEpochs);
+	assert.equal(signedAt(limits.skipHoldEpochs, Bitfield.of([1])), close - limits.hurryEpochs);
 });
 
 test('a submitter whose full node catches up signs nothing for a deadline that two other chain nodes saw close', () => {
@@ -247,7 +247,7 @@ test('a signed message is discarded if the node lost the submitter role meanwhil
 });
 
 test('a retry waits until the failure is confirmed if there is time, and the turns restart', () => {
-	const late = challenge.close - limits.doubtfulEpochs;
+	const late = challenge.close - limits.skipHoldEpochs;
 	for (const [failedAt, pause] of [
 		[NOW + 2 * limits.turnEpochs, limits.confirmationEpochs],
 		[late, 1],
@@ -418,7 +418,7 @@ test('doubtful skips delay signing, and an objection delays it until the safety 
 		while (!signsAt()) at++;
 		return at;
 	};
-	assert.equal(epochOf(false), challenge.close - limits.doubtfulEpochs);
+	assert.equal(epochOf(false), challenge.close - limits.skipHoldEpochs);
 	assert.equal(epochOf(true), challenge.close - limits.marginEpochs);
 });
 
@@ -439,7 +439,7 @@ test('a held proof is estimated again after a failure or a timeout, and neither 
 		preparedFor,
 	];
 	const effects = [];
-	for (let at: number = NOW; at < challenge.close - limits.doubtfulEpochs; at++) {
+	for (let at: number = NOW; at < challenge.close - limits.skipHoldEpochs; at++) {
 		for (const prepare of of([...bench.see(at), ...bench.second()], 'prepare'))
 			effects.push(...bench.give(answers.shift()(prepare)));
 	}
@@ -448,7 +448,7 @@ test('a held proof is estimated again after a failure or a timeout, and neither 
 
 test('prepare is repeated for a result with fewer skips, but not for an equivalent proof', () => {
 	const bench = new SubmitBench();
-	const late = challenge.close - limits.doubtfulEpochs;
+	const late = challenge.close - limits.skipHoldEpochs;
 	bench.prove(0, Bitfield.of([1, 2]));
 	const [first] = of([...bench.see(late), ...bench.second()], 'prepare');
 	assert.ok(first !== undefined);

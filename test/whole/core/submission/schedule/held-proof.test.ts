@@ -72,7 +72,7 @@ test('a proof without a lost disk is made early, held, and then released, replac
 			node: 'store',
 			path: paths[0],
 			powerBytes: SECTOR_BYTES,
-			sendEpoch: close - limits.doubtfulEpochs,
+			sendEpoch: close - limits.skipHoldEpochs,
 		});
 		const { fix } = (await incidentsOf(submitter, 'proof-held')).find(({ subject }) => subject === `f0${GIVEN_UP}/1`);
 		const [, command] = /`poster-node ([^`]+)`/.exec(fix);
@@ -111,9 +111,9 @@ test('a proof without a lost disk is made early, held, and then released, replac
 
 	await t.test('without its provers, the mesh sends the held proof with the margin left', async () => {
 		prover.kill();
-		await world.skipTo(close - limits.doubtfulEpochs - 2);
+		await world.skipTo(close - limits.skipHoldEpochs - 2);
 		assert.equal(world.chain.hasLanded(LEFT, 1), false);
-		await untilLanded(world, [LEFT], 1, close - limits.doubtfulEpochs + 2);
+		await untilLanded(world, [LEFT], 1, close - limits.skipHoldEpochs + 2);
 		await world.skipTo(close + 2);
 		assert.deepEqual(
 			MINERS.map((id) => world.chain.faults(id)),
