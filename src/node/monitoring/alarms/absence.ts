@@ -16,19 +16,20 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import { countOf } from '../../../text/format.ts';
+import type { SharedValue } from '../../base/messaging/shared-values.ts';
 import type { Member } from '../observations/members/members.ts';
 
 export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 
-/** For how long each absent member has been away. */
-type Absences = ReadonlyMap<NodeId, number>;
-
-interface Absent {
-	readonly absences: Absences;
+export interface Absent {
+	/** For how many milliseconds each absent member has been away. */
+	readonly absences: ReadonlyMap<NodeId, number>;
+	/** Those that have been away for half of `downMs`. The report lists them early, so that the others know in time. */
+	readonly missed: NodeId[];
 	readonly down: ReadonlySet<NodeId>;
 	/** The absent members that will be down unless they return. */
 	readonly impending: readonly NodeId[];
-	/** The members that this node has seen, or that have shared their view. */
+	/** The members that this node has seen, or that have published a report. */
 	readonly met: ReadonlySet<NodeId>;
 }
 
@@ -43,70 +44,75 @@ export class Absence {
 	#met: ReadonlySet<NodeId> = new Set();
 
 	/**
-	 * `views` says which members each other member misses. If `downMs` is short, a relayed heartbeat can take longer than
-	 * that. So until the default delay has passed, a member is down only if the others miss it too.
+	 * The operator may set `downMs` lower than the time that a relayed heartbeat takes. A member could then look down
+	 * only because this node has no direct link to it. So until the default delay has passed, the `reports` of all
+	 * present members must miss it too. A report without such a list counts as agreeing.
 	 */
 	update(
 		peers: readonly Liveness[],
 		now: number,
 		downMs: number,
-		views: readonly { readonly author: NodeId; readonly absent: readonly string[] | undefined }[],
+		reports: readonly SharedValue<{ readonly absent?: readonly string[] | undefined }>[],
 	): Absent {
 		if (peers.some(({ id, isUp }) => isUp && this.#sinceMs.has(id))) this.returnedMs = now;
 		this.#sinceMs = new Map(peers.filter(({ isUp }) => !isUp).map(({ id }) => [id, this.#sinceMs.get(id) ?? now]));
 		const absences = new Map(this.#sinceMs.entries().map(([id, sinceMs]) => [id, now - sinceMs]));
-		const isMissedByAll = (id: NodeId): boolean =>
-			views.every(({ author, absent }) => absences.has(author) || (absent?.includes(id) ?? true));
-		const down = [...absences].filter(([id, ms]) => {
-			if (ms < downMs) return false;
-			return this.#down.has(id) || isMissedByAll(id) || ms >= limits.memberDownMs;
-		});
-		this.#down = new Set(down.map(([id]) => id));
-		const impending = [...absences].filter(([id, ms]) => !this.#down.has(id) && (ms < downMs || isMissedByAll(id)));
-		const met = this.#met.union(new Set(views.map(({ author }) => author)));
-		this.#met = new Set(peers.flatMap(({ id, isUp }) => (isUp || met.has(id) ? id : [])));
-		return { absences, met: this.#met, down: this.#down, impending: impending.map(([id]) => id) };
+		const absentFor = (leastMs: number): NodeId[] => [...absences].filter(([, ms]) => ms >= leastMs).map(([id]) => id);
+
+		const witnesses = reports.filter(({ author }) => !absences.has(author));
+		const isMissedByAll = (id: NodeId): boolean => witnesses.every(({ value }) => value.absent?.includes(id) ?? true);
+		const needsNoWitness = new Set([...this.#down, ...absentFor(limits.memberDownMs)]);
+		this.#down = new Set(absentFor(downMs).filter((id) => needsNoWitness.has(id) || isMissedByAll(id)));
+		const impending = [...absences].filter(([, ms]) => ms < downMs).map(([id]) => id);
+
+		const hasRun = this.#met.union(new Set(reports.map(({ author }) => author)));
+		this.#met = new Set(peers.filter(({ id, isUp }) => isUp || hasRun.has(id)).map(({ id }) => id));
+		return { absences, missed: absentFor(downMs / 2), down: this.#down, impending, met: this.#met };
 	}
 }
 
-/** Returns `node-isolated` if all other members have vanished at once. This node's network is then the likely fault. */
+/**
+ * Returns `node-isolated` if this node reaches no member, and the last two or more vanished within `downMs` of each
+ * other. This node's network is then the likely fault.
+ */
 export function isolated(self: NodeId, { absences, met }: Absent, { peers }: Roster, downMs: number): Alarm[] {
-	const shortestMs = Math.min(...absences.values());
-	// A server that has long been dead, or has never run, says nothing about this node's network.
-	const lostTogetherMs = [...absences].flatMap(([id, ms]) => (met.has(id) && ms - shortestMs < downMs ? ms : []));
-	const outageMs = Math.max(...lostTogetherMs);
 	const reachesSomeMember = absences.size < peers.length - 1;
 	if (reachesSomeMember) return [];
-	if (lostTogetherMs.length < 2 || outageMs < downMs) return [];
+	const shortestMs = Math.min(...absences.values());
+	// A server that has long been dead, or has never run, says nothing about this node's network.
+	const lostTogether = [...absences].filter(([id, ms]) => met.has(id) && ms - shortestMs < downMs);
+	const outageMs = Math.max(...lostTogether.map(([, ms]) => ms));
+	if (lostTogether.length < 2 || outageMs < downMs) return [];
 	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;
 	return [{ code: 'node-isolated', subject: self, facts: { reason, ageMs: outageMs } }];
 }
 
 /**
- * The alarm of a member that is down. It is critical if a miner has no other node for one of the member's roles. The
- * sectors that only this member stores get their own alarm, `sectors-at-risk`.
+ * The alarm of a member that is down, unless it has left the roster. It is critical if a miner has no other node for
+ * one of the member's roles. The sectors that only this member stores get their own alarm, `sectors-at-risk`.
  */
-export function memberDown(member: RosterPeer, self: NodeId, roster: Roster, { absences, down }: Absent): Alarm {
-	const up = roster.peers.filter(({ id }) => !down.has(id));
-	const losses = roster.miners.flatMap(({ miner }) => {
-		const lost = member.roles.filter(
-			(role) =>
-				role !== 'bootstrap' && isGranted(member, role, miner) && !up.some((peer) => isGranted(peer, role, miner)),
-		);
+export function memberDown(id: NodeId, self: NodeId, roster: Roster, absent: Absent): Alarm[] {
+	const member = roster.peers.find((peer) => peer.id === id);
+	if (member === undefined) return [];
+	const running = roster.peers.filter((peer) => !absent.down.has(peer.id));
+	const unserved = roster.miners.flatMap(({ miner }) => {
+		const granted = member.roles.filter((role) => role !== 'bootstrap' && isGranted(member, role, miner));
+		const lost = granted.filter((role) => !running.some((peer) => isGranted(peer, role, miner)));
 		return lost.length === 0 ? [] : [{ miner: minerAddress(miner), roles: lost.join(' or ') }];
 	});
-	const [first] = losses;
+	const [first] = unserved;
+	// A later reason replaces an earlier one: a lost site says more than a lost role, and that more than a heartbeat.
 	const facts = {
 		node: member.name,
-		ageMs: absences.get(member.id) ?? 0,
+		ageMs: absent.absences.get(id) ?? 0,
 		reason: `no heartbeat arrives from this ${member.roles.join(' and ')} node`,
 		...(first && {
 			reason: `${first.miner} has no running ${first.roles} node`,
 			severity: 'critical' as const,
-			miner: losses.map(({ miner }) => miner).join(),
+			miner: unserved.map(({ miner }) => miner).join(),
 		}),
 	};
-	return { code: 'member-down', subject: member.id, facts: { ...facts, ...siteFacts(member, self, roster, absences) } };
+	return [{ code: 'member-down', subject: id, facts: { ...facts, ...siteFacts(member, self, roster, absent) } }];
 }
 
 /**
@@ -125,13 +131,10 @@ export function crashLoop({ id, name, profile }: Member): Alarm[] {
 	return [{ code: 'member-down', subject: id, facts }];
 }
 
+type SiteFacts = { site?: string; ownSite?: string; reason?: string };
+
 /** Names the member's site. If a site has several members and all are absent, the reason is a split or a power cut. */
-function siteFacts(
-	{ site }: RosterPeer,
-	self: NodeId,
-	{ peers }: Roster,
-	absences: Absences,
-): { site?: string; ownSite?: string; reason?: string } {
+function siteFacts({ site }: RosterPeer, self: NodeId, { peers }: Roster, { absences }: Absent): SiteFacts {
 	const neighbours = peers.filter((peer) => peer.site === site);
 	const ownSite = peers.find(({ id }) => id === self)?.site;
 	const isOnlySite = neighbours.length === peers.length;

@@ -28,10 +28,12 @@ import {
 } from './faults.ts';
 import type { Incident } from './incident.ts';
 
+/** True if `cause` can explain `effect`, as far as one condition goes. */
 type Relation = (effect: Incident, cause: Incident, delays: Delays) => boolean;
 
 const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
 const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
+/** Sorts the preferred cause first: by its row in the catalogue of alarms, and then the oldest. */
 const inOrder = (a: Incident, b: Incident): number =>
 	rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id);
 
@@ -40,6 +42,7 @@ export function dependenciesOf({ component }: Incident): Dependencies {
 	return component === null ? {} : COMPONENTS[component];
 }
 
+/** How long after the cause the effect began. It is negative if the effect came first, which `beganBefore` limits. */
 const gapMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
 const beganTogether: Relation = (effect, cause, { togetherMs }) => gapMs(effect, cause) <= togetherMs;
 const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), minersOf(b));
@@ -89,7 +92,10 @@ function sharesFullNode(incidents: readonly Incident[]): Relation {
 			.some((other) => dependsOn(other, cause, delays));
 }
 
-/** Rule 2. */
+/**
+ * Rule 2. For example, the only prover of f01000 is down, which stops its proofs and so explains its `deadline-at-risk`.
+ * The verdict has set `stops` and `endangers` (incident.ts).
+ */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
 	const { stops = [] } = effect;
@@ -100,30 +106,37 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 		const affectsThatDeadline = brokenBy(cause) !== null || isSameDeadline;
 		return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
 	}
-	const endangers = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
-	const isCostly = endangers && cause.severity === 'critical';
-	// An outcome, such as a skipped sector, can show hours after its cause.
+	// The effect stops no whole proof, so the cause need only be critical for one of its miners.
+	const endangersSameMiner = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
+	const isCostly = endangersSameMiner && cause.severity === 'critical';
+	// An outcome, such as a skipped sector, can show hours after its cause. If it is a warning, any cause will do.
 	if (dependenciesOf(effect).isOutcome) return isCostly || effect.severity === 'warning';
 	// A proxy's path is the URL of the miner software. Its failure shows only when it is next used.
 	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
 	return isCostly && (isTogether || isProxy);
 };
 
-/** Rule 3. The cause is the one with the earlier row in the catalogue of alarms, or else the older one. */
+/** Rule 3, for two incidents of one component. Neither really causes the other, so `inOrder` chooses the cause. */
 const isSameFault: Relation = (effect, cause, delays) => {
 	if (inOrder(effect, cause) <= 0) return false;
+	// Two different checks have found the same fault.
 	if (effect.code !== cause.code) {
 		const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
 		// A deadline's proofs are the same on every member, even if one of their alarms names a storage node.
 		const isSamePlace = effect.component === 'proof' || samePlace(effect, cause);
 		return isSamePart && isSamePlace && beganTogether(effect, cause, delays);
 	}
+
+	// From here on, one check has failed twice, as for two disks of a server.
 	// After a restart, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
+	// Only a root can take in others of its code. Otherwise a chain of close failures would join distant ones.
 	if (cause.causedBy !== undefined) return false;
 	// The mute of one member must not hide another.
 	if (effect.silenced?.kind !== cause.silenced?.kind) return false;
+	// Some checks number their outages, so that no guess is needed.
 	if (cause.outage !== undefined) return effect.outage === cause.outage;
+	// Failures within 30 s are one fault wherever they are, as in a power cut. Later ones must share a subject or place.
 	if (gapMs(effect, cause) <= delays.settleMs) return true;
 	return beganTogether(effect, cause, delays) && (effect.subject === cause.subject || samePlace(effect, cause));
 };
@@ -140,12 +153,13 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 	const byComponent = Map.groupBy(ordered, ({ component }) => component);
 	// The text of a lost block already gives its cause, from the record of its request. That needs no guess.
 	for (const effect of ordered.filter(({ code }) => code !== 'block-lost')) {
+		// Finds the first incident of these components that fits the rule. Its root must not be the effect: that is a cycle.
 		const find = (holds: Relation, components: readonly (Component | null)[] = []): Incident | undefined =>
 			components
 				.values()
 				.flatMap((component) => byComponent.get(component) ?? [])
-				.filter((one) => mayExplain(effect, one))
-				.find((one) => beganBefore(effect, one, delays) && holds(effect, one, delays) && rootOf(one) !== effect);
+				.filter((one) => mayExplain(effect, one) && beganBefore(effect, one, delays))
+				.find((one) => holds(effect, one, delays) && rootOf(one) !== effect);
 		const { uses, follows } = dependenciesOf(effect);
 		const cause =
 			find(dependsOn, uses) ??

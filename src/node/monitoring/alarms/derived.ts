@@ -52,12 +52,8 @@ export interface OwnStatus {
 export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	const { self, isChainLost, chainError = 'no full node answers', isStoreStalled, items, alarms } = status;
 	const all = [...alarms];
-	if (isStoreStalled)
-		all.push({
-			code: 'store-stalled',
-			subject: self,
-			facts: { reason: 'writes fail or hang, so it neither claims nor submits' },
-		});
+	const storeError = 'writes fail or hang, so it neither claims nor submits';
+	if (isStoreStalled) all.push({ code: 'store-stalled', subject: self, facts: { reason: storeError } });
 	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: { reason: chainError } }];
 	// `deadline-at-risk` lasts beyond the close until `deadline-missed` replaces it. A gap would look like a repair.
 	const missed = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
@@ -66,14 +62,16 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 		const hasLanded = posted || status.hasJustLanded?.(work);
 		if (hasLanded || missed.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
+		// If the miner software should send the proof, what is known about its delay replaces that reason.
 		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
-		const { isStopped = false, ...late } = finding ?? {};
+		const { isStopped = false, ...softwareFacts } = finding ?? {};
 		// If the mesh will send the proof in time, no power is at risk. Miner software that has stopped still gets a
 		// warning, unless its outage already has an alarm.
 		const willMeshSend = status.isOnSchedule?.(item) === true;
 		const isUnreportedStop = isStopped && !isKnownOutage;
 		if (willMeshSend && !isUnreportedStop) continue;
 		const place = { miner: minerAddress(miner), deadline, partition };
+		// If no sector is readable, `sectors-at-risk` already counts them, so this alarm is only a warning (miss-cost.ts).
 		const hasNothingToProve = result === null && !isStopped && status.isUnreadable?.(place);
 		all.push({
 			code: 'deadline-at-risk',
@@ -81,7 +79,7 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 			facts: {
 				...place,
 				reason,
-				...late,
+				...softwareFacts,
 				...(hasNothingToProve && UNREADABLE_PARTITION),
 				...(willMeshSend && { severity: 'warning' }),
 			},

@@ -22,16 +22,20 @@ export function incidentsOf(
 	nowWallMs: number,
 	setupOf: SetupOf = () => ({}),
 ): Incident[] {
+	// The partitions of a deadline share one incident. But if `facts.work` names the job, the alarm's subject is the
+	// member that caused it, and each such member gets an incident.
 	const subjectOf = ({ subject, facts }: Alarm): string =>
-		// If the facts name a job, the subject is the member that caused the alarm.
 		facts.work === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
+		// The most severe alarm gives the texts, and all of them add to the figures.
 		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as Alarm);
 		const { code, facts } = first;
 		const { scope, component, blames } = ALARMS[code];
 		const subject = subjectOf(first);
 		const alarm = { code, facts: { work: first.subject, ...facts } };
-		const setup = setupOf(facts.node?.split(',').map(nameOf) ?? [blames ? subject : reporter], facts.miner);
+		// The fix depends on how the members that need the repair are set up. With `blames`, the subject is that member.
+		const membersToFix = facts.node?.split(',').map(nameOf) ?? [blames ? subject : reporter];
+		const setup = setupOf(membersToFix, facts.miner);
 		const { cause, fix } = textsOf(alarm, { reporter, subject, setup, miners: facts.miner ?? 'all' });
 		const fleetFix = textsOf(alarm, { reporter, subject, setup, miners: 'all' }).fix;
 		return incidentSchema.parse({

@@ -1,5 +1,13 @@
 /**
- * Shares this node's alarms with every member, and merges theirs into one list of incidents.
+ * The entry to this folder. At each pass, a node turns its alarms into incidents, publishes them as its report, and
+ * merges that with the other members' reports. So every member has the whole list, and any of them can notify.
+ *
+ *     fault       something that is broken, such as a disk. What Filecoin calls faults are "faulty sectors" here.
+ *     alarm       what one check on one node has found: a code, a subject and facts
+ *     incident    one problem with its texts, however many nodes and partitions raise an alarm for it
+ *     report      the incidents that one member publishes. That member is their reporter.
+ *     open        an incident is open while it is in the merged list
+ *     group       an incident that is a cause, with the incidents that are its consequences
  *
  * Invariant: an incident that leaves the list has not necessarily ended, because its reporter may have restarted or
  * lost its full node. `hasEnded` is true only with evidence of the repair.
@@ -19,17 +27,17 @@ import { limits } from '../../../domain/limits.ts';
 import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
-import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { PROFILE } from '../observations/members/profile.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
-import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
+import { Absence, type Absent, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
 import { brokenBy, endingOf, membersAtFault } from './faults.ts';
 import { type Incident, incidentSchema, mergeIncidents, truncateFairly } from './incident.ts';
 import { Recurrence } from './recurrence.ts';
 
-/** Minimum interval between two statements that differ only in an alarm's figures. */
+/** Minimum interval between two reports that differ only in an alarm's figures. */
 const INCIDENT_UPDATE_MS = 30_000;
 
 const reportSchema = z.object({
@@ -41,8 +49,9 @@ const reportSchema = z.object({
 	/** The members that the node misses. Shared only if `downMs` is shorter than the gap between relayed heartbeats. */
 	absent: z.array(z.string()).optional(),
 });
+type Report = z.infer<typeof reportSchema>;
 
-const REPORT: ValueType<z.infer<typeof reportSchema>> = {
+const REPORT: ValueType<Report> = {
 	name: 'alarms',
 	schema: reportSchema,
 	epochs: limits.incidentEpochs,
@@ -103,29 +112,6 @@ export interface Observation {
 	readonly clockOffsetsMs?: ReadonlyMap<NodeId, number>;
 }
 
-/**
- * True if the incident would be reported if it were still there. That is not so while its members are absent, have only
- * just started, or lack the full node through which they saw it.
- */
-function wouldBeReported(
-	incident: Incident,
-	open: readonly Incident[],
-	absent: ReadonlySet<string>,
-	starting: ReadonlySet<string>,
-): boolean {
-	const { code, subject, component, nodes } = incident;
-	if (code === 'member-down') return !absent.has(subject);
-	const lacksFullNode = (name: string): boolean =>
-		open.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
-	const needsChain = component === 'head' || endingOf(incident) === 'loss';
-	if (needsChain && nodes.every(lacksFullNode)) return false;
-	// Each node works out an unshared alarm by itself, without the member at fault. For example, sectors can be restored
-	// elsewhere while their old storage node stays dead.
-	const needed = rowOf(incident)?.isUnshared ? [] : membersAtFault(incident);
-	if (needed.some((name) => absent.has(name))) return false;
-	return !nodes.some((name) => starting.has(name));
-}
-
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
 	readonly #startedMs: number;
@@ -136,7 +122,7 @@ export class MeshAlarms {
 	/** See `MeshStatus.impending`. */
 	#impending: readonly Incident[] = [];
 	/** The inputs from which those two were built. Their texts are written again only when an input changes. */
-	#described: readonly unknown[] = [];
+	#lastInputs: readonly unknown[] = [];
 	/** When the last report was published. A change of its `key` is published at once, and any other change later. */
 	#published = { key: '', atMs: 0 };
 
@@ -146,64 +132,39 @@ export class MeshAlarms {
 	}
 
 	update(observation: Observation): MeshStatus {
-		const { peers, roster, delays, notifies, isStoreStalled, relayed = [], isPast, isRetested } = observation;
+		const { peers, roster, delays, notifies, isStoreStalled, relayed = [], isRetested } = observation;
 		const { self, clock, values } = this.#options;
-		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));
-		const nameOf = (id: string): string => members.get(id)?.name ?? id;
-		const describe = (alarms: readonly Alarm[]): Incident[] =>
-			incidentsOf(alarms, nameOf(self), nameOf, clock.wallMs(), observation.setupOf);
+		const names = new Map<string, string>(roster.peers.map(({ id, name }) => [id, name]));
+		const nameOf = (id: string): string => names.get(id) ?? id;
+		const othersReports = values.list(REPORT).filter(({ author }) => author !== self);
 
-		// Describe what this node sees.
-		const shared = values.list(REPORT).filter(({ author }) => author !== self);
-		const views = shared.map(({ author, value }) => ({ author, absent: value.absent }));
-		const away = this.#absence.update(isStoreStalled ? [] : peers, clock.now(), delays.downMs, views);
-		const { absences, down, impending } = away;
-		const outages = (ids: Iterable<NodeId>): Alarm[] =>
-			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
-		// The verdict stage adds its own alarms. They must not come back to it as input.
-		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
-		const cutOff = isolated(self, away, roster, delays.downMs);
-		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending, values.list(PROFILE)];
-		if (!isDeepStrictEqual(inputs, this.#described)) {
-			this.#impending = describe(outages(impending));
-			this.#own = mergeIncidents(keepStarts(describe([...observed, ...cutOff, ...outages(down)]), this.#own));
-			this.#described = inputs;
-		}
-		// If the clock was set back, a start would lie in the future.
-		this.#own = this.#own.map((one) =>
-			one.sinceWallMs > clock.wallMs() ? { ...one, sinceWallMs: clock.wallMs() } : one,
-		);
+		// 1. Find the absent members, and describe all that this node sees.
+		const absent = this.#absence.update(isStoreStalled ? [] : peers, clock.now(), delays.downMs, othersReports);
+		const isolationAlarms = isolated(self, absent, roster, delays.downMs);
+		this.#describeOwn(observation, absent, isolationAlarms, nameOf);
 
-		// Publish it.
+		// 2. Publish it.
 		const uptimeMs = clock.now() - this.#startedMs;
-		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));
-		const absent = delays.downMs < limits.memberDownMs && { absent: missed };
-		const report = { starting: uptimeMs <= delays.startMs, notifies, incidents: [...this.#own], ...absent };
-		this.#publish(report);
+		const ownReport: Report = { starting: uptimeMs <= delays.startMs, notifies, incidents: [...this.#own] };
+		if (delays.downMs < limits.memberDownMs) ownReport.absent = absent.missed;
+		this.#publish(ownReport);
 
-		// Merge it with the reports of the other members.
-		const up = roster.peers.filter(({ id }) => !down.has(id));
-		// A member's death does not repair what it has reported, so its last report still counts. Its alarms about the mesh
-		// are dropped only if a running member has the same roles, and so would raise them too.
-		const isReplaced = (author: NodeId): boolean =>
-			down.has(author) && up.some(({ roles }) => members.get(author)?.roles.every((role) => roles.includes(role)));
-		const reported = shared
-			.flatMap(({ author, value }) =>
-				value.incidents
-					.filter(({ scope }) => scope === 'node' || !isReplaced(author))
-					.map((incident) => onOwnClock(incident, observation.clockOffsetsMs?.get(author))),
-			)
-			.filter((incident) => !isPast?.(incident));
-		const reports = [{ author: self, value: report }, ...shared];
-		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
-			reports.filter(({ author, value }) => value[flag] && !down.has(author)).map(({ author }) => nameOf(author));
+		// 3. Merge it with the reports of the other members.
+		const { down } = absent;
+		const running = roster.peers.filter(({ id }) => !down.has(id));
+		const received = othersReports.flatMap((report) => currentIncidentsIn(report, down, observation));
+		const open = mergeIncidents(escalateChainLoss([...this.#own, ...received, ...relayed], running));
+
+		// 4. Work out which incidents have really ended, and keep those listed that come and go.
+		const reports = [{ author: self, value: ownReport }, ...othersReports].filter(({ author }) => !down.has(author));
+		const starting = new Set(reports.filter(({ value }) => value.starting).map(({ author }) => nameOf(author)));
+		const absentNames = new Set(peers.filter(({ isUp }) => !isUp).map(({ id }) => nameOf(id)));
+		const isRepaired = (incident: Incident): boolean =>
+			wouldBeReported(incident, open, absentNames, starting) && (isRetested?.(incident, open) ?? true);
+		const incidents = this.#recurrence.update(open, clock.now(), delays, isRepaired);
+
+		const notifiers = reports.filter(({ value }) => value.notifies).map(({ author }) => nameOf(author));
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
-		const open = mergeIncidents(escalateChainLoss([...this.#own, ...reported, ...relayed], up));
-		const starting = new Set(namesWith('starting'));
-		const silent = new Set(peers.flatMap(({ id, isUp }) => (isUp ? [] : nameOf(id))));
-		const hasEnded = (incident: Incident): boolean =>
-			wouldBeReported(incident, open, silent, starting) && (isRetested?.(incident, open) ?? true);
-		const incidents = this.#recurrence.update(open, clock.now(), delays, hasEnded);
 		return {
 			miners: roster.miners.map(({ miner }) => minerAddress(miner)),
 			incidents,
@@ -211,30 +172,74 @@ export class MeshAlarms {
 			delays,
 			synced: observation.synced,
 			idle: down.union(new Set(stalled.map(({ id }) => id))),
-			isAlone: cutOff.length > 0 || (down.size > 0 && up.length === 1),
+			isAlone: isolationAlarms.length > 0 || (down.size > 0 && running.length === 1),
 			starting,
-			isSettling: Math.min(uptimeMs, clock.now() - this.#absence.returnedMs) <= delays.startMs,
-			hasEnded: (incident) => !this.#recurrence.hasReturned(incident.id) && hasEnded(incident),
-			notifiers: namesWith('notifies').sort(),
+			isSettling: ownReport.starting || clock.now() - this.#absence.returnedMs <= delays.startMs,
+			hasEnded: (incident) => !this.#recurrence.hasReturned(incident.id) && isRepaired(incident),
+			notifiers: notifiers.sort(),
 		};
 	}
 
-	/** Takes the incidents of a finished pass, because only those show the consequences that a mute covers. */
+	/**
+	 * An operator who mutes a member and restarts it three times must not be told that it keeps failing. So a muted outage
+	 * does not count as a return. Pass the incidents of a finished pass, in which a mute also marks the consequences.
+	 */
 	excuseMuted(incidents: readonly Incident[]): void {
 		this.#recurrence.excuse(incidents.filter(({ silenced }) => silenced?.kind === 'mute'));
 	}
 
-	#publish(report: z.infer<typeof reportSchema>): void {
+	/** Brings `#own` and `#impending` up to date. */
+	#describeOwn(observation: Observation, absent: Absent, isolation: Alarm[], nameOf: (id: string) => string): void {
+		const { self, clock, values } = this.#options;
+		const { roster, setupOf } = observation;
+		const { absences, down, impending } = absent;
+		const wallMs = clock.wallMs();
+		const describe = (alarms: Alarm[]): Incident[] => incidentsOf(alarms, nameOf(self), nameOf, wallMs, setupOf);
+		const downAlarm = (id: NodeId): Alarm[] => memberDown(id, self, roster, absent);
+		// The verdict stage adds its own alarms. They must not come back to it as input.
+		const raised = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
+		// The durations of the absences are left out, because they change at every pass.
+		const inputs = [raised, isolation.length, roster, [...absences.keys()], [...down], impending, values.list(PROFILE)];
+		if (!isDeepStrictEqual(inputs, this.#lastInputs)) {
+			const downAlarms = [...down].flatMap(downAlarm);
+			const incidents = describe([...raised, ...isolation, ...downAlarms]);
+			this.#own = mergeIncidents(keepStarts(incidents, this.#own));
+			this.#impending = describe(impending.flatMap(downAlarm));
+			this.#lastInputs = inputs;
+		}
+		// If the clock was set back, a start would lie in the future.
+		this.#own = this.#own.map((one) => (one.sinceWallMs > wallMs ? { ...one, sinceWallMs: wallMs } : one));
+	}
+
+	/** An incident that begins, ends or changes its severity is published at once. A new count waits for up to 30 s. */
+	#publish(report: Report): void {
 		const { clock, values } = this.#options;
-		const incidents = truncateFairly(
-			report.incidents.filter(({ code }) => !rowOf({ code })?.isUnshared),
-			fitStatement,
-		);
+		const shared = report.incidents.filter((incident) => !rowOf(incident)?.isUnshared);
+		const incidents = truncateFairly(shared, fitStatement);
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < INCIDENT_UPDATE_MS) return;
 		this.#published = { key, atMs: clock.now() };
 		values.publish(REPORT, 'all', { ...report, incidents });
 	}
+}
+
+/**
+ * The incidents of another member's report that still count. A member's death repairs nothing, so its last report
+ * stays valid. But if a running member has all its roles, that one sees the same problems of the mesh, and sees them
+ * end. Only the dead member's own problems, such as a lost path, are then kept.
+ */
+function currentIncidentsIn(report: SharedValue<Report>, down: Absent['down'], observation: Observation): Incident[] {
+	const { roster, clockOffsetsMs, isPast } = observation;
+	const deadAuthor = down.has(report.author) && roster.peers.find(({ id }) => id === report.author);
+	const isReplaced = deadAuthor && roster.peers.some((peer) => !down.has(peer.id) && hasRolesOf(peer, deadAuthor));
+	return report.value.incidents
+		.filter(({ scope }) => scope === 'node' || !isReplaced)
+		.map((incident) => onOwnClock(incident, clockOffsetsMs?.get(report.author)))
+		.filter((incident) => !isPast?.(incident));
+}
+
+function hasRolesOf(peer: RosterPeer, other: RosterPeer): boolean {
+	return other.roles.every((role) => peer.roles.includes(role));
 }
 
 /**
@@ -246,10 +251,34 @@ function onOwnClock(incident: Incident, offsetMs = 0): Incident {
 }
 
 /** A lost full node is critical once no running submitter has one. */
-function escalateChainLoss(incidents: readonly Incident[], up: readonly RosterPeer[]): readonly Incident[] {
-	const lost = incidents.filter(({ code }) => code === 'chain-lost').flatMap(({ nodes }) => nodes);
-	if (up.some(({ name, roles }) => roles.includes('submitter') && !lost.includes(name))) return incidents;
-	return incidents.map((incident) =>
-		incident.code === 'chain-lost' ? { ...incident, severity: 'critical' } : incident,
-	);
+function escalateChainLoss(incidents: readonly Incident[], running: readonly RosterPeer[]): readonly Incident[] {
+	const withoutFullNode = incidents.filter(({ code }) => code === 'chain-lost').flatMap(({ nodes }) => nodes);
+	const canSubmit = running.some(({ name, roles }) => roles.includes('submitter') && !withoutFullNode.includes(name));
+	if (canSubmit) return incidents;
+	return incidents.map((one) => (one.code === 'chain-lost' ? { ...one, severity: 'critical' } : one));
+}
+
+/**
+ * An incident has left the list. That shows a repair only if somebody would still report it otherwise. `absent` and
+ * `starting` hold names of members.
+ */
+function wouldBeReported(
+	incident: Incident,
+	open: readonly Incident[],
+	absent: ReadonlySet<string>,
+	starting: ReadonlySet<string>,
+): boolean {
+	const { code, subject, component, nodes: reporters } = incident;
+	if (code === 'member-down') return !absent.has(subject);
+	// For example, a node that loses its full node drops `deadline-at-risk`, although the proof is still missing.
+	const lacksFullNode = (name: string): boolean =>
+		open.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
+	const needsChain = component === 'head' || endingOf(incident) === 'loss';
+	if (needsChain && reporters.every(lacksFullNode)) return false;
+	// A member cannot be checked while it is absent. An unshared alarm needs no such check, because each node works it
+	// out by itself. For example, sectors can be restored elsewhere while their old storage node stays dead.
+	const isMemberAbsent = membersAtFault(incident).some((name) => absent.has(name));
+	if (isMemberAbsent && !rowOf(incident)?.isUnshared) return false;
+	// A reporter that has just started has not run its checks yet.
+	return !reporters.some((name) => starting.has(name));
 }

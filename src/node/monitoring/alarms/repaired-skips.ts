@@ -1,5 +1,6 @@
 /**
- * Lowers the alarms about a held proof to warnings once its sectors are back, because the operator has nothing left to do.
+ * The mesh holds back a proof that skips sectors, and proves the partition again if they return. The alarms about the
+ * skips last until then. Once the sectors are back the operator has nothing left to do, so they become warnings.
  *
  * Invariant: they stay critical while any sector of the deadline lacks a usable copy. If the better proof comes too late,
  * the lost power pages.
@@ -22,10 +23,10 @@ export function lowerRepairedSkips(
 	if (!alarms.some(({ code }) => SKIP_CODES.includes(code))) return alarms;
 	const held = Map.groupBy(core.heldProofs(), ({ item }) => `${minerAddress(item.miner)}/${item.deadline}`);
 	const isRepaired = ({ miner, deadline = -1 }: Alarm['facts'], code: Code): boolean => {
+		const proofs = held.get(`${miner}/${deadline}`);
 		// `proof-held` outlasts the hold by a moment, and must not become critical again then.
-		const areReopened =
-			held.get(`${miner}/${deadline}`)?.every(({ isReopened }) => isReopened) ?? code === 'proof-held';
-		return areReopened && health.summaries().find((one) => one.miner === miner)?.deadlines[deadline]?.atRisk === 0;
+		const areSectorsBack = proofs === undefined ? code === 'proof-held' : proofs.every(({ isReopened }) => isReopened);
+		return areSectorsBack && health.summaries().find((one) => one.miner === miner)?.deadlines[deadline]?.atRisk === 0;
 	};
 	return alarms.map((alarm) => {
 		const { code, subject, facts } = alarm;

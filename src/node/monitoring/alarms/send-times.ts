@@ -1,6 +1,10 @@
 /**
- * Tells a late proof from one that the mesh will send in time. It may keep a finished proof back on purpose, in standby
- * mode or as a held proof. Or its slots may be busy, and still finish before the safety margin.
+ * Tells a late proof from one that the mesh will send in time. A proof that is not on chain near its close normally
+ * raises `deadline-at-risk`. But the mesh may have a good reason:
+ *
+ * - Its slots are busy, and will still finish the proof before the safety margin.
+ * - In standby mode, it lets the miner software send first.
+ * - It holds back a proof that skips sectors, in case they return.
  *
  * Invariant: such a proof is late only once its message should have landed. A missing proof that has fallen behind stays
  * late, because the end of its alarm would look like a repair.
@@ -22,9 +26,9 @@ type Core = Pick<CoreReader, 'epoch' | 'chainView' | 'standbyEpoch' | 'timelyPro
 export class SendTimes {
 	readonly #core: Core;
 	/** The last epoch in which each proof was kept back. Its planned epoch will not do, because a wait can end early. */
-	readonly #held = new Map<WorkId, number>();
+	readonly #lastKeptEpoch = new Map<WorkId, number>();
 	/** The last epoch in which each missing proof was expected in time. Null once it has fallen behind. */
-	readonly #expected = new Map<WorkId, number | null>();
+	readonly #lastTimelyEpoch = new Map<WorkId, number | null>();
 
 	constructor(core: Core) {
 		this.#core = core;
@@ -34,25 +38,31 @@ export class SendTimes {
 	update(): void {
 		const now = this.#core.epoch();
 		for (const work of this.#core.timelyProofs(now + limits.atRiskEpochs + SENDING_EPOCHS)) {
-			if (this.#expected.get(work) !== null) setBounded(this.#expected, work, now, limits.works);
+			if (this.#lastTimelyEpoch.get(work) !== null) setBounded(this.#lastTimelyEpoch, work, now, limits.works);
 		}
 	}
 
 	isOnSchedule({ work, miner, result }: ItemView): boolean {
 		const now = this.#core.epoch();
 		const mode = this.#core.chainView(miner)?.mode?.mode;
+		// In the other modes the mesh sends nothing, so its own progress is no reason to wait.
 		const isSending = mode === 'active' || mode === 'standby';
-		const expectedEpoch = (isSending ? this.#expected.get(work) : null) ?? -Infinity;
+		const timelyEpoch = (isSending ? this.#lastTimelyEpoch.get(work) : null) ?? -Infinity;
+
+		// The proof does not exist yet. It is on schedule while the core expects it in time.
 		if (result === null) {
 			// One epoch allows for the pause between two proofs, and for verifying the last one.
-			const isExpected = now <= expectedEpoch + 1;
+			const isExpected = now <= timelyEpoch + 1;
 			// A proof that has had no prover so far has not fallen behind. If one returns in time, that is a repair.
-			if (!isExpected && this.#expected.has(work)) setBounded(this.#expected, work, null, limits.works);
+			if (!isExpected && this.#lastTimelyEpoch.has(work)) setBounded(this.#lastTimelyEpoch, work, null, limits.works);
 			return isExpected;
 		}
+
+		// The proof exists. Its message is due when the last of the three reasons has ended.
 		const standbyEpoch = this.#core.standbyEpoch(work);
-		if (result.heldUntil !== null || now < standbyEpoch) setBounded(this.#held, work, now, limits.works);
-		const releaseEpoch = (this.#held.get(work) ?? -Infinity) + 1;
-		return now < Math.max(expectedEpoch, standbyEpoch, releaseEpoch) + SENDING_EPOCHS;
+		const isKeptBack = result.heldUntil !== null || now < standbyEpoch;
+		if (isKeptBack) setBounded(this.#lastKeptEpoch, work, now, limits.works);
+		const releaseEpoch = (this.#lastKeptEpoch.get(work) ?? -Infinity) + 1;
+		return now < Math.max(timelyEpoch, standbyEpoch, releaseEpoch) + SENDING_EPOCHS;
 	}
 }

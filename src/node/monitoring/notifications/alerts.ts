@@ -1,6 +1,21 @@
 /**
  * The last stage of monitoring. It owns this node's receivers and silences, and gives each receiver's notifier the
- * result of every pass.
+ * result of every pass. This is the entry to the folder. alarms/mesh-alarms.ts defines fault, alarm, incident and group.
+ *
+ *     receiver        a webhook, an Alertmanager or a heartbeat URL. The members that have it are its senders.
+ *     notification    what a receiver is told about one group, from the first message to the resolve
+ *     message         one delivery of a notification. Its lead is the incident in the headline.
+ *     page            a critical message
+ *     receipt         the senders' shared record of a notification
+ *     silence         an ack or a mute
+ *     threat          a critical incident whose repair can still save power or blocks
+ *     loss            what a fault has already cost: a missed deadline (a miss), a lost block, or faulty sectors
+ *     `faulty`        as an incident: `sectors-faulty`, which counts all faulty sectors of the miner in its subject
+ *     harm            the numbers of sectors that a receipt or a silence has counted
+ *     coverage        that harm, with the ids of the incidents that were named
+ *
+ * Read on in this order: assign.ts matches incidents to notifications, changes.ts decides which need a message,
+ * draft.ts puts it together, notifier.ts sends it, and notification.ts has its text.
  *
  * Invariant: no receiver waits for another, and nothing on the path of a proof waits for any of them.
  *
@@ -129,13 +144,9 @@ export class Alerts {
 		const status = this.#options.latest();
 		const { notifiers, verdicts } = status;
 		const receivers = this.#channels.map(({ row }) => row);
-		return {
-			incidents: this.silences.apply(status),
-			notifiers,
-			receivers,
-			verdicts,
-			silences: this.silences.inForce(status),
-		};
+		const incidents = this.silences.apply(status);
+		const silences = this.silences.inForce(status);
+		return { incidents, notifiers, receivers, verdicts, silences };
 	}
 
 	/** Sends a test notification to each of this node's receivers. Rejects `alerts-off`. */

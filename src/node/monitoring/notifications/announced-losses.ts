@@ -19,7 +19,7 @@ import { isFaulty, outlastsCause, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { FaultReadings } from './fault-readings.ts';
-import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
+import { type Coverage, Harms, mentions, unrecoveredIn } from './harm.ts';
 import { hasCurrentFaultCount } from './loss-reminder.ts';
 
 const recordSchema = z.object({
@@ -42,27 +42,27 @@ export const ANNOUNCED_LOSSES: ValueType<LossRecord[]> = {
 /** What one receiver has not been paged for. */
 export interface Unannounced {
 	/** The incidents of faulty sectors that need a page now. */
-	readonly faults: readonly Incident[];
+	readonly faulty: readonly Incident[];
 	/** The threats that a mute has kept back. A page about something else must not count their sectors. */
-	readonly threats: readonly Incident[];
+	readonly mutedThreats: readonly Incident[];
 }
 
-export function hasUnannouncedLoss(incidents: readonly Incident[], { faults }: Unannounced): boolean {
-	return incidents.some((one) => faults.includes(one));
+export function hasUnannouncedLoss(incidents: readonly Incident[], { faulty }: Unannounced): boolean {
+	return incidents.some((one) => faulty.includes(one));
 }
-
-const mentions = ({ id, joined }: Coverage, incident: Incident): boolean =>
-	id === incident.id || joined.includes(incident.id);
 
 /** The muted critical faults that no page has named together with sectors at risk. */
-function mutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
+function findMutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
 	const pagesWithRisk = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
 	return incidents
 		.filter((one) => one.silenced?.kind === 'mute' && one.severity === 'critical' && !outlastsCause(one))
 		.filter((one) => !pagesWithRisk.some((page) => mentions(page, one)));
 }
 
-/** The threats to the miners of these losses, and all that share a cause with such a threat or with a loss. */
+/**
+ * The threats to the miners of these losses, and all that share a cause with such a threat or with a loss. For example,
+ * a loss of f01000 leads to the server that is down, and from there to the sectors of f01001 on that server.
+ */
 export function threatsBehind(losses: readonly Incident[], threats: readonly Incident[]): Incident[] {
 	if (losses.length === 0) return [];
 	const miners = losses.map(({ subject }) => subject);
@@ -73,13 +73,13 @@ export function threatsBehind(losses: readonly Incident[], threats: readonly Inc
 }
 
 /**
- * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if
+ * A new miner, a new receiver and an upgrade all begin without a record. Sectors that are faulty then need no page if
  * they are a known loss, or if the operator has had any message about them. A mute is not enough, because it may have
  * been typed before the sectors failed.
  */
-function isOldLoss(faults: Incident, sent: readonly Coverage[], harms: Harms): boolean {
-	if (faults.severity === 'warning') return true;
-	return sent.some((one) => (one.harm === undefined ? mentions(one, faults) : harms.hasCounted(one.harm, faults)));
+function isOldLoss(faulty: Incident, sent: readonly Coverage[], harms: Harms): boolean {
+	if (faulty.severity === 'warning') return true;
+	return sent.some((one) => (one.harm === undefined ? mentions(one, faulty) : harms.hasCounted(one.harm, faulty)));
 }
 
 export class AnnouncedLosses {
@@ -103,35 +103,38 @@ export class AnnouncedLosses {
 
 	/** Brings the records up to date with the chain and with the open notifications that the receiver has accepted. */
 	update(mesh: MeshStatus, sent: readonly Coverage[], nowMs: number, nowWallMs: number): Unannounced {
-		const faultsOf = new Map(mesh.incidents.filter(isFaulty).map((one) => [one.subject, one]));
-		const miners = new Set([...mesh.miners, ...faultsOf.keys()]);
+		const faultyByMiner = new Map(mesh.incidents.filter(isFaulty).map((one) => [one.subject, one]));
+		const miners = new Set([...mesh.miners, ...faultyByMiner.keys()]);
 		this.#merge(miners);
 		const pages = sent.filter(({ severity }) => severity === 'critical');
-		const threats = mutedThreats(mesh.incidents, pages);
-		const harms = new Harms(mesh.incidents.filter((one) => !threats.includes(one)));
+		const mutedThreats = findMutedThreats(mesh.incidents, pages);
+		const harms = new Harms(mesh.incidents.filter((one) => !mutedThreats.includes(one)));
 		const unannounced: Incident[] = [];
 		const lowerSinceMs = new Map<string, number>();
-		const lagging = this.#readings.update(faultsOf, this.#records, mesh.delays, nowWallMs);
+		const lagging = this.#readings.update(faultyByMiner, this.#records, mesh.delays, nowWallMs);
 		for (const miner of miners.difference(lagging)) {
-			const faults = faultsOf.get(miner);
-			const lost = faults === undefined ? 0 : unrecoveredIn(faults);
+			const faulty = faultyByMiner.get(miner);
+			const lost = faulty === undefined ? 0 : unrecoveredIn(faulty);
 			const announced = this.#records.get(miner)?.sectors;
-			if (faults !== undefined && lost > (announced ?? 0)) {
-				const isOld = announced === undefined && isOldLoss(faults, sent, harms);
-				if (isOld || pages.some(({ harm }) => harms.hasCounted(harm, faults))) this.#write(miner, lost, nowWallMs);
-				else unannounced.push(faults);
+			if (faulty !== undefined && lost > (announced ?? 0)) {
+				// The chain shows more than the record. That needs a page, unless one has already counted these sectors.
+				const isOld = announced === undefined && isOldLoss(faulty, sent, harms);
+				const isPaged = pages.some(({ harm }) => harms.hasCounted(harm, faulty));
+				if (isOld || isPaged) this.#write(miner, lost, nowWallMs);
+				else unannounced.push(faulty);
 			} else if (lost !== announced && hasCurrentFaultCount(miner, mesh.hasEnded)) {
-				// Recovered sectors leave the record, so that a relapse pages. But this node may only lag behind another
-				// sender, so a lower number must last first. A miner without faults gets its first record here.
+				// The chain shows fewer, or a miner without faulty sectors has no record yet. Recovered sectors leave the
+				// record, so that a relapse pages. But this node may only lag behind another sender, so the lower number must
+				// last first, unless a declared recovery explains it.
 				const sinceMs = this.#lowerSinceMs.get(miner) ?? nowMs;
 				const waitMs = announced === undefined ? mesh.delays.settleMs : mesh.delays.togetherMs;
-				if (faults?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lost, nowWallMs);
+				if (faulty?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lost, nowWallMs);
 				else lowerSinceMs.set(miner, sinceMs);
 			}
 		}
 		this.#lowerSinceMs = lowerSinceMs;
 		this.#publish();
-		return { faults: unannounced, threats };
+		return { faulty: unannounced, mutedThreats };
 	}
 
 	/** Merges the records of the other senders and of earlier runs, and drops those of removed miners. */

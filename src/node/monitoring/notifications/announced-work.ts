@@ -1,4 +1,10 @@
-/** Reads from the operator's mutes whether work on the miner software was announced. */
+/**
+ * An operator announces work on the miner software with a mute that names no member, and either no alarm code or
+ * `miner-software-down`. interruptions.ts uses that as evidence of a stop that no probe has seen. Work can overrun,
+ * so the mute is remembered for an hour after its end.
+ *
+ * Example: a mute lasts until 10:00. The result is `in-force` until then, `ended` until 11:00, and then `none`.
+ */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Announcement } from '../observations/miner-software/deadlines/interruptions.ts';
@@ -10,6 +16,7 @@ export function softwareAnnouncement({ core, values, clock }: Needs<'core' | 'va
 	const silences = values.list(SILENCES).find(({ author }) => author === core.self)?.value ?? [];
 	const mutes = silences.filter(({ kind, node, code, untilWallMs, changedWallMs }) => {
 		const coversSoftware = node === undefined && (code === undefined || code === 'miner-software-down');
+		// A mute that was ended early has an `untilWallMs` of 0, and ended at its last change.
 		const endWallMs = Math.max(untilWallMs, changedWallMs);
 		return kind === 'mute' && coversSoftware && now < endWallMs + limits.muteMs;
 	});

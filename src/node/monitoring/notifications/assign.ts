@@ -12,11 +12,12 @@
 import { canCauseLoss, isFaulty, isLossEvent } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { UNREADABLE_PARTITION } from '../alarms/miss-cost.ts';
-import { type Coverage, type Harms, includesProofs } from './harm.ts';
+import { type Coverage, type Harms, includesProofs, mentions } from './harm.ts';
 import { isCatchingUp } from './incident-kinds.ts';
 
 /**
- * Groups the incidents by the id of their coverage, or else of their cause. Nothing covers the `unannounced` faults.
+ * Groups the incidents by the id of their coverage, or else of their cause. `unannounced` lists the faulty sectors that
+ * need a page, which nothing covers. Start reading at `groupIdOf`: the functions before it are its special cases.
  */
 export function assign(
 	incidents: readonly Incident[],
@@ -30,11 +31,12 @@ export function assign(
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
 
 	/** All faulty sectors of a miner are one incident with many causes, so their number decides where they belong. */
-	const coverageOfFaults = (faults: Incident): Coverage | undefined => {
-		if (unannounced.includes(faults)) return undefined;
-		const { id, severity, raisedSeverity = severity } = faults;
-		const covering = oldestFirst.filter(({ harm }) => harms.coversFaults(harm, faults));
-		const named = covering.find((one) => one.id === id || one.joined.includes(id));
+	const coverageOfFaulty = (faulty: Incident): Coverage | undefined => {
+		if (unannounced.includes(faulty)) return undefined;
+		const { severity, raisedSeverity = severity } = faulty;
+		const covering = oldestFirst.filter(({ harm }) => harms.coversFaulty(harm, faulty));
+		const named = covering.find((one) => mentions(one, faulty));
+		// If none names them, they join the oldest that has counted them, unless they were only ever a warning.
 		return named ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
 	};
 
@@ -46,21 +48,21 @@ export function assign(
 		const [miner = ''] = miss.miners ?? [];
 		const hadNoReadableSector = !isLossEvent(miss) || miss.component === UNREADABLE_PARTITION.component;
 		if (hadNoReadableSector) {
-			const faults = incidents.find((one) => isFaulty(one) && one.subject === miner);
-			return faults && coverageOfFaults(faults);
+			const faulty = incidents.find((one) => isFaulty(one) && one.subject === miner);
+			return faulty && coverageOfFaulty(faulty);
 		}
 		const ofCause = cause !== undefined && canCauseLoss(cause) ? coverageById.get(cause.id) : undefined;
 		return includesProofs(ofCause?.harm, miner) ? ofCause : undefined;
 	};
 
 	/** Faulty sectors that nothing covers share the message of their cause only if both are new. */
-	const groupIdOfFaults = (faults: Incident, cause: Incident | undefined): string => {
-		const coverage = coverageOfFaults(faults);
+	const groupIdOfFaulty = (faulty: Incident, cause: Incident | undefined): string => {
+		const coverage = coverageOfFaulty(faulty);
 		if (coverage !== undefined) return coverage.id;
-		if (cause === undefined) return faults.id;
-		const areBothNew = !coverageById.has(faults.id) && !coverageById.has(cause.id);
-		const mustPageDespiteSilence = unannounced.includes(faults) && cause.silenced;
-		return areBothNew && !mustPageDespiteSilence ? groupIdOf(cause) : faults.id;
+		if (cause === undefined) return faulty.id;
+		const areBothNew = !coverageById.has(faulty.id) && !coverageById.has(cause.id);
+		const mustPageDespiteSilence = unannounced.includes(faulty) && cause.silenced;
+		return areBothNew && !mustPageDespiteSilence ? groupIdOf(cause) : faulty.id;
 	};
 
 	/**
@@ -73,7 +75,10 @@ export function assign(
 		return slot && coverageById.get(slot.id);
 	};
 
-	/** If the mesh has lost its full node with the miner software, it sees the late proof only after the repair. */
+	/**
+	 * If the mesh has lost its full node together with the miner software, it sees the late proof only after the repair.
+	 * That is no new fault, so it joins the last message which said that the miner's proofs had stopped.
+	 */
 	const coverageOfOutage = (late: Incident): Coverage | undefined => {
 		const [miner = ''] = late.miners ?? [];
 		return isCatchingUp(late) ? oldestFirst.findLast(({ harm }) => includesProofs(harm, miner)) : undefined;
@@ -82,18 +87,22 @@ export function assign(
 	const groupIdOf = (incident: Incident): string => {
 		const { id, causedBy = '' } = incident;
 		const cause = byId.get(causedBy);
-		if (isFaulty(incident)) return groupIdOfFaults(incident, cause);
+		if (isFaulty(incident)) return groupIdOfFaulty(incident, cause);
 
+		const coverage = coverageById.get(id) ?? coverageOfSymptom(incident) ?? coverageOfOutage(incident);
 		// The same deadline can be missed again a day later, with the same id. So a message about an event stands only for
 		// what began before it was sent.
-		const named = coverageById.get(id) ?? coverageOfSymptom(incident) ?? coverageOfOutage(incident);
-		const isNamed = named !== undefined && (!named.isOfEvent || incident.sinceWallMs <= named.wallMs);
-		const ofMiss = incident.code === 'deadline-missed' && !isNamed ? coverageOfMiss(incident, cause) : undefined;
+		const isLaterEvent = coverage?.isOfEvent && incident.sinceWallMs > coverage.wallMs;
+		const isNotified = coverage !== undefined && !isLaterEvent;
+		const ofMiss = incident.code === 'deadline-missed' && !isNotified ? coverageOfMiss(incident, cause) : undefined;
 		if (ofMiss !== undefined) return ofMiss.id;
-		if (isLossEvent(incident)) return isNamed ? named.id : id;
+		// A miss or a lost block of which nobody has warned gets its own page, even if it has a cause.
+		if (isLossEvent(incident)) return isNotified ? coverage.id : id;
 
-		// A consequence that has outgrown the message that named it is placed anew, by its present cause.
-		if (named !== undefined && (named.id === id || harms.covers(named, [incident]))) return named.id;
+		// A lead always stays with its notification. A consequence stays until it outgrows what was counted, and is then
+		// placed anew, by its present cause.
+		if (coverage?.id === id) return id;
+		if (coverage !== undefined && harms.covers(coverage, [incident])) return coverage.id;
 		return cause === undefined ? id : groupIdOf(cause);
 	};
 	return Map.groupBy(incidents, groupIdOf);

@@ -1,7 +1,7 @@
 /**
  * Compares the open incidents with the receipts of one receiver, and lists the messages that would bring it up to date.
  * It keeps no state: notifier.ts builds the list again at each tick, and sends a change once it has been listed long
- * enough. docs/development/monitoring.md defines the terms.
+ * enough. alerts.ts defines the terms.
  *
  * Invariant: every open incident belongs to one notification (assign.ts). A notification is sent again only if it gets
  * worse or a reminder is due (resend.ts), and is resolved only when a check has shown the repair. No ack or mute holds
@@ -10,7 +10,7 @@
  * Example: a disk fails.
  *
  *     20 sectors are unreadable    fire      the receipt counts 20 sectors
- *     5 of them become faulty      note      the receipt now names the faults, and nothing is sent
+ *     5 of them become faulty      note      the receipt now names them, and nothing is sent
  *     30 more are unreadable       fire      the notification has grown
  *     the disk is repaired         resolve   a warning follows for the 5 faulty sectors
  */
@@ -102,7 +102,7 @@ export class Changes {
 		this.#sent = sent;
 		this.#resolved = receipts.filter(({ status }) => status === 'resolved');
 
-		const groups = assign(mesh.incidents, [...sent.values()].map(coverageOf), this.#harms, unannounced.faults);
+		const groups = assign(mesh.incidents, [...sent.values()].map(coverageOf), this.#harms, unannounced.faulty);
 		for (const [id, group] of groups) if (!sent.has(id)) this.#handleUnsent(id, group);
 		for (const [id, receipt] of sent) this.#handleSent(receipt, groups.get(id) ?? []);
 		this.#handleDailyReminder(reminder, groups);
@@ -130,10 +130,11 @@ export class Changes {
 	 */
 	#isAnnouncedLoss(loss: Incident): boolean {
 		if (isFaulty(loss)) return !this.#isUnannounced(loss);
-		const namedItRecently = ({ joined = [], sentWallMs = 0 }: ReceiptBody): boolean =>
-			joined.includes(loss.id) &&
-			loss.sinceWallMs <= sentWallMs &&
-			this.#wallMs - sentWallMs < this.#mesh.delays.collectMs;
+		const namedItRecently = ({ joined = [], sentWallMs = 0 }: ReceiptBody): boolean => {
+			const isRecent = this.#wallMs - sentWallMs < this.#mesh.delays.collectMs;
+			const hadBegun = loss.sinceWallMs <= sentWallMs;
+			return isRecent && hadBegun && joined.includes(loss.id);
+		};
 		return outlastsCause(loss) && this.#resolved.some(namedItRecently);
 	}
 
@@ -172,18 +173,15 @@ export class Changes {
 
 	#reasonToResend(old: ReceiptBody, active: readonly Incident[], group: readonly Incident[]): Notification['why'] {
 		if (!this.#meetsMinSeverity(active)) return undefined;
-		const context = {
-			delays: this.#mesh.delays,
-			wallMs: this.#wallMs,
-			harms: this.#harms,
-			unannounced: this.#unannounced,
-		};
+		const { delays } = this.#mesh;
+		const context = { delays, wallMs: this.#wallMs, harms: this.#harms, unannounced: this.#unannounced };
 		return reasonToResend(old, active, group, context);
 	}
 
+	/** `why` is the reason to send it again, if there is one. `lead` is the incident that could head that message. */
 	#stateOf(old: ReceiptBody, group: readonly Incident[], lead: Incident | undefined, why: Notification['why']): State {
 		if (why !== undefined && lead !== undefined) return 'outdated';
-		// After an overrun the miner software is back, but the danger lasts until its proof has landed.
+		// After a long outage the miner software is back, but the danger lasts until its proof has landed.
 		const mustStayOpen = this.#mustStayOpen(old, group) || group.some(isCatchingUp);
 		const hasWorsened = why === 'changed' || why === 'grown';
 		if (!mustStayOpen && !hasWorsened && this.#mesh.hasEnded(old.incident)) return 'ended';
@@ -194,6 +192,7 @@ export class Changes {
 		return isSilenced || hasBecomeKnownLoss ? 'quiet' : 'open';
 	}
 
+	/** A resolve would be false while the lead lasts, or a fault like it, or the loss of which it has warned. */
 	#mustStayOpen(old: ReceiptBody, group: readonly Incident[]): boolean {
 		if (this.#isIncidentOpen(old)) return true;
 		if (group.some(({ code }) => code === old.incident.code)) return true;
@@ -209,7 +208,7 @@ export class Changes {
 		const active = all.filter((one) => isLostPower(one) && !one.silenced);
 		const isDayOld = ({ sentWallMs = 0 }: ReceiptBody): boolean => this.#wallMs - sentWallMs >= delays.dayMs;
 		const needsReminder = (one: ReceiptBody): boolean =>
-			isDayOld(one) && active.some((faults) => isKnownLoss(faults) && groups.get(one.incident.id)?.includes(faults));
+			isDayOld(one) && active.some((faulty) => isKnownLoss(faulty) && groups.get(one.incident.id)?.includes(faulty));
 		if (old !== undefined && old.quiet === undefined) this.firing.push(old);
 
 		const mayRemind = this.#minSeverity === 'warning' && (old === undefined || isDayOld(old));
@@ -218,6 +217,7 @@ export class Changes {
 			this.list.push({ kind: 'fire', receipt, consequences: active, delayMs: delays.settleMs });
 			return;
 		}
+		// No reminder is due. The last one ends when no sector is faulty, and stops firing when all are silenced.
 		if (old === undefined) return;
 		if (all.length === 0) {
 			if (hasEnded(old.incident)) this.#resolve(old, []);
@@ -233,6 +233,7 @@ export class Changes {
 		}
 	}
 
+	/** Finishes a draft (draft.ts), and decides its severity and how long it waits. */
 	#fire(draft: Draft): void {
 		const { old, why, isAlreadyAnnounced } = draft;
 		const { incidents, delays, isSettling } = this.#mesh;
@@ -257,6 +258,7 @@ export class Changes {
 		const isHeld = mayBeHeld && this.#restartHold.appliesTo(listed);
 		// The delay lets the alarm of a cause arrive and share the message. An open deadline leaves little time for that.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
+		// If the receiver takes no warnings, only the receipt is written.
 		if (isDowngraded && this.#minSeverity === 'critical') this.#note({ ...receipt, quiet: 'silenced' }, delayMs);
 		else this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
 	}
@@ -266,10 +268,11 @@ export class Changes {
 	 * message names it, or a page about one disk would also count as announcing the sectors of a muted one.
 	 */
 	#harmsAfterSending(listed: readonly Incident[]): Harms {
-		const { threats } = this.#unannounced;
-		return new Harms(this.#mesh.incidents.filter((one) => listed.includes(one) || !threats.includes(one)));
+		const { mutedThreats } = this.#unannounced;
+		return new Harms(this.#mesh.incidents.filter((one) => listed.includes(one) || !mutedThreats.includes(one)));
 	}
 
+	/** Stops the repeats of a notification that is silenced or has become a known loss. It stays unresolved. */
 	#silence(old: ReceiptBody, group: readonly Incident[]): void {
 		const { silenced } = group[0] ?? {};
 		const detail = `Not repaired, but no more power is at risk. ${old.incident.detail}`;
@@ -331,7 +334,7 @@ export class Changes {
 	}
 
 	#isUnannounced(incident: Incident): boolean {
-		return this.#unannounced.faults.includes(incident);
+		return this.#unannounced.faulty.includes(incident);
 	}
 
 	#isSilenced(incident: Incident): boolean {

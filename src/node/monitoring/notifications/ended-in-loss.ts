@@ -22,27 +22,26 @@ export function causeOfLoss(loss: Incident, open: readonly Incident[]): Incident
 }
 
 /** Call this for a receipt whose incident is gone. `group` is the part of the `open` incidents that belongs to it. */
-export function hasEndedInLoss(
-	{ incident, harm }: ReceiptBody,
-	group: readonly Incident[],
-	open: readonly Incident[],
-): boolean {
+export function hasEndedInLoss(receipt: ReceiptBody, group: readonly Incident[], open: readonly Incident[]): boolean {
+	const { incident, harm } = receipt;
 	const canEndWithoutRepair = incident.component === 'deadline' || ['loss', 'close'].includes(endingOf(incident));
 	if (!canEndWithoutRepair) return false;
 	// A miss leaves the list after a while. That is no repair while its cause is still open.
 	if (causeOfLoss(incident, open) !== undefined) return true;
 
+	// The loss shows first as a late or missed deadline. An incident that names no deadline matches any.
 	const isSameDeadline = ({ component, deadline }: Incident): boolean =>
 		component === 'deadline' && (incident.deadline ?? deadline) === deadline;
-	const isResultingLoss = (faults: Incident): boolean => {
-		const isRecent = faults.severity === 'critical' || Boolean(faults.recovering);
-		if (group.includes(faults)) return isRecent || faults.raisedSeverity === 'critical';
+	// It then shows as faulty sectors. They are critical at first, and a warning after an ack or a day (known-losses.ts).
+	const isResultingLoss = (faulty: Incident): boolean => {
+		const isRecent = faulty.severity === 'critical' || Boolean(faulty.recovering);
+		// The notification's own sectors keep it open even after they have become a warning.
+		if (group.includes(faulty)) return isRecent || faulty.raisedSeverity === 'critical';
 		// These sectors belong to another notification. Old ones must not keep every later notification open.
 		if (!isRecent) return false;
-		const faultyWhenSent = harm?.[faults.subject]?.faulty ?? 0;
-		return isLossEvent(incident) || unrecoveredIn(faults) > faultyWhenSent;
+		const faultyWhenSent = harm?.[faulty.subject]?.faulty ?? 0;
+		return isLossEvent(incident) || unrecoveredIn(faulty) > faultyWhenSent;
 	};
-	return open
-		.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one))
-		.some((one) => (isFaulty(one) ? isResultingLoss(one) : isSameDeadline(one)));
+	const related = open.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one));
+	return related.some((one) => (isFaulty(one) ? isResultingLoss(one) : isSameDeadline(one)));
 }

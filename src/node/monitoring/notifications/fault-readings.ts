@@ -1,9 +1,10 @@
 /**
- * Tells a new loss from a recovery that this node has not seen yet. Chain nodes read the deadlines in turn, so one can
- * see a declaration, and lower a shared record of faulty sectors, many epochs before another.
+ * The members share records of how many sectors of a miner are faulty (announced-losses.ts, known-losses.ts). If this
+ * node reads a higher number from the chain, that is usually a new loss. But chain nodes read the deadlines in turn, so
+ * another may have seen a recovery first, and lowered the record. This node's reading then lags, and must not page.
  *
- * Invariant: a rise in this node's own reading never waits. A node may also have missed both a recovery and its
- * failure, so any other reading waits only until the record is `collectMs` old. That is enough to read every deadline.
+ * Invariant: a reading that has risen never counts as lagging. Any other counts so only until the record is `collectMs`
+ * old. By then this node has read every deadline, so it must have missed both a recovery and its failure.
  *
  * Example: the record has 6 faulty sectors, and another node lowers it to 4.
  *
@@ -37,16 +38,17 @@ export class FaultReadings {
 	): ReadonlySet<string> {
 		const accepted = new Map<string, Incident>();
 		const lagging = new Set<string>();
-		for (const [miner, faults] of readings) {
+		for (const [miner, faulty] of readings) {
 			const record = records.get(miner);
 			if (record === undefined) continue;
-			if (unrecoveredIn(faults) > record.sectors) {
-				const before = this.#accepted.get(miner);
-				if (before === undefined || hasRisen(before, faults)) continue;
-				if (nowWallMs - record.changedWallMs >= collectMs) continue;
-				lagging.add(miner);
-			}
-			accepted.set(miner, faults);
+			const before = this.#accepted.get(miner);
+			const isRecordRecent = nowWallMs - record.changedWallMs < collectMs;
+			const mayLag = isRecordRecent && before !== undefined && !hasRisen(before, faulty);
+			const exceedsRecord = unrecoveredIn(faulty) > record.sectors;
+			// A new loss is not remembered, or it would pass as lagging at the next update.
+			if (exceedsRecord && !mayLag) continue;
+			if (exceedsRecord) lagging.add(miner);
+			accepted.set(miner, faulty);
 		}
 		this.#accepted = accepted;
 		return lagging;

@@ -54,6 +54,10 @@ export interface Coverage {
 	readonly isOfEvent?: boolean;
 }
 
+export function mentions({ id, joined }: Coverage, incident: Incident): boolean {
+	return id === incident.id || joined.includes(incident.id);
+}
+
 /** The incident's number of sectors, without those that are declared recovered. */
 export const unrecoveredIn = ({ count = 0, recovering = 0 }: Incident): number => count - recovering;
 
@@ -165,25 +169,25 @@ export class Harms {
 	covers(coverage: Coverage, group: readonly Incident[]): boolean {
 		if (hasTurnedCritical(coverage, group) || this.growth(coverage, group) > 1) return false;
 		const { harm } = coverage;
-		return harm === undefined || group.filter(isFaulty).every((faults) => this.coversFaults(harm, faults));
+		return harm === undefined || group.filter(isFaulty).every((faulty) => this.coversFaulty(harm, faulty));
 	}
 
 	/** True if the harm has counted all these faulty sectors, as lost or as about to be lost. */
-	hasCounted(harm: Harm | undefined, faults: Incident): boolean {
-		const counted = harm?.[faults.subject];
+	hasCounted(harm: Harm | undefined, faulty: Incident): boolean {
+		const counted = harm?.[faulty.subject];
 		if (counted === undefined) return false;
-		if (unrecoveredIn(faults) <= counted.faulty) return true;
+		if (unrecoveredIn(faulty) <= counted.faulty) return true;
 		// More sectors are faulty. If the total has not grown, they are taken to be those that were counted as at risk.
-		return (this.#totals.get(faults.subject) ?? 0) <= counted.total;
+		return (this.#totals.get(faulty.subject) ?? 0) <= counted.total;
 	}
 
 	/**
 	 * Like `hasCounted`, except for a known loss (known-losses.ts). A new fault raises the miner's total, so the old loss
 	 * would look uncounted and move into the new fault's page. It therefore stays covered by any harm of its miner.
 	 */
-	coversFaults(harm: Harm | undefined, faults: Incident): boolean {
-		const isKnown = faults.severity === 'warning' && faults.raisedSeverity === 'critical';
-		return isKnown ? harm?.[faults.subject] !== undefined : this.hasCounted(harm, faults);
+	coversFaulty(harm: Harm | undefined, faulty: Incident): boolean {
+		const isKnown = faulty.severity === 'warning' && faulty.raisedSeverity === 'critical';
+		return isKnown ? harm?.[faulty.subject] !== undefined : this.hasCounted(harm, faulty);
 	}
 
 	#counts(miner: string, group: readonly Incident[], risks: ReadonlyMap<string, number>): Counts {

@@ -57,7 +57,8 @@ const LOSSES: ValueType<Loss[]> = {
 };
 
 /**
- * Only release 0.8 writes this: the faults from before a miner's import, by actor id. They stay known after an upgrade.
+ * Only release 0.8 writes this: the sectors that were faulty before a miner's import, by actor id. They stay known
+ * after an upgrade.
  */
 const OLD_FAULTS: ValueType<Bitfield> = {
 	name: 'old-faults',
@@ -110,16 +111,16 @@ export class KnownLosses {
 		const now = this.#clock.now();
 		const nowWallMs = this.#clock.wallMs();
 		const previousLowerSinceMs = this.#lowerSinceMs;
-		const faultsByMiner = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
-		const lagging = this.#readings.update(faultsByMiner, this.#byMiner, delays, nowWallMs);
+		const faultyByMiner = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
+		const lagging = this.#readings.update(faultyByMiner, this.#byMiner, delays, nowWallMs);
 		this.#lowerSinceMs = new Map();
-		for (const miner of new Set([...faultsByMiner.keys(), ...this.#byMiner.keys()])) {
-			const faults = faultsByMiner.get(miner);
-			const sectors = faults === undefined ? 0 : unrecoveredIn(faults);
+		for (const miner of new Set([...faultyByMiner.keys(), ...this.#byMiner.keys()])) {
+			const faulty = faultyByMiner.get(miner);
+			const sectors = faulty === undefined ? 0 : unrecoveredIn(faulty);
 			const old = this.#byMiner.get(miner) ?? knownLoss(miner, 0);
 			const write = (change: Partial<Loss>): void =>
 				this.#set({ ...old, ...change, changedWallMs: Math.max(nowWallMs, old.changedWallMs + 1) });
-			const isAcked = faults?.silenced?.kind === 'ack';
+			const isAcked = faulty?.silenced?.kind === 'ack';
 			if (sectors === old.sectors) {
 				const isDayOld = nowWallMs - old.grownWallMs >= delays.dayMs;
 				if (!old.isKnown && (isAcked || isDayOld)) write({ isKnown: true });
@@ -134,7 +135,7 @@ export class KnownLosses {
 			// Recovered sectors leave the record, so that they are critical if they fail again. But this node may only lag
 			// behind the record's writer, so a lower number must last, unless a declared recovery explains it.
 			const sinceMs = previousLowerSinceMs.get(miner) ?? now;
-			if (faults?.recovering || now - sinceMs >= delays.togetherMs) write({ sectors });
+			if (faulty?.recovering || now - sinceMs >= delays.togetherMs) write({ sectors });
 			else this.#lowerSinceMs.set(miner, sinceMs);
 		}
 		if (!this.#isPublished) this.#values.publish(LOSSES, 'all', fitStatement([...this.#byMiner.values()]));

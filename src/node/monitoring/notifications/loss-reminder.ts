@@ -42,16 +42,16 @@ function lostPowerOf(miners: string[]): Incident {
 	};
 }
 
-export function reminderOf(faults: readonly Incident[]): Incident {
-	const miners = faults.map(({ subject }) => subject).sort(compareNames);
-	const count = sectorsOf(faults);
-	const powerBytes = faults.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+export function reminderOf(faulty: readonly Incident[]): Incident {
+	const miners = faulty.map(({ subject }) => subject).sort(compareNames);
+	const count = sectorsOf(faulty);
+	const powerBytes = faulty.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 	return {
 		...lostPowerOf(miners),
 		title: `Sectors are still faulty: ${minersText(miners)}`,
 		detail: `This is the daily reminder of ${countOf(count, 'faulty sector')} with ${powerText(powerBytes)} of power.`,
-		nodes: faults[0]?.nodes ?? [],
-		sinceWallMs: Math.min(...faults.map(({ sinceWallMs }) => sinceWallMs)),
+		nodes: faulty[0]?.nodes ?? [],
+		sinceWallMs: Math.min(...faulty.map(({ sinceWallMs }) => sinceWallMs)),
 		count,
 		powerBytes,
 	};

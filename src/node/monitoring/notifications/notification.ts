@@ -169,16 +169,14 @@ function detailLines(notification: Notification): string[] {
 	const { incident, consequences = [] } = notification;
 	// Some faults stop a member's role without naming the member. Only their reporters show where to look.
 	const needsReporters = stoppedRoles(incident) && membersAtFault(incident).length === 0;
+	const unnamed = unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one));
 	return [
 		`Details: ${incident.detail}`,
 		needsReporters ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		repeatLine(notification),
 		silenceLine(notification),
 		...omittedLines([incident, ...consequences]),
-		...consequenceLines(
-			'Also',
-			unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one)),
-		),
+		...consequenceLines('Also', unnamed),
 	].filter((line) => line !== '');
 }
 

@@ -46,8 +46,12 @@ interface Pending extends Change {
 	readonly baseVersion: number | undefined;
 }
 
+type ReceiverPort = Pick<Receiver, 'kind' | 'send' | 'isReady'>;
+/** The newest receipt of each notification among all senders, by its id. */
+type Newest = ReadonlyMap<string, Receipt>;
+
 export class Notifier {
-	readonly #receiver: Pick<Receiver, 'kind' | 'send' | 'isReady'>;
+	readonly #receiver: ReceiverPort;
 	readonly #receipts: Receipts;
 	readonly #self: NodeId;
 	readonly #clock: Clock;
@@ -72,13 +76,7 @@ export class Notifier {
 	#tickedMs = 0;
 	#resumedMs = -Infinity;
 
-	constructor(
-		receiver: Pick<Receiver, 'kind' | 'send' | 'isReady'>,
-		receipts: Receipts,
-		self: NodeId,
-		clock: Clock,
-		minSeverity: () => Severity,
-	) {
+	constructor(receiver: ReceiverPort, receipts: Receipts, self: NodeId, clock: Clock, minSeverity: () => Severity) {
 		this.#receiver = receiver;
 		this.#receipts = receipts;
 		this.#self = self;
@@ -99,27 +97,36 @@ export class Notifier {
 	/** Sends at most one notification, the most urgent. */
 	async tick(mesh: MeshStatus): Promise<void> {
 		const now = this.#clock.now();
-		if (this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS) this.#resumedMs = now;
+		const wasFrozen = this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS;
+		if (wasFrozen) this.#resumedMs = now;
 		this.#tickedMs = now;
 		// While this process was frozen, another member may have notified. Wait one turn for its receipts to arrive.
 		if (now < this.#resumedMs + ALERT_TURN_MS) return;
+
+		// 1. Work out what the receiver lacks. `rank` is this node's place in the turns, from 0.
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
+		// Only the first three senders take turns. The others move up when one of those is down.
+		const hasTurn = rank < limits.alertSenders;
 		const changes = this.#changes(mesh, [...newest.values()].map(bodyOf));
 		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
 		// Two nodes can disagree on whether an incident is open. One would then resolve what the other fires, forever. So
 		// while the author of a receipt is running, only that node may resolve, silence or update it.
-		const isOurs = (change: Change): boolean =>
-			change.kind === 'fire' || !running.some((id) => id !== this.#self && id === authorOf(change));
-		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
+		const otherSenders = new Set<NodeId | undefined>(running.filter((id) => id !== this.#self));
+		const ours = changes.list.filter((change) => change.kind === 'fire' || !otherSenders.has(authorOf(change)));
+		const oursById = new Map(ours.map((change) => [change.receipt.incident.id, change]));
+		this.#dropObsolete(oursById, newest, hasTurn, mesh);
+		this.#schedule(oursById, newest, mesh);
 		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
 		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
 		this.#hasFiring = firing.length > 0;
 
+		// 2. Find the changes that are due, and record those that need no message.
 		const due = [...this.#pending.values()].filter((change) => {
+			// No other sender would make this change, so it waits for no turn.
 			if (change.kind !== 'fire' && authorOf(change) === this.#self) return now >= change.dueMs;
-			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
+			return hasTurn && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
 		});
 		const requestOf = (change: Change): Notification[] => this.#notificationsFor(change, newest);
 		const toSend = due
@@ -128,6 +135,7 @@ export class Notifier {
 		if (this.#isSending) return;
 		for (const note of due) if (!toSend.includes(note)) this.#record(note);
 
+		// 3. Make one request: the most urgent message, or else the repeat for Alertmanager.
 		const hasWork = firing.length > 0 || this.#pending.values().some(({ dueMs }) => dueMs <= now);
 		if (!hasWork) this.#failures = 0;
 		if (this.isFailing && now < this.#retryMs) return;
@@ -136,7 +144,7 @@ export class Notifier {
 		const next = toSend[this.#failures % toSend.length];
 		if (next !== undefined) {
 			if (await this.#send(requestOf(next), rank)) this.#record(next);
-		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
+		} else if (firing.length > 0 && hasTurn && now >= this.#refreshMs) {
 			if (await this.#send(firing, rank)) this.#refreshMs = now + ALERT_REFRESH_MS;
 		}
 	}
@@ -148,45 +156,45 @@ export class Notifier {
 		return new Changes(mesh, receipts, unannounced, this.#minSeverity(), wallMs);
 	}
 
-	/** Drops the pending changes that are no longer needed, and works out when each listed one is due. */
-	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {
+	/** Drops the pending changes that another sender has carried out, or that are no longer among the `changes`. */
+	#dropObsolete(changes: ReadonlyMap<string, Change>, newest: Newest, hasTurn: boolean, mesh: MeshStatus): void {
 		const now = this.#clock.now();
-		const { settleMs, restartMs, downMs } = mesh.delays;
-		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
 		for (const [id, { kind, receipt, dueMs, baseVersion }] of this.#pending) {
 			const isSuperseded = newest.has(id) && newest.get(id)?.wallMs !== baseVersion;
-			if (isSuperseded && dueMs <= now && kind !== 'note') this.#progressMs = now;
+			const wasSentByOther = isSuperseded && dueMs <= now && kind !== 'note';
+			if (wasSentByOther) this.#progressMs = now;
 			// An incident can begin and end while the receiver is down. Its overdue message is kept, so that the operator
 			// still learns of it.
-			const isOverdue = kind === 'fire' && rank < limits.alertSenders && now > dueMs + ALERT_TURN_MS;
-			const hasEndedUnsent =
-				isOverdue &&
-				!mesh.incidents.some((incident) => incident.id === id) &&
-				!isCoveredByMemberOutage(receipt, newest);
-			const isNeeded = changes.has(id) || hasEndedUnsent;
+			const isOverdue = kind === 'fire' && hasTurn && now > dueMs + ALERT_TURN_MS;
+			const hasEndedUnsent = isOverdue && !mesh.incidents.some((incident) => incident.id === id);
+			const isNeeded = changes.has(id) || (hasEndedUnsent && !isCoveredByMemberOutage(receipt, newest));
 			if (isSuperseded || !isNeeded) this.#pending.delete(id);
 		}
+	}
+
+	/** Works out when each change is due. One that was already pending keeps the time that it has waited. */
+	#schedule(changes: ReadonlyMap<string, Change>, newest: Newest, { delays }: MeshStatus): void {
+		const now = this.#clock.now();
+		const { settleMs, restartMs, downMs } = delays;
 		for (const [id, change] of changes) {
 			const old = this.#pending.get(id);
 			if (old === undefined && this.#pending.size >= 2 * limits.incidents) continue;
-			const known = old?.kind === change.kind && old.receipt.status === change.receipt.status ? old : undefined;
-			const sinceMs = known?.sinceMs ?? now;
+			const isSameChange = old?.kind === change.kind && old.receipt.status === change.receipt.status;
+			const waiting = isSameChange ? old : undefined;
+			const sinceMs = waiting?.sinceMs ?? now;
 			// A hold lasts `settleMs` longer than its reason, because consequences end a moment after a member returns. It
 			// also has a limit, or a member that keeps restarting would hide them forever.
 			const holdLimitMs = sinceMs + Math.max(downMs, restartMs) + settleMs;
-			const heldUntilMs = change.isHeld ? Math.min(now + settleMs, holdLimitMs) : (known?.heldUntilMs ?? 0);
+			const heldUntilMs = change.isHeld ? Math.min(now + settleMs, holdLimitMs) : (waiting?.heldUntilMs ?? 0);
 			// A shortened delay must not end in the past, or every sender's turn would come at once.
-			const earliestMs = Math.min(known?.dueMs ?? now, now);
+			const earliestMs = Math.min(waiting?.dueMs ?? now, now);
 			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, earliestMs);
 			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, baseVersion: newest.get(id)?.wallMs });
 		}
 	}
 
 	/** What to send for a change. It is empty if only the receipt changes. */
-	#notificationsFor(
-		{ kind, receipt, cause, why, consequences = [] }: Change,
-		newest: ReadonlyMap<string, Receipt>,
-	): Notification[] {
+	#notificationsFor({ kind, receipt, cause, why, consequences = [] }: Change, newest: Newest): Notification[] {
 		if (kind === 'note') return [];
 		const { incident, grownTo, updates } = receipt;
 		const old = newest.get(incident.id);
@@ -205,9 +213,8 @@ export class Notifier {
 		if (kind !== 'fire') return isFiring ? [notification] : [];
 		// To Alertmanager, new labels are a new alert. The old one must be resolved, or both would keep firing.
 		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.updates !== updates);
-		return isReplaced
-			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo, updates: old.updates }, notification]
-			: [notification];
+		if (!isReplaced) return [notification];
+		return [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo, updates: old.updates }, notification];
 	}
 
 	#record({ receipt }: Change): void {
@@ -245,13 +252,14 @@ function priorityOf({ kind, receipt: { incident } }: Change, { incidents }: Mesh
  * A member that is cut off raises alarms that it cannot send, while the others report it as down. When it returns, its
  * overdue messages would describe that outage a second time. Returns true for such a message, unless it reports a loss.
  */
-function isCoveredByMemberOutage({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
+function isCoveredByMemberOutage({ incident }: ReceiptBody, newest: Newest): boolean {
 	if (isLossEvent(incident)) return false;
 	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
 	const isItsOutage = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
 	return newest.values().some((one) => isItsOutage(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
+/** A receipt without a time of delivery gets the time of its last change. */
 function bodyOf({ author: _author, wallMs, ...body }: Receipt): ReceiptBody {
 	return { sentWallMs: wallMs, ...body };
 }

@@ -80,9 +80,11 @@ export const RECEIPTS: ValueType<OwnReceipt[]> = {
 	renew: true,
 };
 
+type Values = Pick<SharedValues, 'publish' | 'retract' | 'list'>;
+
 export class Receipts {
 	readonly losses: AnnouncedLosses;
-	readonly #values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
+	readonly #values: Values;
 	readonly #self: NodeId;
 	/** Undefined once this node no longer has the receiver. */
 	#receiver: string | undefined;
@@ -96,12 +98,7 @@ export class Receipts {
 	/** The newest receipt of each incident among all senders, as of the last `read`. */
 	#newest: ReadonlyMap<string, Receipt> = new Map();
 
-	constructor(
-		values: Pick<SharedValues, 'publish' | 'retract' | 'list'>,
-		self: NodeId,
-		receiver: string,
-		inTurn: InTurn,
-	) {
+	constructor(values: Values, self: NodeId, receiver: string, inTurn: InTurn) {
 		this.losses = new AnnouncedLosses(values, () => this.#receiver ?? receiver);
 		this.#inTurn = inTurn;
 		this.#values = values;
@@ -114,7 +111,8 @@ export class Receipts {
 		this.#restore();
 		const self = this.#self;
 		const others = this.#list().filter(({ author }) => author !== self);
-		this.#inherit(new Set([self, ...others.map(({ author }) => author)]));
+		const senders = new Set([self, ...others.map(({ author }) => author)]);
+		this.#inherit(senders);
 		const all = [...others, { author: self, value: this.#own }]
 			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
 			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
@@ -128,10 +126,7 @@ export class Receipts {
 			return firing.has(id) || nowWallMs - wallMs < ALERT_RECEIPT_MS;
 		});
 		if (kept.length < this.#own.length) this.#save(kept);
-		return {
-			senders: this.#inTurn(this.#receiver ?? '', [self, ...new Set(others.map(({ author }) => author))]),
-			newest,
-		};
+		return { senders: this.#inTurn(this.#receiver ?? '', [...senders]), newest };
 	}
 
 	add(receipt: ReceiptBody, nowWallMs: number): void {

@@ -49,15 +49,17 @@ export function scopesOf(silences: readonly Silence[], mesh: Mesh, clock: Clock)
 		const scope = { silence, coverage, group, isExceeded };
 		if (silence.kind === 'ack') return scope;
 
+		// Only a mute can widen: to what is open when it is typed, and to what a new cause turns out to cost.
 		const isNewMute = silence.covered === undefined;
-		const mayWiden = isNewMute || (isExceeded && group.some((one) => isNewCause(one, coverage, mesh, clock)));
+		const isExceededByNewCause = isExceeded && group.some((one) => isNewCause(one, coverage, mesh, clock));
+		const mayWiden = isNewMute || isExceededByNewCause;
 		if (!mayWiden) return scope;
 		const severity = severityToCover(group);
 		return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
 	});
 }
 
-/** A paused fault is listed as a warning, but an ack or a mute is meant for its returns. */
+/** A flapping fault is listed as a warning between its failures, but an ack or a mute is meant for its returns. */
 export function severityToCover(group: readonly Incident[]): Incident['severity'] {
 	return hasCritical(group) || group.some(({ isPaused }) => isPaused) ? 'critical' : 'warning';
 }
@@ -66,14 +68,10 @@ export function severityToCover(group: readonly Incident[]): Incident['severity'
  * True in the first minutes of a cause, while the checks are still finding its consequences. A restart of its reporter
  * makes an old incident look young, so a cause that the mute has already recorded is never new.
  */
-export function isNewCause(
-	{ id, causedBy, sinceWallMs }: Incident,
-	{ joined }: Coverage,
-	{ delays }: Mesh,
-	clock: Clock,
-): boolean {
-	const ageMs = Math.abs(clock.wallMs() - sinceWallMs);
-	return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
+export function isNewCause(incident: Incident, { joined }: Coverage, { delays }: Mesh, clock: Clock): boolean {
+	if (incident.causedBy || joined.includes(incident.id)) return false;
+	const ageMs = Math.abs(clock.wallMs() - incident.sinceWallMs);
+	return ageMs < delays.downMs + delays.togetherMs;
 }
 
 /** What an ack of this group covers if it is typed now. `open` lists all open incidents of the mesh. */
@@ -99,10 +97,12 @@ function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents
 		.filter((one) => !isLossEvent(one) && mayBelong(one))
 		.map(({ silenced: _silenced, ...one }) => one);
 	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
-	if (group === undefined || sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0)) return undefined;
-	return coveredByAck(group, incidents);
+	if (group === undefined) return undefined;
+	const hasGrown = sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0);
+	return hasGrown ? undefined : coveredByAck(group, incidents);
 }
 
+/** `covered` replaces the defaults. They remain for a new mute, and for an old ack whose group cannot be rebuilt. */
 function coverageOf(silence: Silence, mesh: Mesh): Coverage {
 	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
 	return {
@@ -132,15 +132,15 @@ function mutedBy({ node, code, covered }: Silence, { incidents, isSettling }: Me
 		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
 		return node === undefined || members.includes(node);
 	};
-	const codeById = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
+	const matchedCodeById = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
 	// Two members that go down together are grouped as cause and consequence. The mute of one must not hide the other, so
 	// a consequence with the code of its cause is not muted.
 	const hasMutedCause = (one: Incident): boolean => {
-		const codeOfCause = codeById.get(one.causedBy ?? '');
+		const codeOfCause = matchedCodeById.get(one.causedBy ?? '');
 		return codeOfCause !== undefined && codeOfCause !== one.code;
 	};
 	// A member that has just returned is no longer a cause, but needs a moment to take up the proofs that it had stopped.
 	const awaitsMember = ({ code: own, miners = [] }: Incident): boolean =>
 		isSettling && own === 'deadline-at-risk' && miners.some((miner) => includesProofs(covered?.harm, miner));
-	return incidents.filter((one) => codeById.has(one.id) || hasMutedCause(one) || awaitsMember(one));
+	return incidents.filter((one) => matchedCodeById.has(one.id) || hasMutedCause(one) || awaitsMember(one));
 }

@@ -193,11 +193,8 @@ export class Silences {
 		const old = this.#byId.get(silence.id);
 		// The new version must win, even if the clock of the last writer was ahead.
 		const changedWallMs = Math.max(this.#clock.wallMs(), (old?.changedWallMs ?? 0) + 1);
-		const next = {
-			...silence,
-			changedWallMs,
-			keptWallMs: Math.max(silence.untilWallMs, silence.keptWallMs, old?.keptWallMs ?? 0),
-		};
+		const keptWallMs = Math.max(silence.untilWallMs, silence.keptWallMs, old?.keptWallMs ?? 0);
+		const next = { ...silence, changedWallMs, keptWallMs };
 		this.#merge([next]);
 		return next;
 	}
