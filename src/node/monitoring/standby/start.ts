@@ -1,6 +1,7 @@
 /** Keeps this node's knowledge of the miner software up to date, and passes it to the core's standby rule and to the alarms. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
+import { unionOf } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../domain/ids.ts';
 import { softwareProves } from '../../../domain/mode.ts';
@@ -81,14 +82,23 @@ function softwareView(sources: Sources, miner: ActorId): SoftwareView {
 }
 
 /**
- * No prover has read a partition that still waits for a slot, so we go by the storage nodes' lists and pre-checks. Those
- * count by deadline. A sector that we read only through the program counts as lacking, because that program may be down.
+ * No prover has read a partition that still waits for a slot, so we estimate its skips from the deadline's summary. A
+ * sector that we read only through the program counts as lacking, because that program may be down.
+ *
+ * The summary is one poll old. The loss of a disk or a member can make standby send first before the next poll, and void
+ * the very partition that needed it. So the holdings of the running members must list the sectors too.
  */
-function findComingProofs({ core, health }: Sources): ReadonlyMap<WorkId, number> {
+function findComingProofs({ core, health, members }: Sources): ReadonlyMap<WorkId, number> {
 	const proofs = new Map<WorkId, number>();
-	for (const { item } of core.timelyProofs(Infinity).flatMap((work) => core.partition(work) ?? [])) {
+	const running = members.list().filter(({ state }) => state !== 'down');
+	for (const partition of core.timelyProofs(Infinity).flatMap((work) => core.partition(work) ?? [])) {
+		const { item } = partition;
 		const deadline = health.summaries().find(({ minerId }) => minerId === item.miner)?.deadlines[item.deadline];
-		if (deadline) proofs.set(item.id, deadline.atRisk + (deadline.arriving ?? 0) + (deadline.onlyProxied ?? 0));
+		const sectors = core.sectorsOf(partition);
+		if (deadline === undefined || sectors === null) continue;
+		const held = unionOf(running.flatMap(({ id }) => core.holdingsOf(id, item.miner)?.intersect(sectors) ?? []));
+		const lacking = deadline.atRisk + (deadline.arriving ?? 0) + (deadline.onlyProxied ?? 0);
+		proofs.set(item.id, Math.max(lacking, sectors.size - held.size));
 	}
 	return proofs;
 }

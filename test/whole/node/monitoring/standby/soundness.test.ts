@@ -99,6 +99,18 @@ test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves 
 	assert.equal(await sentByMesh(world), 3);
 });
 
+test('a member that stops with the sectors of a waiting partition does not make standby void it', LONG, async () => {
+	const one = { ...ONE, hasRecord: false, disks: { '/a': { 1000: [0, 1, 2, 3] } } };
+	const two = { ...TWO, hasRecord: true, disks: { '/b': { 1000: [4, 5] } } };
+	using world = await start('lotus', [one, two], { proveMs: 40 * EPOCH_MS });
+	world.machine('one').hardware.proveMs = 18 * EPOCH_MS;
+	await world.runTo(open + 2);
+	// The next head comes before the next poll of the storage nodes.
+	await world.time.run(0.9 * EPOCH_MS);
+	await world.machine('two').stop();
+	assert.equal(await sentByMesh(world), 0);
+});
+
 test('a slow mesh leaves the batch alone if it cannot read a partition that waits for its slot', LONG, async () => {
 	const disks = [{ '/a': { 1000: [0, 1, 2, 3, 4] } }, { '/b': { 1000: [5] } }];
 	using world = await start('lotus', [
