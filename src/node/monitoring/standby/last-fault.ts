@@ -21,7 +21,7 @@ import { noteType } from '../observations/miner-software/miner-notes.ts';
 import { probedMachines, storeKey } from '../observations/miner-software/probes/machines.ts';
 import { hasFailedProbe, isDown } from '../observations/miner-software/probes/outages.ts';
 import { keyOfStore, skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
-import type { Health, RunningPaths } from '../observations/sectors/api.ts';
+import type { Health, Stores } from '../observations/sectors/api.ts';
 import { placeText } from '../observations/sectors/text.ts';
 
 const LastFault = z.object({
@@ -47,7 +47,7 @@ export const LAST_FAULTS = noteType('software-fault', LastFault);
 
 export interface FaultSources extends Needs<'core' | 'values'> {
 	readonly members: Pick<MemberDirectory, 'list'>;
-	readonly health: Pick<Health, 'state' | 'summaries'> & RunningPaths;
+	readonly health: Pick<Health, 'state' | 'summaries'> & Stores;
 	readonly interruptions: Pick<Interruptions, 'last'>;
 }
 

@@ -18,7 +18,7 @@ import { isDown, sharedSkips } from '../observations/miner-software/probes/outag
 import { skipAlarm } from '../observations/miner-software/skips/skip-alarm.ts';
 import { SkipWatch } from '../observations/miner-software/skips/skip-watch.ts';
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
-import type { Health, Stores } from '../observations/sectors/api.ts';
+import type { Health } from '../observations/sectors/api.ts';
 import type { ReportedAlarm } from '../observations/sectors/sector-alarms.ts';
 import { sendsFirstText } from './explain.ts';
 import { type FaultSources, LAST_FAULTS, lastFault } from './last-fault.ts';
@@ -29,7 +29,7 @@ const UPDATES_PER_EPOCH = 6;
 
 interface Sources extends FaultSources, Needs<'roster' | 'tasks'> {
 	readonly chain: Chain;
-	readonly health: FaultSources['health'] & Pick<Health, 'check'> & Stores;
+	readonly health: FaultSources['health'] & Pick<Health, 'check'>;
 	readonly history: History;
 	readonly modes: MinerModes;
 	/** The sector watch adds these to each miner's report. */
@@ -50,8 +50,8 @@ export function watchStandbyFacts(sources: Sources): void {
 		if (!core.hasSynced(true) || !modes.isKnown || core.epoch() < 0) return;
 		const entries = roster().miners.filter((entry) => softwareProves(modes.of(entry).mode));
 		const standby = modes.minersIn('standby', roster());
-		for (const miner of modes.software.keys()) if (!standby.includes(miner)) modes.software.delete(miner);
-		for (const miner of skipAlarms.keys()) if (!entries.some((one) => one.miner === miner)) skipAlarms.delete(miner);
+		modes.software.clear();
+		skipAlarms.clear();
 		const known = faults.list();
 		for (const miner of known.keys()) if (!entries.some((one) => one.miner === miner)) faults.set(miner, null);
 		const comingProofs = standby.length > 0 ? findComingProofs(sources) : new Map();
@@ -63,7 +63,7 @@ export function watchStandbyFacts(sources: Sources): void {
 				await skips.check(miner, signal).catch(expected);
 			});
 			const isStandby = standby.includes(miner);
-			updateAlarm(sources, miner, { isStandby, isMeshSlower });
+			addSkipAlarm(sources, miner, { isStandby, isMeshSlower });
 			if (isStandby) modes.software.set(miner, { ...softwareView(sources, miner), comingProofs });
 		}
 	});
@@ -103,17 +103,14 @@ function findComingProofs({ core, health, members }: Sources): ReadonlyMap<WorkI
 	return proofs;
 }
 
-function updateAlarm(
+function addSkipAlarm(
 	{ health, members, values, skipAlarms }: Sources,
 	miner: ActorId,
 	{ isStandby, isMeshSlower }: { readonly isStandby: boolean; readonly isMeshSlower: (miner: ActorId) => boolean },
 ): void {
 	const skips = skipsConcerning(values, members, miner);
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
-	if (skips.length === 0 || summary === undefined) {
-		skipAlarms.delete(miner);
-		return;
-	}
+	if (skips.length === 0 || summary === undefined) return;
 	const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
 	const alarm = skipAlarm({
 		summary,

@@ -25,9 +25,6 @@ export interface Health {
 export interface Stores {
 	/** The miner's sectors in each store that a member has listed in full, by the id in sectorstore.json. */
 	stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>>;
-}
-
-export interface RunningPaths {
 	/** The paths of the storage nodes that run. Empty without a full node. */
 	runningPaths(miner: ActorId): readonly Pick<PathSummary, 'node' | 'path' | 'problem'>[];
 }

@@ -19,16 +19,7 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type {
-	CheckOptions,
-	CheckResult,
-	Health,
-	MinerState,
-	MinerSummary,
-	RunningPaths,
-	SectorProblem,
-	Stores,
-} from './api.ts';
+import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem, Stores } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import { Copies } from './copies.ts';
 import type { LocalMiners } from './local-miners.ts';
@@ -56,7 +47,7 @@ const SECTOR_STATES = [
 	['at_risk', 'atRisk'],
 ] as const;
 
-export class HealthMonitor implements Health, Stores, RunningPaths {
+export class HealthMonitor implements Health, Stores {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
@@ -100,7 +91,7 @@ export class HealthMonitor implements Health, Stores, RunningPaths {
 		return sectorsByStore(copies);
 	}
 
-	runningPaths(miner: ActorId): ReturnType<RunningPaths['runningPaths']> {
+	runningPaths(miner: ActorId): ReturnType<Stores['runningPaths']> {
 		const running = this.local?.copies(miner)?.inventories.filter(({ outage }) => outage === null) ?? [];
 		return running.flatMap(({ member, paths }) => paths.map((path) => ({ ...path, node: member.name })));
 	}

@@ -74,8 +74,7 @@ export class UnservedSectors {
 			[...(await this.#ports.health.stores(miner, signal))].map(([id, sectors]) => [storeKey(id), sectors]),
 		);
 		const partitions = this.#ports.health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
-		const { certain, possible, stores } = unservedSectors(machines, listed, partitions);
-		const result = { skips: skipsOf(certain, possible), stores };
+		const result = unservedSectors(machines, listed, partitions);
 		this.#results.set(miner, { inputs, result });
 		return result;
 	}
@@ -89,7 +88,7 @@ function unservedSectors(
 	machines: Machines,
 	listed: ReadonlyMap<string, Bitfield>,
 	partitions: readonly PartitionState[] | undefined,
-): { readonly certain: Bitfield; readonly possible: Bitfield; readonly stores: readonly string[] } {
+): Unserved {
 	const live = partitions && unionOf(partitions.map((partition) => partition.live));
 	const servedKeys = new Set(machines.flatMap(({ isUp, stores }) => (isUp && stores) || []));
 	const served = unionOf([...servedKeys].flatMap((key) => listed.get(key) ?? []));
@@ -101,9 +100,7 @@ function unservedSectors(
 		const sectors = stored.intersect(live ?? stored).subtract(served);
 		return sectors.size > 0 ? { key, sectors } : [];
 	});
-	return {
-		certain: unionOf(lost.flatMap(({ key, sectors }) => (listed.has(key) ? sectors : []))),
-		possible: unionOf(lost.map(({ sectors }) => sectors)),
-		stores: lost.map(({ key }) => key),
-	};
+	const certain = unionOf(lost.flatMap(({ key, sectors }) => (listed.has(key) ? sectors : [])));
+	const possible = unionOf(lost.map(({ sectors }) => sectors));
+	return { skips: skipsOf(certain, possible), stores: lost.map(({ key }) => key) };
 }
