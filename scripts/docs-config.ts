@@ -1,7 +1,7 @@
 /** Regenerates the option reference in docs/config.md from the schema. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { configReference } from '../src/node/base/config/show/template.ts';
+import { configReference } from './config-reference.ts';
 
 const MARK = '<!-- options -->\n';
 const page = join(import.meta.dirname, '../docs/config.md');

@@ -3,19 +3,7 @@
 import { PosterError } from '../../domain/errors.ts';
 import type { State } from '../poster.ts';
 import { SortedMap } from '../runtime/index.ts';
-import { Packer } from './packer.ts';
-import { Unpacker } from './unpacker.ts';
-
-export function encodeSnapshot(state: State): Uint8Array {
-	const packer = new Packer();
-	for (const _ of putSnapshot(packer, state));
-	return packer.take();
-}
-
-/** Throws `bad-packed`. Only the core version that wrote a snapshot can read it. */
-export function decodeSnapshot(bytes: Uint8Array): State {
-	return readSnapshot(new Unpacker().read(bytes));
-}
+import type { Packer } from './packer.ts';
 
 /**
  * Writes the state without pending effects. No step may run until it finishes. It yields after each entry of the
@@ -32,7 +20,10 @@ export function* putSnapshot(packer: Packer, state: State): Generator<void> {
 	}
 }
 
-/** Consumes exactly the values that `putSnapshot` wrote. Throws `bad-packed`. */
+/**
+ * Consumes exactly the values that `putSnapshot` wrote. Throws `bad-packed`.
+ * Only the core version that wrote a snapshot can read it.
+ */
 export function readSnapshot(values: Iterator<unknown>): State {
 	const next = (): unknown => {
 		const { done, value } = values.next();

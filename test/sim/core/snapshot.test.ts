@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeSnapshot, encodeSnapshot } from '../../../src/core/recording/snapshot.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../support/core-snapshot.ts';
 import { SWEPT, sweep } from '../../support/sweep.ts';
 import { FAULT_CLASSES } from './faults.ts';
 import { drawPlan } from './plan.ts';

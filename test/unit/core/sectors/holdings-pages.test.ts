@@ -5,7 +5,6 @@ import { decodeEnvelope, type Envelope } from '../../../../src/codec/mesh/envelo
 import { PAGE_SECTORS } from '../../../../src/codec/mesh/holdings-page.ts';
 import { decodeDigest, decodePull, encodeDigest, encodePull } from '../../../../src/codec/mesh/sync.ts';
 import type { Effect } from '../../../../src/core/api.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../../../src/core/recording/snapshot.ts';
 import { holdingsOf } from '../../../../src/core/sectors/index.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { buildPull, isEmptyPull, truncatePull } from '../../../../src/core/sync/pull.ts';
@@ -13,6 +12,7 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, MINER, published, seal } from '../../../support/core.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../../support/core-snapshot.ts';
 
 const NOW = 100;
 const range = (start: number, end: number) => Bitfield.ofRuns([{ start, end }]);

@@ -1,26 +1,18 @@
-/** Generates the config file of a new home and the option reference from the schema. */
+/** Generates the config file of a new home from the schema. */
 import { z } from 'zod';
 import { unwrap } from '../load/issues.ts';
 import { isTable, type Table } from '../load/normalize.ts';
-import { reloadCondition } from '../reload/reloadable.ts';
-import { type OptionDoc, optionDocs, sectionDocs } from '../schema/fields.ts';
+import { sectionDocs } from '../schema/fields.ts';
 import { configSchema } from '../schema/schema.ts';
 
-interface Option {
-	readonly key: string;
-	readonly doc: OptionDoc;
-	/** The default as TOML, or `none` or `required`. */
-	readonly fallback: string;
-}
-
-interface Section {
+export interface Section {
 	/** Empty for top-level options. */
 	readonly name: string;
 	readonly what: string;
 	readonly isOptional: boolean;
 	/** The file can repeat it, as `[[name]]`. */
 	readonly isList: boolean;
-	readonly options: readonly Option[];
+	readonly options: Readonly<Record<string, z.ZodType>>;
 }
 
 const HEADER = `# poster-node configuration. docs/config.md describes all options.
@@ -54,37 +46,8 @@ function tableText(section: Section, table: Table): string[] {
 	return [[...heading, ...lines].join('\n')];
 }
 
-function headerOf({ name, isList }: Section): string {
+export function headerOf({ name, isList }: Section): string {
 	return isList ? `[[${name}]]` : `[${name}]`;
-}
-
-/** Renders all options as Markdown. */
-export function configReference(): string {
-	return sections()
-		.map((section) => {
-			const title = section.name === '' ? '## Top-level options' : `## \`${headerOf(section)}\`\n\n${section.what}`;
-			return [`${title}\n`, ...section.options.map((option) => optionReference(section, option))].join('\n');
-		})
-		.map(linkPages)
-		.join('\n');
-}
-
-/** Descriptions name a page by its path, because some also become comments in config.toml. The reference links to it. */
-function linkPages(text: string): string {
-	return text.replaceAll(/docs\/([\w/-]+\.md(?:#[\w-]+)?)/g, '[$1]($1)');
-}
-
-function optionReference({ name }: Section, { key, doc, fallback }: Option): string {
-	const byDefault = { none: '', required: '- Required\n' }[fallback] ?? `- Default: \`${fallback}\`\n`;
-	const example = doc.example === undefined ? '' : `- Example: \`${doc.example}\`\n`;
-	const change = reloadText(name === '' ? key : `${name}.${key}`);
-	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}${example}${change}`;
-}
-
-function reloadText(key: string): string {
-	const condition = reloadCondition(key);
-	if (condition === undefined) return '';
-	return `- Reloadable${condition === null ? '' : `, ${condition.text}`}\n`;
 }
 
 export function optionLine(key: string, value: unknown): string {
@@ -93,14 +56,14 @@ export function optionLine(key: string, value: unknown): string {
 	return [`${key} = [`, ...value.map((item) => `  ${toml(item)},`), ']'].join('\n');
 }
 
-function sections(): Section[] {
-	const top: Option[] = [];
+export function sections(): Section[] {
+	const top: Record<string, z.ZodType> = {};
 	const named: Section[] = [];
 	for (const [name, schema] of Object.entries(configSchema.shape)) {
 		const outer = unwrap(schema);
 		const inner = outer instanceof z.ZodArray ? outer.element : outer;
 		const isSection = inner instanceof z.ZodObject;
-		if (!isSection) top.push(optionOf(name, schema));
+		if (!isSection) top[name] = schema;
 		else named.push(sectionOf(name, schema, inner));
 	}
 	return [{ name: '', what: '', isOptional: false, isList: false, options: top }, ...named];
@@ -108,30 +71,19 @@ function sections(): Section[] {
 
 function sectionOf(name: string, schema: z.ZodType, inner: z.ZodObject): Section {
 	const what = registered(inner, sectionDocs).what;
-	const options = Object.entries(inner.shape).map(([key, option]) => optionOf(key, option as z.ZodType));
 	return {
 		name,
 		what,
 		isOptional: schema instanceof z.ZodOptional,
 		isList: unwrap(schema) instanceof z.ZodArray,
-		options,
+		options: inner.shape,
 	};
 }
 
-function optionOf(key: string, schema: z.ZodType): Option {
-	const fallback = schema instanceof z.ZodOptional ? 'none' : defaultOf(schema);
-	return { key, doc: registered(schema, optionDocs), fallback };
-}
-
-function registered<Doc extends object>(schema: z.ZodType, registry: z.core.$ZodRegistry<Doc>): Doc {
+export function registered<Doc extends object>(schema: z.ZodType, registry: z.core.$ZodRegistry<Doc>): Doc {
 	const doc = registry.get(schema);
 	if (doc === undefined) throw new Error('a config option has no documentation');
 	return doc as Doc;
-}
-
-function defaultOf(schema: z.ZodType): string {
-	if (schema instanceof z.ZodPipe) return defaultOf(schema.in as z.ZodType);
-	return schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault ? toml(schema.def.defaultValue) : 'required';
 }
 
 /** Formats an inline TOML value. JSON strings and numbers are valid TOML. */

@@ -5,6 +5,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
 import { inspect } from 'node:util';
+import { configReference } from '../../../../../scripts/config-reference.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import {
 	checkNetwork,
@@ -13,7 +14,7 @@ import {
 	loadConfig,
 	parseConfig,
 } from '../../../../../src/node/base/config/config.ts';
-import { configReference, configText } from '../../../../../src/node/base/config/show/template.ts';
+import { configText } from '../../../../../src/node/base/config/show/template.ts';
 import { fc } from '../../../../support/seeded.ts';
 
 const repository = resolve(import.meta.dirname, '../../../../..');
