@@ -27,7 +27,7 @@ import * as slots from './slots/index.ts';
 import * as submission from './submission/index.ts';
 import * as sync from './sync/index.ts';
 
-export { storedResults, view } from './views/index.ts';
+export { view } from './views/index.ts';
 
 export interface State
 	extends Runtime,

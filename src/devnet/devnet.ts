@@ -193,13 +193,9 @@ async function writeSecrets(folder: string, { tokens, workers }: Devnet): Promis
 
 /** Sets the mode before writing, because an existing file may have a wider one. */
 async function writeSecret(path: string, text: string): Promise<void> {
-	const file = await open(path, 'w', 0o600);
-	try {
-		await file.chmod(0o600);
-		await file.writeFile(`${text}\n`);
-	} finally {
-		await file.close();
-	}
+	await using file = await open(path, 'w', 0o600);
+	await file.chmod(0o600);
+	await file.writeFile(`${text}\n`);
 }
 
 function checkOptions(options: {

@@ -1,7 +1,7 @@
 /** Builds the genesis state: funded accounts, and miners with their sectors assigned to partitions. */
 
 import { commROfSealedCid, sealedCidOfCommR } from '../codec/chain/cid.ts';
-import { Bitfield } from '../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';
 import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
@@ -14,7 +14,6 @@ import {
 	type Miner,
 	type Partition,
 	type StateTree,
-	unionOf,
 } from './actor/state.ts';
 import { assignedPeriodOffset, periodStartOf } from './deadlines.ts';
 import { type Key, type KeyType, keyFromSeed, keyOf } from './keys.ts';

@@ -156,7 +156,3 @@ export interface ProverSlot {
 	pause?(): (() => void) | undefined;
 	close(): Promise<void>;
 }
-
-export interface Prover {
-	readonly slots: readonly ProverSlot[];
-}

@@ -19,7 +19,7 @@ import { Gatherer } from '../../src/node/proving/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/proving/gather/spool-folder.ts';
 import { pullVanilla } from '../../src/node/proving/gather/vanilla-stream.ts';
 import type { GatherEvent } from '../../src/node/proving/gather/work-gather.ts';
-import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
+import { serveVanilla, VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { MINER } from '../support/core.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { connectAll, createNode, stopAll, type TestNode } from '../support/libp2p-nodes.ts';
@@ -93,7 +93,7 @@ test('other holders replace a corrupt holder and a crashed one, and the proof ve
 			{ ...base, source },
 			{ cacheBytes: 1e6, threads: undefined, emit: (event) => told.push(event) },
 		);
-		server.serveOn(node.streams);
+		serveVanilla(node.streams, server);
 		server.prefetch([{ work, manifest, sectors: Bitfield.of([i]) }]);
 		t.after(() => server.stop());
 	}
@@ -175,7 +175,7 @@ test('a slow reader applies backpressure and receives every sector', async (t) =
 		{ ...base, source: new ZeroSectorSource() },
 		{ cacheBytes: 0, threads: undefined, emit: () => assert.fail('nothing is announced') },
 	);
-	server.serveOn(sender.streams);
+	serveVanilla(sender.streams, server);
 	await connectAll(nodes);
 	const { miner, randomness } = work;
 	const request = { proofType: ZERO_SECTOR_TYPE, miner, randomness, sectors: zeroManifest(600) };

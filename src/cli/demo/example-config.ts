@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parse, stringify, type TomlTable, type TomlValue } from 'smol-toml';
+import { isTable } from '../../node/entry/config.ts';
 
 export type ExampleName = 'bootstrap' | 'storage' | 'prover' | 'chain-submitter' | 'all-in-one';
 
@@ -26,10 +27,6 @@ function merge(table: TomlTable, changes: ConfigChanges): TomlTable {
 		else merged[key] = value as TomlValue;
 	}
 	return merged;
-}
-
-function isTable(value: unknown): value is ConfigChanges {
-	return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date);
 }
 
 function asTable(value: TomlValue | undefined): TomlTable {

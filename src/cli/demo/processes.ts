@@ -106,18 +106,14 @@ export class Processes {
 	): Promise<OwnedProcess> {
 		await mkdir(this.#logs, { recursive: true });
 		const logFile = join(this.#logs, `${name}.log`);
-		const log = await open(logFile, 'a', 0o600);
-		try {
-			if (this.#closed) throw new PosterError('demo-process', `cannot start ${name}: the cluster is shutting down`);
-			// A separate process group keeps Ctrl-C away from the child, so that this process controls the shutdown.
-			const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', log.fd, 'ipc'], detached: true });
-			const owned = new OwnedProcess(name, logFile, child);
-			this.#owned.add(owned);
-			void owned.exited.then(() => this.#owned.delete(owned));
-			return owned;
-		} finally {
-			await log.close();
-		}
+		await using log = await open(logFile, 'a', 0o600);
+		if (this.#closed) throw new PosterError('demo-process', `cannot start ${name}: the cluster is shutting down`);
+		// A separate process group keeps Ctrl-C away from the child, so that this process controls the shutdown.
+		const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', log.fd, 'ipc'], detached: true });
+		const owned = new OwnedProcess(name, logFile, child);
+		this.#owned.add(owned);
+		void owned.exited.then(() => this.#owned.delete(owned));
+		return owned;
 	}
 
 	get running(): readonly OwnedProcess[] {

@@ -3,12 +3,12 @@
  * partitions for disputes, clears PostSubmissions, expires sectors, charges fault fees and changes the worker.
  * Source: builtin-actors `handle_proving_deadline`, `deadline_state.rs` `process_deadline_end`.
  */
-import { Bitfield } from '../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { deadlineInfo } from '../deadlines.ts';
 import { continuedFaultFee, type Policy, provingPeriod } from '../policy.ts';
 import { applyPenalty } from './monies.ts';
 import { nothingToMiss, recordMissed, terminate } from './partition.ts';
-import { type Deadline, type Miner, type StateTree, unionOf, withDeadline, withMiner, withWorker } from './state.ts';
+import { type Deadline, type Miner, type StateTree, withDeadline, withMiner, withWorker } from './state.ts';
 
 /** A partition that no accepted message proved while its deadline was open. */
 export interface MissedPartition {

@@ -3,14 +3,14 @@
  * proof verifies. Source: builtin-actors `actors/miner/src/lib.rs`.
  */
 import type { DisputeWindowedPoStParams } from '../../codec/chain/miner-params.ts';
-import type { Bitfield } from '../../domain/bitfield.ts';
+import { unionOf } from '../../domain/bitfield.ts';
 import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';
 import { Abort, ensure, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
 import { applyPenalty, minBigInt } from './monies.ts';
 import { addFaults, partitionAt, withPartition } from './partition.ts';
-import { activeSectors, type Deadline, type Miner, type RecordedPost, unionOf, withDeadline } from './state.ts';
+import { activeSectors, type Deadline, type Miner, type RecordedPost, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
 
 /** Text of a dispute that failed because the proof is valid. */
@@ -18,8 +18,6 @@ export const VALID_POST = 'failed to dispute valid post';
 
 export interface Disputed {
 	readonly miner: Miner;
-	/** Partitions whose sectors became faulty. */
-	readonly partitions: Bitfield;
 	/** The disputer's reward in attoFIL, paid from the miner's penalty. */
 	readonly reward: bigint;
 	readonly burnt: bigint;
@@ -49,12 +47,7 @@ export async function disputeWindowedPost(
 	const { challenge } = deadlineInfo(policy, proven, params.deadline, epoch);
 	const verification = await verifyWindowPost(context, miner, challenge, good, post.proof);
 	if (verification.ok) throw new Abort(exitCode.illegalArgument, VALID_POST);
-	return punish(
-		context,
-		withDeadline(miner, params.deadline, fault(deadline, params.postIndex, post)),
-		post,
-		good.size,
-	);
+	return punish(context, withDeadline(miner, params.deadline, fault(deadline, params.postIndex, post)), good.size);
 }
 
 /** Period in which the deadline's last proofs were made. */
@@ -81,8 +74,8 @@ function fault(deadline: Deadline, postIndex: number, post: RecordedPost): Deadl
 	return next;
 }
 
-function punish({ policy }: CallContext, miner: Miner, post: RecordedPost, sectors: number): Disputed {
+function punish({ policy }: CallContext, miner: Miner, sectors: number): Disputed {
 	const paid = applyPenalty(miner, invalidPostFee(policy, sectors) + policy.disputeReward);
 	const reward = minBigInt(paid.burnt, policy.disputeReward);
-	return { miner: paid.miner, partitions: post.partitions, reward, burnt: paid.burnt - reward };
+	return { miner: paid.miner, reward, burnt: paid.burnt - reward };
 }

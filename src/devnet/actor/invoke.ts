@@ -5,7 +5,7 @@ import {
 	decodeSubmitWindowedPoSt,
 	minerMethod,
 } from '../../codec/chain/miner-params.ts';
-import type { Bitfield } from '../../domain/bitfield.ts';
+import { type Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
@@ -16,7 +16,7 @@ import { disputeWindowedPost, VALID_POST } from './dispute.ts';
 import type { ChainEvent } from './events.ts';
 import type { GasClass, SectorWork } from './gas.ts';
 import { findSector } from './sector-table.ts';
-import { type Account, type Miner, type StateTree, unionOf, withAccount, withMiner } from './state.ts';
+import { type Account, type Miner, type StateTree, withAccount, withMiner } from './state.ts';
 import { submitWindowedPost } from './submit-post.ts';
 
 export interface Invoked {

@@ -87,10 +87,6 @@ export function activeSectors(partition: Partition): Bitfield {
 	return liveSectors(partition).subtract(partition.faults);
 }
 
-export function unionOf(fields: readonly Bitfield[]): Bitfield {
-	return Bitfield.ofRuns(fields.flatMap(({ runs }) => runs).sort((a, b) => a.start - b.start));
-}
-
 /** Sectors of a miner that count for power. */
 export function powerSectors(miner: Miner): number {
 	return miner.deadlines.reduce(

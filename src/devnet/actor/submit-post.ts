@@ -3,13 +3,13 @@
  * builtin-actors `actors/miner/src/lib.rs` and `deadline_state.rs`.
  */
 import type { SubmitWindowedPoStParams } from '../../codec/chain/miner-params.ts';
-import { Bitfield } from '../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';
 import { Abort, ensure, exitCode, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';
 import { partitionAt, recordSkipped, recoverFaults, withPartition } from './partition.ts';
-import { activeSectors, type Deadline, type Miner, type Partition, unionOf, withDeadline } from './state.ts';
+import { activeSectors, type Deadline, type Miner, type Partition, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
 
 const RANDOMNESS_HEX = 64;

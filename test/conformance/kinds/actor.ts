@@ -18,11 +18,10 @@ import {
 	type Miner,
 	type Partition,
 	type StateTree,
-	unionOf,
 } from '../../../src/devnet/actor/state.ts';
 import { makeGenesis } from '../../../src/devnet/genesis.ts';
 import { REAL_POLICY as policy, provingPeriod } from '../../../src/devnet/policy.ts';
-import { Bitfield } from '../../../src/domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../src/domain/bitfield.ts';
 import { type PartitionState, sectorsToProve } from '../../../src/domain/chain.ts';
 import { epoch, hex32 } from '../../../src/domain/ids.ts';
 import type { Message } from '../../../src/domain/message.ts';

@@ -6,28 +6,20 @@
  */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
-import type { Connection, Libp2p } from '@libp2p/interface';
+import type { Connection } from '@libp2p/interface';
 import { assert, PosterError } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
-import { nodeId } from '../../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { MIN_GOSSIP_PEERS } from '../../../domain/neighbours.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
-import type { AddressBook } from '../connections/address-book.ts';
 import { bestFirst, hostOf, isLoopback } from '../connections/addresses.ts';
-import type { Dialer } from '../connections/dialer.ts';
+import type { Dialer, DialerComponents } from '../connections/dialer.ts';
 import type { Guests } from '../connections/guests.ts';
 import { closeConnection, Link, TICK_MS } from '../connections/link.ts';
-import type { Membership } from '../connections/membership.ts';
-import type { PeerExchange } from '../connections/peer-exchange.ts';
-import { ping } from '../connections/peer-exchange.ts';
+import { type PeerExchange, ping } from '../connections/peer-exchange.ts';
 import { localHostOf } from '../connections/socket.ts';
 import type { Violations } from '../limits/violations.ts';
-import type { YamuxGuard } from '../limits/yamux-guard.ts';
-import { isUsable, receivedGoAway } from '../limits/yamux-guard.ts';
+import { isUsable, receivedGoAway, type YamuxGuard } from '../limits/yamux-guard.ts';
 import { patientTimeout } from '../patient-clock.ts';
 import { joinTopics, type TopicNames } from './gossip.ts';
 
@@ -40,20 +32,14 @@ const SUBSTITUTES_AT_ONCE = 2;
 /** While no neighbour's address is needed, one in this many repairs runs a peer exchange, which also finds clones. */
 const EXCHANGE_EVERY = 6;
 
-export interface MeshComponents {
-	readonly node: Libp2p;
+export interface MeshComponents extends DialerComponents {
 	readonly pubsub: GossipSub;
 	readonly identify: Identify;
-	readonly membership: Membership;
 	readonly guests: Guests;
 	readonly violations: Violations;
 	readonly yamux: YamuxGuard;
 	readonly dialer: Dialer;
-	readonly addressBook: AddressBook;
 	readonly exchange: PeerExchange;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 	/** Announces the current listen addresses, which change with the network interfaces. */
 	readonly announce: () => void;
 	/** Runs at shutdown, before connections are closed. */

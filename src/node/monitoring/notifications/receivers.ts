@@ -9,6 +9,7 @@
 import { hash } from 'node:crypto';
 import { unescape as unescapeUrl } from 'node:querystring';
 import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -162,14 +163,6 @@ function refusalIn(body: unknown): string | null {
 function retryAfterMs(header: string | null, body: unknown, wallMs: number): number {
 	if (header === null) return 1000 * (RetryAfter.safeParse(body).data ?? 0);
 	return 1000 * Number(header) || Date.parse(header) - wallMs || 0;
-}
-
-function parseJson(text: string): unknown {
-	try {
-		return JSON.parse(text);
-	} catch {
-		return undefined;
-	}
 }
 
 /** Reads the body. A refusal is short, so a body that is long or breaks off is treated as empty. */

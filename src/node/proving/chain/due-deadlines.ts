@@ -1,18 +1,13 @@
 /** Finds a miner's active deadlines: those between their challenge epoch and their close. */
 import type { DeadlineInfo } from '../../../domain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import { type DeadlineIndex, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
+import { deadlineIndex, epoch } from '../../../domain/ids.ts';
+import type { Challenge } from '../../../domain/work.ts';
 
 /** Maximum deadlines between challenge and close at one time. Every real network has at most two. */
 const DEADLINES_IN_PLAY = 16;
 
-export interface DeadlineWindow {
-	readonly periodStart: Epoch;
-	readonly deadline: DeadlineIndex;
-	readonly challenge: Epoch;
-	readonly open: Epoch;
-	readonly close: Epoch;
-}
+export type DeadlineWindow = Pick<Challenge, 'periodStart' | 'deadline' | 'challenge' | 'open' | 'close'>;
 
 /** The deadline `steps` after the current one (go-state-types dline.Info `NextNotElapsed`). */
 export function deadlineAfter(info: DeadlineInfo, steps: number): DeadlineWindow {

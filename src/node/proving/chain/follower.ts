@@ -12,13 +12,11 @@ import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { hasSender } from '../../../domain/roster.ts';
+import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
-import { type Followed, type HeadReads, SenderReads } from './sender-reads.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type HeadReads, SenderReads } from './sender-reads.ts';
 import { SharedMpool } from './shared-mpool.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
@@ -30,17 +28,14 @@ export const CHAIN_MINERS_AT_ONCE = 8;
 const CHAIN_SILENCE_MS = 5_000;
 const CHAIN_RETRY_MS = 1_000;
 
-export interface FollowerPorts {
+export interface FollowerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly chain: Chain;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export interface FollowerOptions {
 	readonly views: Pick<ViewReader, 'read'>;
 	/** The miners that the current roster assigns to this node. */
-	readonly miners: () => readonly Followed[];
+	readonly miners: () => readonly RosterMiner[];
 	/** Only a submitter reads the mpool. */
 	readonly readsPool: boolean;
 	/** True while a message for the miner has not landed. */
@@ -206,13 +201,13 @@ export class ChainFollower {
 	}
 
 	/** The miners that have no view of this head, least recently read first. Among equals, those with work go first. */
-	#unreadMiners(head: TipSet): readonly Followed[] {
+	#unreadMiners(head: TipSet): readonly RosterMiner[] {
 		const miners = this.#options.miners();
 		const ids = new Set(miners.map(({ miner }) => miner));
 		for (const id of this.#lastRead.keys()) if (!ids.has(id) && this.#lastRead.delete(id)) this.#startedAt.delete(id);
 		const { busy } = this.#readsAt(head);
-		const startedAt = ({ miner }: Followed): number => this.#startedAt.get(miner) ?? 0;
-		const hasWork = ({ sender }: Followed): number => Number(busy.has(sender));
+		const startedAt = ({ miner }: RosterMiner): number => this.#startedAt.get(miner) ?? 0;
+		const hasWork = ({ sender }: RosterMiner): number => Number(busy.has(sender));
 		return miners
 			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
 			.sort((a, b) => startedAt(a) - startedAt(b) || hasWork(b) - hasWork(a));
@@ -223,7 +218,7 @@ export class ChainFollower {
 		return this.#reads;
 	}
 
-	async #readNext({ miner, sender }: Followed, head: TipSet): Promise<void> {
+	async #readNext({ miner, sender }: RosterMiner, head: TipSet): Promise<void> {
 		this.#reading.add(miner);
 		this.#startedAt.set(miner, this.#heads);
 		this.#lastRead.set(miner, null);
@@ -268,7 +263,7 @@ export class ChainFollower {
 		this.#mpool.forget();
 	}
 
-	async #tryReadPool(miners: readonly Followed[], busy: readonly string[], head: TipSet): Promise<PoolRead | null> {
+	async #tryReadPool(miners: readonly RosterMiner[], busy: readonly string[], head: TipSet): Promise<PoolRead | null> {
 		let pool: PoolRead | null = null;
 		const senders = miners.map(({ sender }) => sender);
 		// Standby mode looks for the proofs that others send to a miner.

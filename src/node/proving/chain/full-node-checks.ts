@@ -6,18 +6,15 @@ import { tokenAdvice } from '../../../domain/setup.ts';
 import { stepOf } from '../../../io/chain/errors.ts';
 import type { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import { shellCommand } from '../../../text/shell.ts';
-import type { NodeAlarms } from '../../base/runtime/alarms.ts';
-import type { Tasks } from '../../base/runtime/tasks.ts';
+import type { Needs } from '../../base/node-base.ts';
 
 /** Interval between checks of each full node's API token. Two epochs if that is less. */
 export const TOKEN_CHECK_MS = 30_000;
 /** Heads are compared twice per epoch to detect forks, but not more often than this. */
 const HEAD_CHECK_MIN_MS = 1_000;
 
-export interface FullNodeCheckParts {
+export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
 	readonly chain: LotusChain;
-	readonly tasks: Tasks;
-	readonly alarms: NodeAlarms;
 	/** The token file of each full node, in the order of the config. */
 	readonly tokenFiles?: () => readonly (string | undefined)[];
 	/** Called when a full node begins to lack a key. If all of them lack it, `sender-refused` reports that instead. */

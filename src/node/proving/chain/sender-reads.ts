@@ -1,14 +1,10 @@
 /** Decides whose account is read at a head. A sender with nothing to send rests at most heads. */
 import type { ChainView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { RosterMiner } from '../../../domain/roster.ts';
 
 /** Senders with nothing to send whose balance is read at one head. They are read in rotation. */
 export const IDLE_SENDERS_PER_HEAD = 4;
-
-export interface Followed {
-	readonly miner: ActorId;
-	readonly sender: string;
-}
 
 export interface HeadReads {
 	/** Senders whose nonce in the mpool matters. */
@@ -28,7 +24,7 @@ export class SenderReads {
 	}
 
 	/** Call this once per head. */
-	planHead(miners: readonly Followed[]): HeadReads {
+	planHead(miners: readonly RosterMiner[]): HeadReads {
 		const all = [...new Set(miners.map(({ sender }) => sender))];
 		const busy = new Set(miners.filter((one) => this.isBusy(one)).map(({ sender }) => sender));
 		const rotated = [...all.slice(this.#next), ...all].slice(0, IDLE_SENDERS_PER_HEAD);
@@ -36,7 +32,7 @@ export class SenderReads {
 		return { busy, resting: new Set(all.filter((sender) => !busy.has(sender) && !rotated.includes(sender))) };
 	}
 
-	isBusy({ miner, sender }: Followed): boolean {
+	isBusy({ miner, sender }: RosterMiner): boolean {
 		return this.#idle.get(miner) !== sender || this.#hasMessages(miner);
 	}
 

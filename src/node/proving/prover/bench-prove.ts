@@ -12,14 +12,14 @@ import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { openStore } from '../../../io/level/store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { GpuKernels, ProofEngine, ProverSlot } from '../../../ports/prover.ts';
+import type { GpuKernels, ProverSlot } from '../../../ports/prover.ts';
 import type { Home } from '../../base/home/home.ts';
 import { lockHome } from '../../base/home/lock.ts';
 import { isReserveName } from '../workers/builtin-provers.ts';
 import type { Workers } from '../workers/workers.ts';
 import { compareEngines, type EngineChoice, type EngineResult, stockRow, warmUp } from './bench-engines.ts';
 import { fitsStock } from './engine-choice.ts';
-import { ProofTimes, type Spread, spreadOf } from './proof-times.ts';
+import { ProofTimes, type SlotTimes, type Spread, spreadOf } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 
 const HOUR_MS = 3_600_000;
@@ -38,21 +38,13 @@ export interface BenchStep {
 	readonly phase: string | null;
 }
 
-export interface BenchResult {
-	readonly slot: string;
+export interface BenchResult extends SlotTimes {
 	readonly proofType: PoStProofType;
-	/** `window 32GiB` */
-	readonly proof: string;
 	/** The circuit's sector count. The timings are those of a full partition. */
 	readonly sectors: number;
-	readonly device: string;
-	/** Null if the worker does not report it. */
-	readonly engine: ProofEngine | null;
 	/** The first proof of the slot, which starts the program and reads the parameters. */
 	readonly firstMs: number;
 	readonly repetitions: number;
-	readonly whole: Spread;
-	readonly phases: Readonly<Record<string, Spread>>;
 	/** The worker's peak memory, if it reports that. */
 	readonly peakRssMb: number | null;
 	/** This slot alone, one proof after another. */

@@ -1,15 +1,14 @@
 /** The first check of a card. It makes as few proofs as possible, so that it fits between two deadlines. */
 import { rm } from 'node:fs/promises';
-import type { SlotFilter } from '../../../core/api.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { circuitName } from '../../../domain/parameters.ts';
-import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
+import { proofShape } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { GpuKernels, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { Config } from '../../base/config/config.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { slotName } from '../workers/builtin-provers.ts';
-import type { Workers } from '../workers/workers.ts';
+import type { BenchOptions } from './bench-prove.ts';
 import { kernelsInOrder } from './engine-choice.ts';
 import { takesSamples } from './slot-filters.ts';
 import { HUNG } from './slot-health.ts';
@@ -27,13 +26,9 @@ export interface CardCheck {
 	readonly error: string | null;
 }
 
-export interface CardCheckOptions {
+export interface CardCheckOptions extends Pick<BenchOptions, 'workers' | 'proofTypes' | 'slotFilters' | 'signal'> {
 	readonly config: Pick<Config, 'prover' | 'proofs'>;
-	readonly workers: Pick<Workers, 'slots' | 'sample' | 'verifier'>;
-	readonly proofTypes: readonly PoStProofType[];
-	readonly slotFilters: readonly SlotFilter[];
 	readonly onStart: (check: Omit<CardCheck, 'ms' | 'error'>) => void;
-	readonly signal: AbortSignal;
 }
 
 /** Proves one partition for each GPU slot, set of kernels and sector size. CPU, reserve and spare slots prove nothing. */

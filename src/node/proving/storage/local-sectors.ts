@@ -8,14 +8,13 @@ import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Machine } from '../../../ports/machine.ts';
-import type { Random } from '../../../ports/random.ts';
 import type { Holdings, ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';
 import { safeText } from '../../../text/safe-text.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Notices } from '../../base/messaging/notices.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { DamageStore } from './damage-store.ts';
 import { forEachRun, pageOf, runsOf, sectorsByPath } from './pages.ts';
 import { hasSamePaths, listPaths, type PathList, type PathMounts } from './path-list.ts';
@@ -28,11 +27,9 @@ export const CHECK_ANSWER_MS = 15_000;
 /** How often the mounts of the known paths are looked up again. */
 const MOUNTS_MS = 60_000;
 
-export interface LocalPorts {
-	readonly random: Random;
+export interface LocalPorts extends Needs<'random' | 'clock'> {
 	readonly reader: Pick<VanillaServer, 'check'>;
 	readonly source: Pick<VanillaSource, 'folderOf'>;
-	readonly clock: Clock;
 	readonly damage: DamageStore;
 	readonly notices: Pick<Notices, 'announce'>;
 }

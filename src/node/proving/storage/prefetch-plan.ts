@@ -10,8 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { VanillaSource } from '../../../ports/vanilla.ts';
 import type { ReadOutcome, SectorRead } from './read-queue.ts';
-import type { ReadLimiter } from './read-scheduling.ts';
-import { FolderQueues, interleave } from './read-scheduling.ts';
+import { FolderQueues, interleave, type ReadLimiter } from './read-scheduling.ts';
 
 export interface PrefetchWork {
 	readonly work: WorkItem;
@@ -20,11 +19,8 @@ export interface PrefetchWork {
 	readonly sectors: Bitfield;
 }
 
-interface Progress {
-	readonly work: WorkItem;
-	readonly sectors: Bitfield;
+interface Progress extends PrefetchWork {
 	readonly group: string;
-	readonly manifest: Manifest;
 	/** Sectors not requested yet, in reading order. */
 	readonly waiting: FolderQueues<SectorNumber>;
 	readonly failed: Set<SectorNumber>;

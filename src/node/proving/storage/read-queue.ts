@@ -13,6 +13,7 @@ import { isWindowProofType } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { type Folder, ReadLimiter } from './read-scheduling.ts';
 
 /** Requested sectors that may queue for one storage path: the windows of 32 responses. */
@@ -36,10 +37,8 @@ export interface SectorRead {
 
 export type ProofListener = (miner: ActorId, sector: SectorNumber, proof: Uint8Array) => void;
 
-export interface ReadQueuePorts {
-	readonly clock: Clock;
+export interface ReadQueuePorts extends Needs<'clock' | 'log'> {
 	readonly source: VanillaSource;
-	readonly log: Log;
 }
 
 /** Most urgent first. A WinningPoSt is due within seconds, so it bypasses the limits. */

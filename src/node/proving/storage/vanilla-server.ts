@@ -12,9 +12,6 @@ import type { SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { WorkItem } from '../../../domain/work.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import type { ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -42,10 +39,7 @@ export interface VanillaServerOptions {
 type FailureListener = (challenge: SectorChallenge, sector: CommittedSector, failure: ReadFailure) => void;
 
 export class VanillaServer {
-	readonly #source: VanillaSource;
-	readonly #clock: Clock;
-	readonly #log: Log;
-	readonly #metrics: Metrics;
+	readonly #ports: VanillaServerPorts;
 	readonly #emit: VanillaServerOptions['emit'];
 	readonly #queue: ReadQueue;
 	readonly #cache: ProofCache;
@@ -61,18 +55,11 @@ export class VanillaServer {
 	#onFailure: FailureListener | undefined;
 
 	constructor(ports: VanillaServerPorts, options: VanillaServerOptions) {
-		this.#source = ports.source;
-		this.#clock = ports.clock;
-		this.#log = ports.log;
-		this.#metrics = ports.metrics;
+		this.#ports = ports;
 		this.#emit = options.emit;
 		this.#plan = new PrefetchPlan(ports.source);
 		this.#queue = new ReadQueue(ports);
 		this.#cache = new ProofCache(options.cacheBytes);
-	}
-
-	serveOn(streams: Streams): void {
-		serveVanilla(streams, this);
 	}
 
 	/** Sets the one listener that sees every proof from the disks. It must not throw. */
@@ -90,7 +77,7 @@ export class VanillaServer {
 		const missing = new FolderQueues<SectorRead>(({ folder }) => folder);
 		const ready: VanillaRecord[] = [];
 		for (const sector of interleave(request.sectors)) {
-			const wanted = readOf(this.#source, request, sector);
+			const wanted = readOf(this.#ports.source, request, sector);
 			const proof = this.#cache.take(wanted.key);
 			const known = proof === undefined ? this.#queue.failureOf(wanted.key) : { proof };
 			if (known === undefined) missing.add([wanted]);
@@ -139,7 +126,7 @@ export class VanillaServer {
 					continue;
 				}
 				if (running.size === 0) return;
-				const cancel = this.#clock.after(VANILLA_STALL_MS, () => wake.resolve('stalled'));
+				const cancel = this.#ports.clock.after(VANILLA_STALL_MS, () => wake.resolve('stalled'));
 				const cause = await wake.promise.finally(cancel);
 				wake = Promise.withResolvers();
 				if (cause === 'stalled' && ready.length === 0 && this.#shouldGiveWay([...running])) break;
@@ -173,7 +160,7 @@ export class VanillaServer {
 
 	/** Reads the sector from disk at the lowest priority. */
 	check(challenge: SectorChallenge, sector: CommittedSector): Promise<ReadOutcome> {
-		return this.#queue.check(readOf(this.#source, challenge, sector));
+		return this.#queue.check(readOf(this.#ports.source, challenge, sector));
 	}
 
 	/** Reads the leaves that a Lotus or Curio machine names, at the priority of a requested sector. */
@@ -181,7 +168,7 @@ export class VanillaServer {
 		challenge: SectorChallenge & Required<Pick<VanillaRequest, 'challenges'>>,
 		sector: CommittedSector,
 	): Promise<ReadOutcome> {
-		const read = readOf(this.#source, challenge, sector);
+		const read = readOf(this.#ports.source, challenge, sector);
 		return this.#queue.read({ ...read, key: `${read.key}/${challenge.challenges.join()}`, challenge }, true);
 	}
 
@@ -233,7 +220,7 @@ export class VanillaServer {
 		this.#prefetchBytes -= vanillaBytes;
 		if ('proof' in outcome && this.#plan.wants(next) && !this.#cache.has(next.key)) {
 			this.#cache.put(next, outcome.proof);
-			this.#metrics.gauge('poster_vanilla_cache_bytes', this.#cache.bytes);
+			this.#ports.metrics.gauge('poster_vanilla_cache_bytes', this.#cache.bytes);
 		}
 		this.#pumpPrefetch();
 	}
@@ -260,7 +247,7 @@ export class VanillaServer {
 		const named = this.#logged.get(id) ?? new Set();
 		if (named.size >= limits.sectorsNamed || named.has(sector)) return;
 		this.#logged.set(id, named.add(sector));
-		this.#log.warn(
+		this.#ports.log.warn(
 			{ miner, deadline, partition, sector, reason: failure, ...details },
 			'cannot generate a vanilla proof',
 		);
@@ -269,14 +256,14 @@ export class VanillaServer {
 	#batch(work: WorkId): SectorBatch {
 		let batch = this.#batches.get(work);
 		if (batch === undefined) {
-			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
+			batch = new SectorBatch(this.#ports.clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
 			this.#batches.set(work, batch);
 		}
 		return batch;
 	}
 
 	#served(record: VanillaRecord, from: 'cache' | 'disk'): VanillaRecord {
-		this.#metrics.count('poster_vanilla_served_total', { outcome: 'proof' in record ? from : record.failure });
+		this.#ports.metrics.count('poster_vanilla_served_total', { outcome: 'proof' in record ? from : record.failure });
 		return record;
 	}
 }

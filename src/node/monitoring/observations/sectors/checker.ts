@@ -15,9 +15,8 @@ import { type Hex32, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { proofShape } from '../../../../domain/proof.ts';
 import type { Random } from '../../../../ports/random.ts';
-import type { Streams } from '../../../../ports/streams.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';
-import type { Queries } from '../../../base/messaging/queries.ts';
+import type { Needs } from '../../../base/node-base.ts';
 import { pullVanilla } from '../../../proving/gather/vanilla-stream.ts';
 import { interleave } from '../../../proving/storage/read-scheduling.ts';
 import { CHECK } from '../../../proving/storage/sector-queries.ts';
@@ -31,9 +30,7 @@ const CHECK_ATTEMPTS = 8;
 /** Storage nodes also search for this many sectors per batch that no node lists. Each search touches every disk. */
 export const CHECK_SEARCHES = 16;
 
-export interface CheckerPorts {
-	readonly queries: Queries;
-	readonly streams: Streams;
+export interface CheckerPorts extends Needs<'queries' | 'streams'> {
 	readonly members: MinerMembers;
 }
 

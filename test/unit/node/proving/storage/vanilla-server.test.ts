@@ -12,7 +12,11 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../../src/domain/proof.ts';
-import { VANILLA_STALL_MS, VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
+import {
+	serveVanilla,
+	VANILLA_STALL_MS,
+	VanillaServer,
+} from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
@@ -345,7 +349,7 @@ test('a stream resets on a malformed request, completes a valid one and stops on
 	const { server, source } = setUp(manifest);
 	const server0 = new MemoryStreams(nodeId('s'), () => undefined);
 	const client = new MemoryStreams(nodeId('c'), () => server0);
-	server.serveOn(server0);
+	serveVanilla(server0, server);
 	const options = { timeoutMs: 60_000, maxResponseBytes: 10_000_000 };
 	const garbage = await client.pull(nodeId('s'), VANILLA_PROTOCOL, Uint8Array.of(1, 2, 3), options);
 	await assert.rejects(garbage.read(), { code: 'stream-reset' });
