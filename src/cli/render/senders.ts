@@ -1,7 +1,6 @@
 /** The output of `roster miner senders`. */
 
-import type { Tool } from '../../domain/program-kinds.ts';
-import { PROGRAM_KINDS, TOOLS } from '../../domain/program-kinds.ts';
+import { PROGRAM_KINDS, TOOLS, type Tool } from '../../domain/program-kinds.ts';
 import { firstFundsFil, type OwnerSteps } from '../../node/entry/miners.ts';
 import { PROGRAMS } from '../../node/entry/programs.ts';
 import { countOf } from '../../text/format.ts';

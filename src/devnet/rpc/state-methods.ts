@@ -6,12 +6,11 @@ import { cidToJson } from '../../codec/chain/lotus-json.ts';
 import { deadlineInfoToJson, partitionToJson } from '../../codec/chain/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
 import { writeBytes } from '../../codec/json-read.ts';
-import type { Bitfield } from '../../domain/bitfield.ts';
+import { type Bitfield, unionOf } from '../../domain/bitfield.ts';
 import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { StateBlocks } from '../actor/blocks.ts';
-import type { SealedSector } from '../actor/sector-table.ts';
-import { findSector, type SectorTable } from '../actor/sector-table.ts';
+import { findSector, type SealedSector, type SectorTable } from '../actor/sector-table.ts';
 import {
 	activeSectors,
 	type Deadline,
@@ -20,7 +19,6 @@ import {
 	type Partition,
 	powerSectors,
 	rawPower,
-	unionOf,
 } from '../actor/state.ts';
 import { listCid } from '../chain/block.ts';
 import { beaconEntry, digestOf, draw, drawTag } from '../chain/randomness.ts';

@@ -5,8 +5,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign, verify } from 'node:crypto';
 import { base58btc } from 'multiformats/bases/base58';
 import { PosterError } from '../../domain/errors.ts';
-import type { NodeId } from '../../domain/ids.ts';
-import { nodeId } from '../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Identity } from '../../ports/identity.ts';
 

@@ -2,13 +2,10 @@
 import type { ServerOpts } from 'node:net';
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
-import type { Identify, IdentifyComponents } from '@libp2p/identify';
-import { identify, identifyPush } from '@libp2p/identify';
+import { type Identify, type IdentifyComponents, identify, identifyPush } from '@libp2p/identify';
 import type { Connection, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface';
-import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
-import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
-import type { Ping, PingComponents } from '@libp2p/ping';
-import { ping } from '@libp2p/ping';
+import { type KadDHT, type KadDHTComponents, kadDHT, passthroughMapper } from '@libp2p/kad-dht';
+import { type Ping, type PingComponents, ping } from '@libp2p/ping';
 import { type TCPSocketOptions, tcp } from '@libp2p/tcp';
 import { createLibp2p } from 'libp2p';
 import type { MeshKey } from '../../codec/mesh/mesh-key.ts';

@@ -1,6 +1,5 @@
 /** The miner software that the mesh knows. Code outside a program's folder reaches that program only through this table. */
-import type { ProgramKind } from '../../domain/program-kinds.ts';
-import { PROGRAM_KINDS, TOOLS, type Tool } from '../../domain/program-kinds.ts';
+import { PROGRAM_KINDS, type ProgramKind, TOOLS, type Tool } from '../../domain/program-kinds.ts';
 import type { Config } from '../base/config/config.ts';
 import type { Discovery } from './common/discovery.ts';
 import type { KnownProgram } from './common/program.ts';

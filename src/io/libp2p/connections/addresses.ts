@@ -1,7 +1,6 @@
 /** Multiaddr helpers. */
 import type { Address } from '@libp2p/interface';
-import type { Multiaddr } from '@multiformats/multiaddr';
-import { CODE_P2P, multiaddr } from '@multiformats/multiaddr';
+import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import { PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -3,8 +3,7 @@
  * has authenticated them.
  */
 import type { ConnectionGater, PeerId } from '@libp2p/interface';
-import type { NodeId } from '../../../domain/ids.ts';
-import { nodeId } from '../../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Ban } from '../../../ports/mesh.ts';

@@ -5,8 +5,7 @@
  */
 import { decode, encode } from '@ipld/dag-cbor';
 import { PosterError } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
-import { nodeId } from '../../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { PROOF_BYTES } from './clone-watch.ts';
 

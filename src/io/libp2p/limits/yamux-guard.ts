@@ -10,8 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { collectWindowUpdates } from '../connections/window-updates.ts';
 import type { Violations } from './violations.ts';
-import type { FrameCounts } from './yamux-frames.ts';
-import { YamuxFrames } from './yamux-frames.ts';
+import { type FrameCounts, YamuxFrames } from './yamux-frames.ts';
 
 /** Streams per connection, over all protocols. */
 const STREAMS_PER_CONNECTION = 256;

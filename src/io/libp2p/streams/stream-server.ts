@@ -5,8 +5,7 @@
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { raceSignal } from 'race-signal';
 import { assert, PosterError } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
-import { nodeId } from '../../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';

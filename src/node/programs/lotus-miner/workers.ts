@@ -9,8 +9,7 @@ import { z } from 'zod';
 import type { RpcClient } from '../../../compat/rpc-client.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Problem } from '../common/probe-api.ts';
-import type { ProgramSetup } from '../common/setup.ts';
-import { lacksFallback } from '../common/setup.ts';
+import { lacksFallback, type ProgramSetup } from '../common/setup.ts';
 import { READ_WORKERS, REPLACED_WORKER_ADVICE, type WorkerList } from '../common/workers.ts';
 import { TASK_TYPES, WORKER_PREFIX } from './adapter/worker-info.ts';
 

@@ -4,13 +4,11 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../domain/program-kinds.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { minersText } from '../../../text/lists.ts';
-import type { Table } from '../../base/config/load/normalize.ts';
-import { compact } from '../../base/config/load/normalize.ts';
+import { compact, type Table } from '../../base/config/load/normalize.ts';
 import type { Endpoint, Findings, Software } from '../../programs/common/findings.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import { connectFullNode } from './probes.ts';
-import type { Survey } from './survey.ts';
-import { searchOf } from './survey.ts';
+import { type Survey, searchOf } from './survey.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';
 

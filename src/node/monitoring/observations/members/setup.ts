@@ -9,8 +9,7 @@
  */
 
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
-import type { ProgramKind } from '../../../../domain/program-kinds.ts';
-import { TOOLS, type Tool } from '../../../../domain/program-kinds.ts';
+import { type ProgramKind, TOOLS, type Tool } from '../../../../domain/program-kinds.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { programIn } from '../../../base/config/resolve/miner-software.ts';

@@ -11,8 +11,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { ProgramKind } from '../../../../domain/program-kinds.ts';
-import { PROGRAM_KINDS } from '../../../../domain/program-kinds.ts';
+import { PROGRAM_KINDS, type ProgramKind } from '../../../../domain/program-kinds.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import { UNKNOWN_SOFTWARE } from '../../../../domain/setup.ts';
 import { anyPayer, lowBalance } from '../../../programs/common/payment.ts';
