@@ -12,6 +12,7 @@ import { shellCommand } from '../../src/text/shell.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { applySnippet, blocksOf, needOf, withoutSudo } from '../support/guides.ts';
 import { page } from '../support/pages.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const REPOSITORY = join(import.meta.dirname, '../..');
@@ -63,22 +64,26 @@ async function startChain(t: TestContext) {
 	};
 	const shows = (lines: string, pattern: RegExp) =>
 		eventually(String(pattern), async () => pattern.test(await type(lines)));
-	return { home, native, started, chain, type, shows, mineTo, land };
+	const printed = async (lines: string, command: RegExp) => command.exec(await type(lines, command))[0];
+	/** Later provers withhold their proofs while the returned file exists, so a kill comes in time on any machine. */
+	const useHeldProvers = async () => {
+		const held = join(home, 'held');
+		const worker = join(home, 'worker');
+		await writeFile(worker, `#!/bin/sh\nexec ${shellCommand([process.execPath, HELD_PROVER, held, native])} "$@"`, {
+			mode: 0o755,
+		});
+		await type(`POSTER_NATIVE='${worker}'`);
+		return held;
+	};
+	return { home, started, chain, type, shows, printed, useHeldProvers, mineTo, land };
 }
 
 test('the first guide lands a proof, and another one although its prover is killed', async (t) => {
-	const { home, native, started, chain, type, shows, mineTo, land } = await startChain(t);
-	const printed = async (lines: string, command: RegExp) => command.exec(await type(lines, command))[0];
+	const { home, started, chain, type, shows, printed, useHeldProvers, mineTo, land } = await startChain(t);
 	const init = firstNode.replace(/.*…/, `${started.init} --listen 127.0.0.1:0`);
 	const joinLine = await printed(init, /poster-node start --bootstrap .*(?=\n)/);
 	await shows('poster-node compute --deadline 4 || echo exit $?', /no prover for f01000.*--bootstrap.*exit 1/s);
-	// The provers withhold their proofs on demand, so the kill comes in time on any machine.
-	const held = join(home, 'held');
-	const worker = join(home, 'worker');
-	await writeFile(worker, `#!/bin/sh\nexec ${shellCommand([process.execPath, HELD_PROVER, held, native])} "$@"`, {
-		mode: 0o755,
-	});
-	await type(`POSTER_NATIVE='${worker}'`);
+	const held = await useHeldProvers();
 	const addProver = async (name: string) => {
 		const lines = prover.replace(/.*…/, `${joinLine} --listen 127.0.0.1:0`).replaceAll('prover-1', name);
 		await type(await printed(lines, /poster-node roster add .*(?=\n)/), /is running/);
@@ -143,4 +148,65 @@ test('an attached node on the embedded chain gets a sender and lands a proof, wi
 	await mineTo(62);
 	await land();
 	assert.equal((await chain.stats()).acceptedPartitions, 1);
+});
+
+test('the guide to a full mesh lands a proof without its first prover and its first chain machine', LONG, async (t) => {
+	const { home, started, chain, type, shows, printed, useHeldProvers, mineTo, land } = await startChain(t);
+	// Each machine is a home directory, a service is a background job, and a CPU slot stands for each card.
+	const on = (name: string, lines: string) => `HOME=${home}/${name}; mkdir -p ~\n${lines}`;
+	const guide = page('guides/full-mesh')
+		.replaceAll(/sudo (-u poster-node -- )?/g, '')
+		.replaceAll(/start --service([^#\n]*).*/g, 'start $1 --listen 127.0.0.1:0 2>~/log & echo $! >~/pid')
+		.replace(/ssh chain-2 (.*)\/var\/lib\//, '$1~/../chain-2/.')
+		.replace('/var/lib/', '~/.')
+		.replace('http://127.0.0.1:1234', started.url)
+		.replaceAll('/mnt/', './')
+		.replace('--gpus 2,3', '--slots 2');
+	const blocks = blocksOf(guide, 'sh');
+	const [first, second, storage, gpu, compute, checks, senders, copyKey, standBy, claims, detail, takeOver] = blocks;
+	assert.equal(blocks.at(-1), takeOver);
+
+	const init = first.replace('poster-node init', started.evaluate.replace('evaluate', 'init'));
+	const address = await printed(on('chain-1', init), /(?<=--bootstrap )\/.*(?=\n)/);
+	const add = async (name: string, lines: string) => {
+		const admission = await printed(on(name, lines.replace('ADDRESS', address)), /poster-node roster add .*(?=\n)/);
+		await type(on('chain-1', admission), /is running/);
+	};
+	await add('chain-2', second);
+	await type(`cp -r ${started.dir}/sectors-1000 disk-1; mkdir -p disk-2/{sealed,cache}`);
+	await add('storage-1', storage);
+	const held = await useHeldProvers();
+	for (const name of ['gpu-1', 'gpu-2']) await add(name, gpu.replace('gpu-1', name));
+	assert.match(await type(compute), /1 of 1 partition proven.*gpu-\d/s);
+	await shows('poster-node status', /f01000: safe/);
+	await type(checks);
+
+	// This chain has no owner who could authorize a new key, so one that the miner accepts replaces it.
+	const withToken = `${senders.trim()} --token-file ${started.dir}/token-admin`;
+	await type(`${withToken}\ncp ${started.miners[0].keyFile} ~/.poster-node/keys/f01000.key\n${senders}${copyKey}`);
+	await type(on('chain-2', withToken));
+	await shows(on('chain-1', standBy), /submitter +chain-\d, chain-\d/);
+
+	await mineTo(26);
+	await shows(claims, /f01000 +0 .*gpu-\d +proven/);
+	await writeFile(held, '');
+	await mineTo(62);
+	await land();
+	// A withheld proof looks slow, so the other prover may have started a copy, which shows as "+1".
+	const busyProver = /gpu-\d(?=( \+1)? +proving)/;
+	await shows(claims, busyProver);
+	const victim = await printed(claims, busyProver);
+	// Like a machine without its cable, a stopped process closes no connection.
+	await type(`kill -STOP $(cat ${home}/${victim}/pid)`);
+	await shows(detail, new RegExp(`${victim} +expired`));
+	await rm(held);
+	await shows(claims, /f01000 +1 .*gpu-\d +proven/);
+
+	// chain-1 dies before the second deadline opens, so only chain-2 can sign its proof.
+	await type('kill -9 $(cat ~/pid)');
+	await type(on('chain-2', `${takeOver.trim()} --operator-key ~/../chain-1/.poster-node/operator.key`));
+	assert.equal((await chain.stats()).acceptedPartitions, 1);
+	await mineTo(88);
+	await land();
+	assert.partialDeepStrictEqual(await chain.stats(), { acceptedPartitions: 2, missedPartitions: 0 });
 });

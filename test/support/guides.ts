@@ -17,6 +17,7 @@ export const GUIDES = [
 	'lost-sectors',
 	'troubleshooting',
 	'setup',
+	'guides/full-mesh',
 ];
 
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
@@ -25,6 +26,8 @@ const NEEDS = {
 	'the system to attach to': /^(\(.*curio\.env.* curio|poster-node init --attach) /,
 	'systemd or root': /^sudo /,
 	'a GPU': /^poster-node .*--gpus all/,
+	'the full mesh, which getting-started.test.ts builds':
+		/^poster-node (init --roles chain |.* chain-2 |plan .* gpu-1$)/,
 	'lost or damaged sectors': /^poster-node sectors (give-up|repair)/,
 	'the published parameters': /^poster-node (params (fetch -|verify)|bench prove --size 32GiB)/,
 	"a release build, which the gate's stage package makes": /^npm ci && npm run release -- --gpu cuda$/,
