@@ -30,9 +30,9 @@ test('the README leads through the guides in order, and they have under 6,000 wo
 	assert.ok(PATH.map(page).join(' ').split(/\s+/).length < 6000);
 });
 
-test('among the pages for operators, only the compatibility page names a release', () => {
+test('among the pages for operators, only those on compatibility and upgrades name a release', () => {
 	const naming = pages.filter((name) => /\b(releases?|before|older than) 0\.\d+\b(?! ?(s|FIL|GB)\b)/i.test(page(name)));
-	assert.deepEqual(naming, ['compatibility']);
+	assert.deepEqual(naming, ['compatibility', 'upgrades']);
 });
 
 test('the CLI accepts every poster-node command in the guides, and each other command has a stated need', () => {
