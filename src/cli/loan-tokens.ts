@@ -15,27 +15,21 @@ function isReachable({ self, label }: WalletRow): boolean {
 	return self || !isLoopback(new URL(label).hostname);
 }
 
+function reachableUrls(wallets: readonly WalletRow[]): string[] {
+	return wallets.filter(isReachable).map(({ label }) => label);
+}
+
 /** The full nodes for which a rescue would find a token on this machine. */
 export async function walletsInReach(flags: Flags, wallets: readonly WalletRow[]): Promise<WalletRow[]> {
-	const reachable = wallets.filter(isReachable);
-	const found = await askRoot(
-		'findSigners',
-		flags,
-		reachable.map(({ label }) => label),
-	);
-	return reachable.filter(({ label }) => found.includes(label));
+	const found = await askRoot('findSigners', flags, reachableUrls(wallets));
+	return wallets.filter(isReachable).filter(({ label }) => found.includes(label));
 }
 
 async function tokensInReach(flags: Flags, wallets: readonly WalletRow[]): Promise<LoanToken[]> {
-	const reachable = wallets.filter(isReachable);
-	const found = await askRoot(
-		'findWeakTokens',
-		flags,
-		reachable.map(({ label }) => label),
-	);
-	return reachable.flatMap(({ member, label }) =>
-		found.flatMap(({ url, token }) => (url === label ? { member, label, token } : [])),
-	);
+	const found = await askRoot('findWeakTokens', flags, reachableUrls(wallets));
+	return wallets
+		.filter(isReachable)
+		.flatMap(({ member, label }) => found.flatMap(({ url, token }) => (url === label ? { member, label, token } : [])));
 }
 
 /** The tokens of a request to borrow. The one of --token-file goes to the first full node, unless the file names a fallback. */

@@ -256,26 +256,24 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.
 		printRemark(`${error.message}.\n  ${error.advice}\n  Waiting for a roster that lists this node.`);
 	}
-	const given = options.bootstrap ?? [];
-	const bootstrap = [
-		...new Set([...given, ...config.network.bootstrap, ...(await savedAddresses(home.paths.addresses))]),
-	];
+	const saved = await savedAddresses(home.paths.addresses);
+	const bootstrap = [...new Set([...(options.bootstrap ?? []), ...config.network.bootstrap, ...saved])];
 	// A config that a fleet shares may give the first node its own address, without a peer id.
-	const joinAddresses = await checkJoinAddresses(home, [...given, ...config.network.bootstrap.filter(namedPeer)]);
+	const joinAddresses = await checkJoinAddresses(home, options.bootstrap ?? config.network.bootstrap.filter(namedPeer));
 	const configSource = { ...sourceOf(flags, home), origins };
 	return { home, config, configSource, bootstrap, joinAddresses, version: programVersion(), signal };
 }
 
 /**
- * Warns if an address is outside the home's mesh, and returns those that it has checked. An address through which this
+ * Warns if the addresses are outside the home's mesh, and returns those that it has checked. An address through which this
  * node joined is never one of another mesh, even if its member was removed since.
  */
 export async function checkJoinAddresses(home: Home, addresses: readonly string[]): Promise<readonly string[]> {
 	const joinedAt = await readAddresses(home.paths.addresses, limits.inviteBytes);
-	const others = addresses.filter((address) => !joinedAt.includes(address));
-	const foreign = foreignBootstrap(home, (await loadRoster(home)).roster, others);
+	if (addresses.some((address) => joinedAt.includes(address))) return [];
+	const foreign = foreignBootstrap(home, (await loadRoster(home)).roster, addresses);
 	if (foreign !== undefined) printRemark(`${foreign.reason}\n${foreign.advice}`);
-	return others;
+	return addresses;
 }
 
 function sourceOf(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {

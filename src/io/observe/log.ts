@@ -98,11 +98,15 @@ function fieldsOf(facts: object, taken: readonly string[], names: ReadonlyMap<un
 	return fields;
 }
 
-/** Serializes a `PosterError` or a failed system call without a stack trace. Other errors may be bugs and keep theirs. */
-function errorFacts(error: unknown): unknown {
-	if (error instanceof Error && 'syscall' in error) return { ...pino.stdSerializers.err(error), stack: undefined };
+/**
+ * Only a possible bug keeps its stack trace. A `PosterError` is expected, and so are a failed system call and a plain
+ * `Error` that has caused a `PosterError`, such as a closed connection.
+ */
+function errorFacts(error: unknown, isCause = false): unknown {
+	if (error instanceof Error && ('syscall' in error || (isCause && error.constructor === Error)))
+		return { ...pino.stdSerializers.err(error), stack: undefined };
 	if (!(error instanceof PosterError)) return error instanceof Error ? pino.stdSerializers.err(error) : error;
-	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause) };
+	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause, true) };
 	const { code, message, advice, meta } = error;
 	return { code, message, ...(advice !== undefined && { advice }), ...meta, ...cause };
 }

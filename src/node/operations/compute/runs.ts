@@ -34,10 +34,11 @@ export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roste
 	readonly dryRuns: DryRunClient;
 	readonly checkDeadline: CheckDeadline;
 	readonly hasFullNode: boolean;
-	/** True if a member has the prover role for the miner, even one that is down and may be restarting. */
-	readonly hasProver: (miner: ActorId) => boolean;
-	/** False if the prover works only for other miners or sector sizes. */
-	readonly isSuited: (prover: NodeId, work: WorkId) => boolean;
+	/**
+	 * The miner's provers, even those that are down and may be restarting. With `work`, it leaves out those whose slots are
+	 * all for other miners or sector sizes.
+	 */
+	readonly provers: (miner: ActorId, work?: WorkId) => readonly { readonly id: NodeId }[];
 	/** Returns a unique run number. */
 	readonly nonce: () => number;
 }
@@ -132,7 +133,7 @@ export class ComputeRuns {
 			if (planned.due.length === 0) return finish(run, 'empty');
 			run.challenge = planned.challenge;
 			// Reading the sectors can take minutes, and nobody would prove them afterwards.
-			if (!this.#parts.hasProver(miner)) return fail(run, addProverText(run));
+			if (this.#parts.provers(miner).length === 0) return fail(run, addProverText(run));
 			const excluded = await run.diagnosis.before(planned.challenge, request);
 			run.wallMs = this.#parts.clock.now() - run.startedMs;
 			run.diagnosis.check.ms = run.wallMs;
@@ -221,7 +222,7 @@ export class ComputeRuns {
 				break;
 			}
 			const needsProof = !seen || items.some(({ result, posted }) => result === null && !posted);
-			if (needsProof && !this.#parts.hasProver(run.miner)) fail(run, addProverText(run));
+			if (needsProof && this.#parts.provers(run.miner).length === 0) fail(run, addProverText(run));
 			else if (!seen && run.wallMs - announcedMs > COMPUTE_SEEN_MS)
 				fail(run, 'this node never received the announced partitions');
 			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
@@ -235,10 +236,9 @@ export class ComputeRuns {
 
 	/** True if no prover has been available for longer than a restart takes. */
 	#lacksProver(run: Run, { items, slots }: View): boolean {
-		const offered = this.#parts.core
-			.members('prover')
-			.filter(({ id }) => items.some(({ work }) => this.#parts.isSuited(id, work)))
-			.some(({ self, isUp, record }) => isUp && (self ? slots.length : (record?.slots ?? 0)) > 0);
+		const suited = new Set(this.#parts.provers(run.miner, items[0]?.work).map(({ id }) => id));
+		const provers = this.#parts.core.members('prover').filter(({ id, isUp }) => isUp && suited.has(id));
+		const offered = provers.some(({ self, record }) => (self ? slots.length : (record?.slots ?? 0)) > 0);
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
 		if (offered || !isWaiting) run.offeredMs = run.wallMs;
 		return run.wallMs - run.offeredMs > COMPUTE_OFFERED_MS;

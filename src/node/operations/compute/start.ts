@@ -44,12 +44,9 @@ export function startCompute(
 		dryRuns: dryRunClient(node, health),
 		checkDeadline: (check) => checkDeadline(health, check),
 		hasFullNode: chain !== undefined,
-		hasProver: (miner) => members.list().some((member) => serves(member, 'prover', miner)),
-		isSuited(prover, work) {
-			const member = members.list().find(({ id }) => id === prover);
-			const item = core.partition(work)?.item;
-			if (member === undefined || item === undefined) return false;
-			return serves(member, 'prover', item.miner) && !hasOnlyOtherSlots(member, item.miner, item.proofType);
+		provers(miner, work) {
+			const proofType = work && core.partition(work)?.item.proofType;
+			return members.list().filter((one) => serves(one, 'prover', miner) && !hasOnlyOtherSlots(one, miner, proofType));
 		},
 		nonce: () => 1 + node.random.below(2 ** 32 - 1),
 	});

@@ -1,8 +1,7 @@
 import type { View } from '../../../core/api.ts';
-import type { Alarm } from '../../../domain/alarms.ts';
+import type { Alarm, Diagnosis } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import type { OwnRoles } from '../../base/config/resolve/roles.ts';
-import type { ForeignBootstrap } from '../../base/membership/foreign-bootstrap.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
@@ -60,7 +59,7 @@ export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections>
 	readonly id: NodeId;
 	readonly rosterVersion: number;
 	/** Set if the node was started with the address of a node outside its mesh. */
-	readonly foreignBootstrap?: ForeignBootstrap | undefined;
+	readonly foreignBootstrap?: Diagnosis | undefined;
 	readonly modes?: readonly ModeRow[];
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];

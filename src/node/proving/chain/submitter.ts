@@ -16,6 +16,7 @@ import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import { isUnreachable, stepOf } from '../../../io/chain/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
@@ -51,11 +52,14 @@ export class Submitter {
 	/** Each miner's last gas estimate for an optimistically accepted proof. */
 	readonly #estimates = new Map<ActorId, Gas>();
 	readonly #pending: PendingRecoveries;
+	/** By miner address. It ends only with a push, because the earlier steps succeed again at each retry. */
+	readonly #sendError: LastingError;
 
 	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
 		this.#ports = ports;
 		this.#options = options;
 		this.#pending = new PendingRecoveries(ports.chain);
+		this.#sendError = new LastingError(ports.log, 'cannot send a message');
 	}
 
 	lastEstimate(miner: ActorId): Gas | undefined {
@@ -78,7 +82,7 @@ export class Submitter {
 			]);
 			this.#options.enqueue({ type: 'prepared', work: work.id, epoch: head.height, ...prepared, ...queue });
 		} catch (error) {
-			this.#prepareFailed(work.id, error);
+			this.#prepareFailed(work.id, work.miner, error);
 		}
 	}
 
@@ -105,7 +109,7 @@ export class Submitter {
 				...nonces,
 			});
 		} catch (error) {
-			this.#prepareFailed(work.id, error);
+			this.#prepareFailed(work.id, work.miner, error);
 		}
 	}
 
@@ -139,10 +143,10 @@ export class Submitter {
 		}
 	}
 
-	#prepareFailed(work: WorkId, error: unknown): void {
+	#prepareFailed(work: WorkId, miner: ActorId, error: unknown): void {
 		if (!isPosterError(error)) throw error;
 		const { code, message: detail } = error;
-		this.#ports.log.warn({ error, code, work }, 'failed to prepare a message');
+		this.#sendError.failed(error, { step: 'prepare', code, work }, minerAddress(miner));
 		const refusal = actorRefusal(error);
 		const { partition } = error.meta;
 		const cause = refusal && { actor: { ...refusal, ...(typeof partition === 'number' && { partition }) } };
@@ -172,22 +176,19 @@ export class Submitter {
 	async sign({ work, miner, sender, call, nonce, gas, assignsNonce }: EffectOf<'sign'>): Promise<void> {
 		const { wallet } = this.#ports;
 		try {
-			if (wallet === undefined) {
-				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-no-key' });
-				return;
-			}
-			// A new roster changed the sender, and the nonce belongs to the old one.
-			if (wallet.sender(miner) !== sender) {
-				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-sender-changed' });
-				return;
+			// If a new roster has changed the sender, the nonce belongs to the old one.
+			if (wallet?.sender(miner) !== sender) {
+				const code = wallet === undefined ? 'wallet-no-key' : 'wallet-sender-changed';
+				return this.#options.enqueue({ type: 'sign-failed', work, nonce, code });
 			}
 			const signed = await (assignsNonce ? wallet.send(miner, call, gas) : wallet.sign(miner, call, nonce, gas));
 			this.#options.enqueue({ type: 'signed', submission: submissionOf(work, signed) });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			// The mpool refused the message, or the reply was lost. The next attempt looks for it in the mpool first.
-			if (assignsNonce && (isUnreachable(error) || error.code === 'chain-rpc')) return this.#prepareFailed(work, error);
-			this.#ports.log.error({ error, code: error.code, work }, 'cannot sign a message');
+			if (assignsNonce && (isUnreachable(error) || error.code === 'chain-rpc'))
+				return this.#prepareFailed(work, miner, error);
+			this.#sendError.failed(error, { step: 'sign', code: error.code, work }, minerAddress(miner));
 			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '', ...stepOf(error) };
 			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });
 		}
@@ -197,10 +198,11 @@ export class Submitter {
 	async push({ cid, signed }: EffectOf<'push'>): Promise<void> {
 		try {
 			await this.#ports.chain.push(signed);
+			this.#sendError.succeeded(signed.message.to);
 			this.#options.enqueue({ type: 'pushed', cid, code: null });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, cid }, 'cannot push a message to the mpool');
+			this.#sendError.failed(error, { step: 'push', code: error.code, cid }, signed.message.to);
 			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
 			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
 		}

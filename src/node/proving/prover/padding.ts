@@ -13,7 +13,7 @@ const NEARLY_FULL = 0.95;
 export interface PaddingPlan {
 	/** False until the slot has timed the own engine. Without merging, any partition takes as long as a full one. */
 	readonly mergePadding: boolean;
-	/** The share of a full partition's sectors that the proof has. */
+	/** The share of a full partition's work that the proof needs. */
 	readonly fill: number;
 	/** Whether the proof's duration may enter the estimates. */
 	readonly isRepresentative: (done: Pick<ProofDone, 'ms' | 'engine'>) => boolean;
@@ -21,8 +21,8 @@ export interface PaddingPlan {
 
 export function planPadding(times: ProofTimes, slot: string, { proofType, sectors }: PostStatement): PaddingPlan {
 	const mergePadding = times.isOwn(slot, proofType);
-	const fill = sectors.length / proofShape(proofType).partitionSectors;
-	const isShortened = mergePadding && fill < NEARLY_FULL;
+	const fill = mergePadding ? sectors.length / proofShape(proofType).partitionSectors : 1;
+	const isShortened = fill < NEARLY_FULL;
 	const usualMs = times.planningMs(slot, proofType) ?? 0;
 	// A shortened proof that is slower than usual shows that the slot has become slower.
 	return { mergePadding, fill, isRepresentative: ({ ms, engine }) => !isShortened || engine !== 'own' || ms > usualMs };

@@ -82,8 +82,8 @@ export class ProofTimes {
 	readonly #store: Store;
 	readonly #log: Log;
 	readonly #known = new Map<string, Samples>();
-	/** The latest proofs in a row that were far faster than the planning time. It has the same keys. */
-	readonly #fastRuns = new Map<string, { startMs: number; proofs: number; slowestMs: number }>();
+	/** By the same keys: the fill of the latest slow proof, and the proofs since then that were far faster. */
+	readonly #fastRuns = new Map<string, { slowFill: number; proofs: number; slowestMs: number; startMs?: number }>();
 	#listener: EstimateListener | undefined;
 
 	/** Loads the timings of earlier runs. */
@@ -132,17 +132,19 @@ export class ProofTimes {
 		if (known === undefined) return;
 		// This also undoes the time that the core has assumed after unfinished proofs.
 		this.#notify(known);
+		const isFast = (ms: number, thanMs = planningMs(known.whole)): boolean => TIMEOUTS.slowTimes * ms < thanMs;
+		const slowFill = isFast(done.ms) ? 0 : done.fill;
+		const run = (isFast(done.ms) && this.#fastRuns.get(key)) || { slowFill, proofs: 0, slowestMs: 1 };
+		this.#fastRuns.set(key, run);
 		// A full partition would take between `ms` and `ms / fill`. Within those bounds, assume the slot's best time.
-		const fullMs = Math.ceil(Math.max(1, done.ms, Math.min(done.ms / done.fill, ...known.whole)));
-		const run = this.#fastRuns.get(key) ?? { startMs: done.endMs - done.ms, proofs: 0, slowestMs: 0 };
-		run.proofs++;
+		const bestMs = Math.min(done.ms / done.fill, ...known.whole);
+		// A small partition is quick even in a slot that is still slow, so scale it up to the size of the slow one.
+		const fullMs = Math.ceil(Math.max(done.ms, bestMs, (done.ms * run.slowFill) / done.fill));
+		if (!isFast(fullMs)) return;
+		run.startMs ??= done.endMs - done.ms;
 		run.slowestMs = Math.max(run.slowestMs, fullMs);
-		const isSlow = (ms: number): boolean => ms > TIMEOUTS.slowTimes * run.slowestMs;
-		const isLong = run.proofs >= RECOVERY.proofs && done.endMs - run.startMs >= RECOVERY.ms;
-		this.#fastRuns.delete(key);
-		if (!isSlow(planningMs(known.whole))) return;
-		if (isLong) await this.#save({ ...known, whole: known.whole.map((ms) => (isSlow(ms) ? run.slowestMs : ms)) });
-		else this.#fastRuns.set(key, run);
+		if (++run.proofs < RECOVERY.proofs || done.endMs - run.startMs < RECOVERY.ms) return;
+		await this.#save({ ...known, whole: known.whole.map((ms) => (isFast(run.slowestMs, ms) ? run.slowestMs : ms)) });
 	}
 
 	async #save(known: Samples): Promise<void> {
@@ -176,8 +178,7 @@ export class ProofTimes {
 
 	/** Undefined before the first proof of this slot and type. */
 	whole(slot: string, proofType: PoStProofType): Spread | undefined {
-		const known = this.#known.get(keyOf(slot, proofType));
-		return known && spreadOf(known.whole);
+		return this.latest(slot, proofType)?.whole;
 	}
 
 	/** Empty before the first proof. */

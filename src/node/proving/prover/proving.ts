@@ -8,6 +8,7 @@ import { expected, isPosterError, PosterError } from '../../../domain/errors.ts'
 import type { Hex32, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { WorkItem } from '../../../domain/work.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
 import { DEVICE_FAULTS, GPU_LOCKED, type ProverSlot } from '../../../ports/prover.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../../ports/verifier.ts';
@@ -49,6 +50,7 @@ interface Made extends Pick<MadeProof, 'verify'> {
 export class Proving {
 	readonly #ports: ProvingPorts;
 	readonly #options: ProvingOptions;
+	readonly #verifyError: LastingError;
 	/** By slot. */
 	readonly #running = new Map<string, { readonly work: WorkId; readonly abort: AbortController }>();
 	/** Each slot's latest proof, which its supervisor verifies. */
@@ -57,6 +59,7 @@ export class Proving {
 	constructor(ports: ProvingPorts, options: ProvingOptions) {
 		this.#ports = ports;
 		this.#options = options;
+		this.#verifyError = new LastingError(ports.log, 'a proof could not be verified');
 	}
 
 	/** Effect `prove`. */
@@ -169,10 +172,11 @@ export class Proving {
 			const { ok, detail } = await (own?.verify() ?? verifier.verifyPost(await this.#statement(work, skipped), proof));
 			this.#options.times.set(work.id, 'verify', clock.now() - startedMs);
 			if (!ok) log.warn({ work: work.id, hash, detail }, 'a proof does not verify');
+			this.#verifyError.succeeded(work.proofType);
 			answer(ok ? 'good' : 'bad');
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			log.error({ error, code: error.code, work: work.id }, 'a proof could not be verified');
+			this.#verifyError.failed(error, { code: error.code, work: work.id }, work.proofType);
 			answer('unavailable');
 		}
 	}

@@ -52,8 +52,11 @@ export interface SampleTarget {
 	readonly proofType: PoStProofType;
 	readonly accepts: (miner: ActorId) => boolean;
 	rehearsal?: Rehearsal;
-	/** A reserve slot that is too slow for any deadline gets no further sample, each of which would take that long. */
-	isRetired?: true;
+	/**
+	 * When a sample last showed that a reserve slot is too slow for any deadline. Other work may only have starved that
+	 * sample, so the slot gets another after `TIMEOUTS.retiredMs`. A valid one clears this.
+	 */
+	retiredAtMs?: number | undefined;
 }
 
 interface Target extends SampleTarget {
@@ -155,8 +158,9 @@ export class SampleScheduler {
 
 	#reasonFor(target: Target): Reason | undefined {
 		const { supervisor, proofType } = target;
+		if (this.#ports.clock.now() < (target.retiredAtMs ?? -Infinity) + TIMEOUTS.retiredMs) return undefined;
 		// A sample on a full GPU would compete with a sealer for its memory.
-		if (target.isRetired || !this.#ports.supervisors.isInService(supervisor.name)) return undefined;
+		if (!this.#ports.supervisors.isInService(supervisor.name)) return undefined;
 		if (this.#needsFirstTiming(target)) return 'first-timing';
 		if (this.#miners === undefined) return undefined;
 		if (this.#needsTest(target)) return 'test';
@@ -279,14 +283,14 @@ export class SampleScheduler {
 
 	/** A sample that ran for as long as a deadline lasts gives a lower bound for a slot without timings. */
 	async #learnTimeout(target: Target, reason: Reason, { code }: PosterError): Promise<void> {
-		const { log, proofTimes, enqueue } = this.#ports;
+		const { clock, log, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
 		const ms = TIMEOUTS.sampleMostMs;
 		if (reason === 'first-timing')
 			enqueue({ type: 'slot-time', slot, estimate: { proofType, device: '', p50Ms: ms, p95Ms: ms, p99Ms: ms } });
 		if (!supervisor.traits.isReserve || code !== 'prover-cancelled') return;
-		target.isRetired = true;
+		target.retiredAtMs = clock.now();
 		log.warn({ slot, proofType }, 'the reserve slot is too slow for any deadline');
 		await proofTimes.learn(slot, proofType, { ms, phaseMs: {}, device: 'cpu' });
 	}
@@ -296,6 +300,7 @@ export class SampleScheduler {
 		const { clock, log, workers, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
+		target.retiredAtMs = undefined;
 		for (const event of engineEvents(slot, proofType, made)) enqueue(event);
 		// After a failed attempt of another engine, the phases are those of the attempt that succeeded.
 		const ms = made.alarm === undefined ? made.ms : Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0);

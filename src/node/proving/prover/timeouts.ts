@@ -49,6 +49,8 @@ export const TIMEOUTS = {
 	failedPauseSamples: 4,
 	/** The pause after a sample that is too slow for a request. The caller's own prover needs the machine meanwhile. */
 	latePauseSamples: 20,
+	/** The pause after a reserve slot's sample that ran out of time. The next one will probably take as long. */
+	retiredMs: 24 * 3_600_000,
 	/** A slot whose proofs have waited this long for the verifier cannot answer a caller, and is not offered meanwhile. */
 	unverifiedEpochs: 8,
 	verifyRetryMs: limits.verifyRetryMs,

@@ -44,7 +44,7 @@ test('log lines are JSON with level, base facts and message; a coded error shows
 	assert.equal(first.error.code, 'store-io');
 	assert.equal(first.error.folder, '/x');
 	assert.equal(first.error.advice, 'Free space.');
-	assert.equal(first.error.stack, undefined);
+	assert.deepEqual([first.error.stack, first.error.cause.stack], [undefined, undefined]);
 	assert.match(first.error.cause.message, /deep/);
 	assert.match(second.error.stack, /observe\.test/);
 });

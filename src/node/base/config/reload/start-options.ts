@@ -20,7 +20,7 @@ export interface StartOptions {
 	readonly configSource?: ConfigSource;
 	/** Bootstrap multiaddrs from the command line, the config and the invitation. */
 	readonly bootstrap: readonly string[];
-	/** Those of them that the operator may have meant as a mesh to join. `status` warns if one is no member. */
+	/** Those of them that the operator may have meant as a mesh to join. `status` warns if none is a member. */
 	readonly joinAddresses?: readonly string[];
 	/** Program version, for records and logs. */
 	readonly version: string;

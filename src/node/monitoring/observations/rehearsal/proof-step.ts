@@ -52,10 +52,10 @@ export class ProofStep implements Rehearsal {
 	}
 
 	steps(): readonly Step[] {
-		const { supervisor, proofType, isRetired } = this.#target;
+		const { supervisor, proofType, retiredAtMs } = this.#target;
 		const everyEpochs = this.#parts.settings.current.rehearsal.proofIntervalEpochs;
 		const miners = this.#miners();
-		if (everyEpochs === 0 || miners.length === 0 || isRetired) return [];
+		if (everyEpochs === 0 || miners.length === 0 || retiredAtMs !== undefined) return [];
 		this.#retestIfFilesChanged();
 		const { passedMs, failedSamples } = supervisor.record(proofType);
 		const step: Step = {

@@ -35,8 +35,7 @@ function runsWith(miners, { view: shown = () => view([]), members = [], announce
 		roster: () => roster,
 		times: new StepTimes(),
 		hasFullNode: announce !== undefined,
-		hasProver: () => true,
-		isSuited: () => true,
+		provers: () => [{ id: self }, ...members],
 		nonce: () => 1,
 		...change,
 	};
@@ -142,7 +141,7 @@ test('a run fails and is retracted when no prover is available', async () => {
 
 test('a run fails without a wait if the miner has no prover, and says how to add one', async () => {
 	const clock = { ...systemClock, sleep: () => assert.fail('the run waits') };
-	const { runs, events } = announcing({ clock, hasProver: () => false });
+	const { runs, events } = announcing({ clock, provers: () => [] });
 	const id = await runs.start(asked);
 	await until('it was taken back', () => events.length > 0);
 	assert.match(runs.state(id).error, /no prover for f01000.*start --bootstrap/s);

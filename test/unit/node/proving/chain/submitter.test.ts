@@ -189,3 +189,12 @@ test('a message that could not be prepared is logged with its reason', async () 
 	assert.equal(entry?.level, 'warn');
 	assert.equal((entry.facts as { code?: string }).code, 'chain-timeout');
 });
+
+test('a push that keeps failing is logged when that begins and ends', async () => {
+	const log = memoryLog();
+	let attempts = 0;
+	const push = async () => ++attempts > 3 || Promise.reject(new PosterError('chain-rpc', 'not enough funds'));
+	const submitter = new Submitter({ chain: { push }, log }, { enqueue: () => undefined });
+	while (attempts < 5) await submitter.push({ signed: { message: { to: 'f01000' } } });
+	assert.equal(log.entries.map(({ level }) => level).join(), 'warn,debug,debug,info');
+});

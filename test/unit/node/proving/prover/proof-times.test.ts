@@ -35,15 +35,16 @@ test('recent timings are stored per slot and type and survive a restart', async 
 });
 
 test('slow proofs set the planning time until several deadlines have passed without one', async () => {
-	/** The planning time after a restart. Full partitions are proven without a pause, and all times are in minutes. */
+	/** The planning time after a restart. Times are in minutes. A proof of 1 minute has a small partition in a later deadline. */
 	const plannedAfter = async (...proofs: number[]): Promise<number> => {
 		const store = new MemoryStore();
 		const times = await ProofTimes.load(store, memoryLog());
 		let endMs = 0;
 		for (const ms of proofs.map((minutes) => minutes * 60_000)) {
-			endMs += ms;
-			await times.learn('a', 13, done(ms));
-			await times.noteSpeed('a', 13, { ms, fill: 1, endMs });
+			const fill = ms === 60_000 ? 0.05 : 1;
+			endMs += fill === 1 ? ms : 30 * 60_000;
+			if (fill === 1) await times.learn('a', 13, done(ms));
+			await times.noteSpeed('a', 13, { ms, fill, endMs });
 		}
 		return (await ProofTimes.load(store, memoryLog())).planningMs('a', 13) / 60_000;
 	};
@@ -51,6 +52,7 @@ test('slow proofs set the planning time until several deadlines have passed with
 	assert.equal(await plannedAfter(20, 20, 9, 9, 9, 20, 9, 9, 9), 20, 'the slow proofs recur');
 	assert.equal(await plannedAfter(20, 20, 2, 2, 2, 2, 2, 2), 20, 'one deadline of fast proofs');
 	assert.equal(await plannedAfter(12, 12, 9, 9, 9, 9, 9, 9), 12, 'ordinary variation');
+	assert.equal(await plannedAfter(7, 20, 20, 1, 1, 1, 1, 1), 20, 'small partitions in a slot that is still slow');
 });
 
 test('unreadable timings are discarded', async () => {

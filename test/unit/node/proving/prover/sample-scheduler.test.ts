@@ -138,15 +138,24 @@ test('a trial waits if it would run into a challenge, and is timed only if it ch
 
 test('a sample that never ends is a hang, except on a shared GPU or in a weak reserve slot', async () => {
 	for (const [name, slot, expected] of [
-		['gpu-0', { kind: 'gpu' }, ['failing', 1, undefined]],
-		['gpu-0', { kind: 'gpu', lockDir: '/locks' }, ['untested', 0, undefined]],
-		['reserve-0', { kind: 'cpu', reserve: true }, ['untested', 0, true]],
+		['gpu-0', { kind: 'gpu' }, ['failing', 1]],
+		['gpu-0', { kind: 'gpu', lockDir: '/locks' }, ['untested', 0]],
+		['reserve-0', { kind: 'cpu', reserve: true }, ['untested', 0]],
 	]) {
 		const node = await attached(slotsOf(name), { config: { prover: { slots: [slot] } } });
 		const { round } = await heldRound(node);
 		node.clock.advance(limits.measureMs);
 		await round;
-		assert.deepEqual([stateOf(node, name), node.alarms.list().length, node.samples.targets[0].isRetired], expected);
+		assert.deepEqual([stateOf(node, name), node.alarms.list().length], expected);
+		if (!slot.reserve) continue;
+		node.slots[0].release();
+		// Other work may have starved the sample, so the slot gets another a day later.
+		for (const state of ['untested', 'healthy']) {
+			node.clock.advance(12 * 3_600_000);
+			await node.samples.runDue();
+			assert.equal(stateOf(node, name), state);
+		}
+		assert.ok(node.proofTimes.planningMs(name, 10) < limits.measureMs);
 	}
 });
 
