@@ -23,9 +23,9 @@ test('a full seed has a real 40-minute window, and a short seed a compressed one
 
 test('full seeds with all faults miss no provable partition and violate no invariant', SWEPT, () => {
 	for (const seed of sweep(1, [1, 2])) {
-		const { outcome } = simulate(drawPlan({ seed, nodes: 6, kind: 'full', classes: FAULT_CLASSES }));
-		const { virtualMs, missed, violations } = outcome;
-		assert.ok(virtualMs > 40 * MINUTE_MS);
+		const plan = drawPlan({ seed, nodes: 6, kind: 'full', classes: FAULT_CLASSES });
+		const { missed, violations } = simulate(plan).outcome;
+		assert.ok(plan.endMs > 40 * MINUTE_MS);
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
 	}
 });

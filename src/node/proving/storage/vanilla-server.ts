@@ -62,6 +62,10 @@ export class VanillaServer {
 		this.#cache = new ProofCache(options.cacheBytes);
 	}
 
+	serveOn(streams: Streams): void {
+		serveVanilla(streams, this);
+	}
+
 	/** Sets the one listener that sees every proof from the disks. It must not throw. */
 	onProof(listener: ProofListener): void {
 		this.#queue.onProof = listener;
