@@ -17,11 +17,13 @@ import {
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import { countOf } from '../../text/format.ts';
 
-const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
+const storageNodeCount = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
 
 /** A running node knows the whole mesh. */
 export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
-	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk }) => {
+	return (storageNodeCount(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk }) => {
+		// Name the incident that already reports these sectors. Those that are due have an alarm about `sectors`. If none
+		// is due, they are already faulty, and their alarm is about lost `power`.
 		const component = atRisk > 0 ? 'sectors' : 'power';
 		const incident =
 			noHolder > 0 && meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));
@@ -44,7 +46,8 @@ export async function* checkOwnCoverage(
 		const address = minerAddress(miner);
 		const [{ pages, problems }, sectors] = await Promise.all([
 			source.holdings(miner),
-			storageNodes(roster) === 1 ? chain.liveSectors(miner) : undefined,
+			// With several storage nodes, a sector that is missing here may be on another, so a comparison says nothing.
+			storageNodeCount(roster) === 1 ? chain.liveSectors(miner) : undefined,
 		]);
 		const held = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
 		// Each miner's holdings repeat the problems of the paths.
@@ -52,9 +55,9 @@ export async function* checkOwnCoverage(
 			reported.add(reason);
 			yield warn(reason, 'Repair that storage.');
 		}
-		const own = `this node stores ${countOf(held.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
+		const notCompared = `this node stores ${countOf(held.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
 		yield sectors === undefined
-			? { ...skip(own), miner: address }
+			? { ...skip(notCompared), miner: address }
 			: coverage(address, sectors.live.size, sectors.live.subtract(held).size, sectors.due.subtract(held).size);
 	}
 }

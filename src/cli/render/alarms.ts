@@ -1,4 +1,9 @@
-/** Formats alarms for `alerts`, `status` and `claims`. */
+/**
+ * Formats alarms for `alerts`, `status` and `claims`.
+ *
+ * An incident is an alarm as the whole mesh sees it. A group is an incident with those that it has caused, such as a
+ * dead storage node and the sectors at risk. Each group gets one entry, so that the operator repairs the cause.
+ */
 
 import { styleText } from 'node:util';
 import { TEXTS } from '../../domain/alarm-texts.ts';
@@ -26,6 +31,7 @@ import { alike, firstLines, inScope, nodesText, type Scope } from './fleet.ts';
 
 type Alarm = StatusReport['alarms'][number];
 
+/** Bounds the summary lines for the causes that get no full entry. */
 const CODES_NAMED = 4;
 
 /** For a node of release 0.1, which reports no incidents. */
@@ -46,8 +52,8 @@ export function incidentsIn(
 }
 
 /**
- * One entry for each cause, with its consequences. With `all`, each consequence has its own line. Only the `most` widest
- * causes get an entry, and the others one line for each code.
+ * One entry for each cause, with its consequences. With `all`, each consequence has its own line. Only `most` causes
+ * get an entry, and the others one line for each code.
  */
 export function renderIncidents(
 	incidents: readonly Incident[],
@@ -56,6 +62,7 @@ export function renderIncidents(
 ): readonly string[] {
 	const groups = groupsOf(incidents);
 	if (groups.length > most) {
+		// Critical causes come first, then those that nobody has silenced, then those with more consequences.
 		groups.sort(
 			(a, b) =>
 				severityOf(a).localeCompare(severityOf(b)) ||
@@ -63,12 +70,12 @@ export function renderIncidents(
 				b.consequences.length - a.consequences.length,
 		);
 	}
-	const rest = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
+	const summaryLines = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
 		titleOf(same[0], consequenceText(same.map(({ cause }) => cause))),
 	);
 	return [
 		...groups.slice(0, most).flatMap((group) => groupLines(group, wallMs, all)),
-		...firstLines(rest, CODES_NAMED),
+		...firstLines(summaryLines, CODES_NAMED),
 		...omittedLines(incidents),
 	];
 }
@@ -82,9 +89,11 @@ function titleOf(group: Group, text: string): string {
 function groupLines(group: Group, wallMs: number, all: boolean): readonly string[] {
 	const { cause, consequences } = group;
 	const { id, code, detail, nodes, sinceWallMs, silenced } = cause;
+	// If several members are down together, the lead has one title for all of them. Usually it is the cause itself.
 	const lead = leadOf(group);
 	const state = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
 	const also = (same: readonly Incident[]): string => `  Also:  ${consequenceText(same)} [${same[0]?.code}]`;
+	// A consequence with the code of its cause, such as a second dead member, needs its own repair.
 	const inFull = (one: Incident): string[] => [also([one]), ...(one.code === code ? [`         Fix: ${one.fix}`] : [])];
 	return [
 		titleOf(group, headline(lead)),

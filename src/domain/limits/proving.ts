@@ -15,7 +15,10 @@ export const provingLimits = {
 	// Vanilla proofs between nodes.
 	/** 2,349 entries of [u53, 32 bytes] take at most 45 bytes each. */
 	vanillaRequestBytes: 112 * KIB,
-	/** Concurrent read jobs that only a path without reads may take, so that dozens of hung paths block no other. */
+	/**
+	 * All storage paths share one pool of read jobs, and a hung path keeps those that it has. So this many are reserved
+	 * for paths with no read in progress, and a healthy path can still read while dozens of others hang.
+	 */
 	vanillaFirstReads: 64,
 	/**
 	 * Sectors of one storage path that the worker gets at once. It decides how many of their reads to issue. The limit
@@ -58,7 +61,10 @@ export const provingLimits = {
 	paramsSilenceMs: 30_000,
 
 	// Storage paths.
-	/** How long a first listing may keep replaced paths in service, and delay the alarm for sectors that nobody has listed. */
+	/**
+	 * The first listing of a large path takes minutes, in which its sectors seem to be missing. For up to this long, a
+	 * path that it replaces stays in service, and the alarm for sectors that were never seen waits.
+	 */
 	pathListingMs: 600_000,
 	pathListingPollMs: 1_000,
 } as const;

@@ -74,7 +74,10 @@ function isDisplacedBy(message: Message, current: Message): boolean {
 	return !isSameCall && gasOf(current).premium >= replacingPremium(gasOf(message).premium);
 }
 
-/** True if the message cannot pay the market, and a proof that can pay more would wait behind it. */
+/**
+ * True if the message cannot pay the market, and a proof that can pay more would wait behind it. The fee limit is per
+ * message, so a proof that needs less gas can pay more for each unit. That is why this function compares gas.
+ */
 export function mustYield(
 	state: SubmissionContext,
 	view: ChainView,
@@ -88,16 +91,18 @@ export function mustYield(
 	const signedGas = pendingMessages(state, view)
 		.filter((other) => other.nonce > nonce && carriesProof(other) && isUnposted(state, other))
 		.map((other) => gasOf(other).limit);
-	// The partition's own fallback counts too.
+	// The message's own partition may now have another proof to send, with other skips and so other gas (fallback.ts).
+	// That proof competes for the nonce too, but the one that the message already carries does not.
 	const own = isRecovery(target) ? [] : [target];
 	const unsignedGas = [...dueProofs(state, view, sender), ...own].flatMap((partition) => {
 		const proof = proofToSend(state, view, partition);
-		const isSame = partition === target && proof?.skipped.size === skips;
-		return proof === null || isSame ? [] : expectedGas(state, view, partition, proof.skipped);
+		const isCarried = partition === target && proof?.skipped.size === skips;
+		return proof === null || isCarried ? [] : expectedGas(state, view, partition, proof.skipped);
 	});
 	const waitingGas = [...signedGas, ...unsignedGas];
 	if (isRecovery(target)) return waitingGas.length > 0;
-	// A proof that cannot pay the market either must need a fifth less gas to outbid the message within the same limit.
+	// The waiting proof may be unable to pay the market too. To replace the message, it must still bid 5/4 of its premium
+	// (`replacingPremium`). Within the same fee limit, that is possible only with less than 4/5 of its gas.
 	const paysMore = (gas: number): boolean =>
 		gas * 5 < gasLimit * 4 || paysMarket(state, view, { ...spending, gasLimit: gas });
 	return waitingGas.some(paysMore);

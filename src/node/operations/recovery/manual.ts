@@ -1,4 +1,9 @@
-/** Runs `recover` on a submitter: checks the faulty sectors now and follows their declarations until they land. */
+/**
+ * Runs `recover` on a submitter: checks the faulty sectors now and follows their declarations until they land.
+ *
+ * The command polls with one id. Its first poll starts the checks in the background, and each later one reports their
+ * progress. This file sends nothing: `checkFaults` passes the good sectors to the core, which declares them.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
@@ -18,7 +23,9 @@ const RECOVER_COMMANDS = 64;
 const RECOVER_IDLE_MS = 60_000;
 
 interface Deadline {
+	/** `work.close` is the fault cutoff, before which a declaration must land. */
 	readonly work: RecoveryItem;
+	/** The close of the deadline itself. */
 	readonly close: number;
 	readonly partitions: readonly PartitionState[];
 	/** The requested sectors that are faulty. */
@@ -26,6 +33,7 @@ interface Deadline {
 	/** Those of them that are not recovering, as of `readEpoch`. */
 	undeclared: Bitfield;
 	readEpoch: number;
+	/** The sectors that have passed the check so far, and the number that have failed it. */
 	good: Bitfield;
 	bad: number;
 	isChecked: boolean;
@@ -66,7 +74,7 @@ export class ManualRecovery {
 		if (run.error !== undefined) throw run.error;
 		const { deadlines: found, problems } = run;
 		if (found === null) return { miner, state: 'running', deadlines: [], notFaulty: [], problems };
-		for (const deadline of found) await this.#reread(deadline);
+		for (const deadline of found) await this.#refreshUndeclared(deadline);
 		const deadlines = found.map((deadline) => this.#describe(deadline));
 		const isRunning = deadlines.some(({ state }) => state === 'checking' || state === 'declaring');
 		const isDone = deadlines.every(({ faulty, recovering }) => recovering === faulty);
@@ -85,7 +93,7 @@ export class ManualRecovery {
 	}
 
 	async #check({ id, miner, sectors }: RecoverRequest, run: Run): Promise<void> {
-		run.deadlines = await this.#read(actorId(miner), Bitfield.of(sectors));
+		run.deadlines = await this.#readFaults(actorId(miner), Bitfield.of(sectors));
 		for (const deadline of run.deadlines) {
 			const { work, partitions, faulty } = deadline;
 			for await (const { good, bad, problems } of checkFaults(this.#ports, work, partitions, faulty, this.#signal)) {
@@ -94,6 +102,7 @@ export class ManualRecovery {
 				const room = limits.recoverProblems - run.problems.length;
 				run.problems.push(...problems.filter(({ sector }) => bad.has(sector)).slice(0, room));
 				if (this.#ports.clock.now() - run.polledAt < RECOVER_IDLE_MS) continue;
+				// Nobody polls any more, so spare the disks the remaining reads.
 				this.#runs.delete(id);
 				return;
 			}
@@ -102,7 +111,7 @@ export class ManualRecovery {
 	}
 
 	/** Reads the head's state, because the operator may know of a fault that no cache shows yet. Earliest cutoff first. */
-	async #read(miner: ActorId, named: Bitfield): Promise<readonly Deadline[]> {
+	async #readFaults(miner: ActorId, named: Bitfield): Promise<readonly Deadline[]> {
 		const { chain } = this.#ports;
 		const { key, height } = await chain.head();
 		const current = await chain.provingDeadline(miner, key);
@@ -137,7 +146,8 @@ export class ManualRecovery {
 		return deadlines;
 	}
 
-	async #reread(deadline: Deadline): Promise<void> {
+	/** Learns which declarations have landed. It asks the chain only while a good sector still waits for one. */
+	async #refreshUndeclared(deadline: Deadline): Promise<void> {
 		const { chain, core } = this.#ports;
 		const { work, good, faulty, readEpoch } = deadline;
 		const epoch = core.chainView(work.miner)?.epoch ?? -1;
@@ -168,6 +178,7 @@ export class ManualRecovery {
 		if (left.size === 0) return { state: 'declared', reason: null };
 		if (!deadline.isChecked) return { state: 'checking', reason: null };
 		if (good.intersect(left).size === 0) {
+			// No good sector waits. If more are left than have failed, the cutoff may have ended the check early.
 			return { state: left.size > bad && isPastCutoff(this.#ports, work) ? 'past-cutoff' : 'bad', reason: null };
 		}
 		if (deadline.readEpoch >= work.close) return { state: 'past-cutoff', reason: null };

@@ -1,5 +1,8 @@
 /**
- * A chain node's dry runs, and the protocol with which release 0.1 requests them.
+ * A dry run proves a deadline for `compute`, and sends nothing. Only a chain node can announce one, so other members
+ * ask it to. They normally use the queries in operations/compute/, which call the `DryRunService` of this file.
+ *
+ * Release 0.1 lacks those queries. So the rest of this file is the server and the client of its stream protocol:
  *
  * Start: the request is [nonce, miner, deadline, partition or null] and the response is [announcement pages].
  * Cancel: the request is [nonce] and the response is [[]]. Only the announcer can retract an announcement.
@@ -42,38 +45,39 @@ export interface DryRunService {
 	readonly cancel: (challenge: Challenge, peer: NodeId) => null;
 }
 
+/** Serves the protocol of release 0.1, and returns the service for the queries. Both share one list of requesters. */
 export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryRuns): DryRunService {
 	/** Announced runs by requester and nonce. The oldest is evicted. */
-	const asked = new Map<string, Challenge>();
+	const announced = new Map<string, Challenge>();
 	const service: DryRunService = {
 		async start(request, peer) {
 			const run = await start(request);
-			setBounded(asked, `${peer} ${request.nonce}`, run.challenge, DRY_RUNS_ASKED);
+			setBounded(announced, `${peer} ${request.nonce}`, run.challenge, DRY_RUNS_ASKED);
 			return run;
 		},
 		cancel(challenge, peer) {
-			// A run from before a restart has no known requester.
-			const isKnown = asked.values().some(({ nonce }) => nonce === challenge.nonce);
-			if (isKnown && !asked.has(`${peer} ${challenge.nonce}`)) throw unknownRun();
+			// A run from before a restart has no known requester, so any member may cancel it.
+			const isKnown = announced.values().some(({ nonce }) => nonce === challenge.nonce);
+			if (isKnown && !announced.has(`${peer} ${challenge.nonce}`)) throw unknownRun();
 			withdraw(challenge);
 			return null;
 		},
 	};
 	/** Peers whose run is being read from the full node. */
-	const making = new Set<NodeId>();
+	const preparingFor = new Set<NodeId>();
 	const answer = async (peer: NodeId, bytes: Uint8Array): Promise<Uint8Array> => {
 		const request = asRequest(() => readRequest(bytes));
 		try {
 			if (typeof request === 'number') {
-				const known = asked.get(`${peer} ${request}`);
+				const known = announced.get(`${peer} ${request}`);
 				if (known === undefined) throw unknownRun();
 				withdraw(known);
 				return encodeCbor([[]]);
 			}
 			if (!allows(peer, request)) throw refused(request);
-			if (making.has(peer) || making.size >= DRY_RUNS_MADE) throw busy();
-			making.add(peer);
-			const { challenge, due } = await service.start(request, peer).finally(() => making.delete(peer));
+			if (preparingFor.has(peer) || preparingFor.size >= DRY_RUNS_MADE) throw busy();
+			preparingFor.add(peer);
+			const { challenge, due } = await service.start(request, peer).finally(() => preparingFor.delete(peer));
 			const pages = [];
 			for (let from = 0; from < due.length; from += limits.announcementItems) {
 				pages.push(announcementTuple({ challenge, items: due.slice(from, from + limits.announcementItems) }));
@@ -117,11 +121,11 @@ async function ask(streams: Streams, peer: NodeId, request: readonly unknown[]):
 /** A bare nonce is a cancellation. */
 function readRequest(bytes: Uint8Array): DryRunRequest | number {
 	const fields = cborList(decodeCbor(bytes, REQUEST_BYTES, 'request'), 4, 'request');
-	const number = cborInteger(fields[0], 0, U32_MAX, 'nonce');
-	if (fields.length === 1) return number;
+	const nonce = cborInteger(fields[0], 0, U32_MAX, 'nonce');
+	if (fields.length === 1) return nonce;
 	const [, miner, deadline, partition] = cborTuple(fields, 4, 'request');
 	return {
-		nonce: number,
+		nonce,
 		miner: actorId(cborInteger(miner, 0, U53_MAX, 'miner')),
 		deadline: deadlineIndex(cborInteger(deadline, 0, MAX_INDEX, 'deadline')),
 		partition: partition === null ? null : partitionIndex(cborInteger(partition, 0, MAX_INDEX, 'partition')),

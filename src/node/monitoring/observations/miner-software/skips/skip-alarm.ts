@@ -1,8 +1,8 @@
 /**
- * Writes the form of `sectors-at-risk` for miner software that has skipped sectors which the mesh could read.
+ * Builds the alarm `sectors-at-risk` after the miner software has skipped sectors that the mesh could read.
  *
- * Invariant: the alarm lasts exactly as long as that skip is open. It is critical while further sectors can be lost,
- * and a warning if standby sends their proofs in time.
+ * Invariant: the alarm lasts exactly as long as that skip is open; skipped-stores.ts says what ends it. It is critical
+ * while further sectors can be lost, and a warning if standby sends their proofs in time.
  *
  * Example: in shadow mode, Curio skips 12 sectors of /disk1. The alarm names /disk1 and its machine, and puts the
  * other sectors at risk. `poster-node mode f01000 standby` turns it into a warning.
@@ -34,7 +34,8 @@ export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
 	const stores = new Set(skips.map(({ store }) => store));
 	const paths = summary.paths.filter(({ id }) => stores.has(keyOfStore(id)));
 	const place = paths.find(({ id }) => keyOfStore(id) === skip.store);
-	const count = standby === 'in-time' ? 0 : dueSectors(summary);
+	// We do not know why the program skipped, so any due sector may be next, unless standby's proofs land first.
+	const sectorsAtRisk = standby === 'in-time' ? 0 : dueSectors(summary);
 	const sentences = [
 		`${program} skipped ${countOf(skip.count, 'sector')} in deadline ${skip.deadline} of ${minerAddress(skip.miner)} that the mesh could read, such as sector ${skip.sector}.`,
 		...placeSentences(situation, paths, stores),
@@ -47,13 +48,14 @@ export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
 			title: `${program} skips sectors that the mesh can read`,
 			reason: sentences.join(' '),
 			advice: adviceOf(situation, skip),
-			...(count === 0 && { severity: 'warning' }),
+			...(sectorsAtRisk === 0 && { severity: 'warning' }),
 			miner: summary.miner,
 			sectors: 'all',
-			count,
+			count: sectorsAtRisk,
 			...(place?.path && { node: place.node, path: place.path }),
 			...nextDeadline(summary),
-			// The miners of one program share a notification.
+			// Alarms with the same `outage` share a notification. The miner of the oldest skip serves as that number, so
+			// that the miners of one program page once.
 			outage: (skips.at(-1) as MinerSkip).miner,
 		},
 	};
