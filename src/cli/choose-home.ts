@@ -1,4 +1,9 @@
-/** Settles the home of a command before the command runs. */
+/**
+ * Chooses the home for a command that was given no --home. run.ts calls it before every command.
+ *
+ * A machine can have two homes: the service's, and the user's personal one in ~/.poster-node. `defaultHome` normally
+ * decides between them. This file has the exceptions.
+ */
 
 import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
@@ -23,8 +28,11 @@ export async function chooseHome(action: Command): Promise<void> {
 }
 
 /**
- * The caller of sudo or a hand-made service may already have a node. Root can still create its own. Only a machine that
- * was set up for one service refuses, because a second node there is almost always a mistake.
+ * True if `init` or `restore` should use the personal home, because the default one already has a node. That node may
+ * belong to the caller of sudo, or to a hand-made service.
+ *
+ * On a machine with the package or with the service's own user, a second node is almost always a mistake. There the
+ * default stays, so that the command refuses.
  */
 async function needsOwnHome(action: Command, home: string): Promise<boolean> {
 	if (!['init', 'restore'].includes(action.name()) || existsSync(PACKAGED_VERSIONS) || hasOwnUser()) return false;

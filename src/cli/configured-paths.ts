@@ -1,11 +1,18 @@
-/** Lists the paths that a config names, for a process that may not see all of them yet. */
+/**
+ * Lists the paths that a config names. Under sudo, a command cannot see into other users' home directories until it has
+ * asked root for the paths that it needs (privileges/view.ts).
+ */
 import { isAbsolute } from 'node:path';
 import { expected, isPosterError } from '../domain/errors.ts';
 import { type Config, isTable, loadConfig, loadWrittenConfig, readLayer, withBases } from '../node/entry/config.ts';
 import { homePaths, isSeparated, parsePath } from '../node/entry/home.ts';
 import { findUnit } from './service/installed.ts';
 
-/** Each step can read the files that the one before has listed. It yields only new paths, and ignores a bad config. */
+/**
+ * Yields new paths in up to three rounds: those in the config, those in the configs that it extends, and the storage
+ * paths. The caller has root show each round's paths, so that the next round can read those files. A round that fails
+ * yields nothing.
+ */
 export async function* configuredPaths(flags: { home: string; config?: string | undefined }): AsyncGenerator<string[]> {
 	const file = flags.config ?? (await findUnit(flags.home))?.path('--config') ?? homePaths(flags.home).config;
 	const steps = [
@@ -22,7 +29,10 @@ export async function* configuredPaths(flags: { home: string; config?: string | 
 	}
 }
 
-/** To say which file the service cannot read, we need its config although this process cannot read that file either. */
+/**
+ * Loading a config fails if it names a file that the service's user cannot read. `service` and `doctor` still need that
+ * config, to say which file it is. Under sudo, they then get the config as it is written.
+ */
 export function loadServiceConfig(file: string): Promise<Config> {
 	return loadConfig(file).catch((error: unknown) => {
 		if (!isSeparated() || !isPosterError(error, 'config-path', 'file-io')) throw error;

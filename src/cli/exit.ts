@@ -16,6 +16,10 @@ export const EXIT = {
 	refused: 5,
 } as const;
 
+/**
+ * The first match counts. The exit code also decides whether systemd restarts a node: the unit does so after `failed`,
+ * but not after `usage`, `home` or `refused`.
+ */
 const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	[/^(usage|bad-value)$/, EXIT.usage],
 	// A restart may fix these: a full or failing disk, a corrupt store, or a previous process that is still exiting.

@@ -1,4 +1,9 @@
-/** Collects the tokens that `--borrow` brings to the chain nodes. `doctor` runs the same search beforehand. */
+/**
+ * Collects the tokens that `--borrow` brings to the chain nodes. `doctor` runs the same search beforehand.
+ *
+ * To borrow a key, a chain node needs a token that can sign at the full node with that key. Each `WalletRow` is one
+ * full node of one member, and its `label` is that full node's URL without secrets.
+ */
 
 import { isLoopback } from '../compat/listen.ts';
 import { fullNodesFor, type WalletRow, weakenAt } from '../node/entry/tokens.ts';
@@ -32,7 +37,12 @@ async function tokensInReach(flags: Flags, wallets: readonly WalletRow[]): Promi
 		.flatMap(({ member, label }) => found.flatMap(({ url, token }) => (url === label ? { member, label, token } : [])));
 }
 
-/** The tokens of a request to borrow. The one of --token-file goes to the first full node, unless the file names a fallback. */
+/**
+ * The tokens for `POST /borrow`. Each of `tokens` names its member and full node. `token` names neither, and goes to
+ * the first full node of the first member that is asked.
+ *
+ * The token of --token-file is sent as `token`, unless the file gives the address of a fallback full node.
+ */
 export async function loanTokens(
 	wallets: readonly WalletRow[],
 	options: Flags,
@@ -43,6 +53,7 @@ export async function loanTokens(
 	const matching = fullNodesFor(file, wallets);
 	// One member's fallback can be another's first full node. Both then get the token.
 	const named = matching.some(({ isFirst }) => !isFirst) ? matching : [];
+	// If this machine can reach the token's full node, exchange an admin token there for one that can only sign.
 	const issuer = named.length > 0 ? named.find(isReachable) : wallets.find(({ self }) => self);
 	const token = issuer === undefined ? file.token : await weakenAt(issuer.label, file.token, 'sign');
 	const found = await tokensInReach(flags, wallets);

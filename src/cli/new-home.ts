@@ -21,8 +21,9 @@ export interface NewHomeOptions extends SurveyFlags {
 const RELEASE_0_1_FLAGS = ['home', 'name', 'site', 'network', 'miner', 'sender', 'join', 'json'];
 
 /**
- * Whether this is a complete `init` command of release 0.1. Its script replaces, edits or appends to the config
- * afterwards, so the result must not depend on what the machine has.
+ * True if the command line is a complete `init` of release 0.1, which discovered nothing. A script written for that
+ * release goes on to replace, edit or append to the config. Discovery is then off, so that the config does not depend
+ * on the machine.
  */
 export function isManualSetup(options: NewHomeOptions): boolean {
 	const isComplete = 'join' in options || (options.miner !== undefined && options.sender !== undefined);
@@ -34,6 +35,7 @@ export function hasOwnConfig(file: string): boolean {
 	return existsSync(file);
 }
 
+/** Saves the draft, unless the home has a config. Returns the settings and notes to show to the operator. */
 export async function writeConfig(
 	file: string,
 	draft: Draft,

@@ -1,4 +1,8 @@
-/** The steps that all ways to join a mesh share. */
+/**
+ * The steps that all ways to join a mesh share.
+ *
+ * `checkMachine` runs before the mesh is contacted, and `createMember` once the mesh has admitted the machine.
+ */
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -48,7 +52,7 @@ export function ownConfigFile(options: JoinOptions): string | undefined {
 	return options.config ?? (hasOwnConfig(config) ? config : undefined);
 }
 
-/** A config that exists may be the service's work, so root does not read it. */
+/** The service may have written this file, so the command gives up root before it reads it. */
 export async function loadOwnConfig(file: string): Promise<Config> {
 	await becomeOwner();
 	return loadConfig(file);
@@ -102,6 +106,7 @@ export async function createMember(
 	return { home: paths.root, id, operator: welcome.operator, name, roles, rosterAdd: null, chosen, notes, text };
 }
 
+/** Drafts the config with the mesh's settings as defaults. The node first tries to fetch parameters from its peers. */
 async function draftMember(
 	survey: Survey,
 	paths: HomePaths,
@@ -135,13 +140,17 @@ export function flagRoles({ fullNode, storage, gpus, slots, wallet }: JoinOption
 	return Object.entries(flags).flatMap(([role, flag]) => (flag === undefined ? [] : [role as Role]));
 }
 
+/** The roster's network and miners override what the survey has found. */
 export function addRoster({ flags, findings }: Survey, { network, miners }: Roster): void {
 	if ((flags.network ?? network) !== network)
 		findings.notes.push(`--network ${flags.network} is not taken, because the mesh is on ${network}.`);
 	findings.override({ origin: 'the mesh', network, miners: miners.map(({ miner }) => miner) });
 }
 
-/** A GPU can hold a second lease for the proof that it prepares. */
+/**
+ * How many leases the roster should allow this machine. A GPU counts twice, because it can prepare the next proof while
+ * it computes one.
+ */
 export function rosterSlots({ prover }: Config, roles: readonly Role[]): number {
 	if (!roles.includes('prover')) return 0;
 	const counts = [

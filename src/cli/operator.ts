@@ -55,7 +55,10 @@ export async function sendOperatorCommand<T>(
 	return node.post('/operator', signCommand(operator, command, { subject, value, version }));
 }
 
-/** A command for the operator to paste, with the same home and key as this one. */
+/**
+ * A command for the operator to paste, with the same home and key as this one. Pass `unsigned` for a command that takes
+ * no --operator-key.
+ */
 export function commandToPaste({ home, operatorKey }: SigningOptions, args: string, kind?: 'unsigned'): string {
 	const { root } = homePaths(home);
 	const needsKey = operatorKey !== undefined && kind !== 'unsigned';

@@ -51,7 +51,10 @@ export function safeScreen(text: string): string {
 	return keepingColors(forOperator(text), safeLines);
 }
 
-/** Cleans the text between the sequences that `styleText` writes. Without a terminal, those are not ours either. */
+/**
+ * Applies `clean` to everything except our own color codes, which it would escape. Without a terminal we write no
+ * colors, so any such code comes from outside, and is cleaned too.
+ */
 function keepingColors(text: string, clean: (text: string) => string): string {
 	if (!process.stdout.isTTY && process.env['FORCE_COLOR'] === undefined) return clean(text);
 	return text

@@ -1,4 +1,10 @@
-/** The check of every roster edit: what the mesh has before it and would lack after it. */
+/**
+ * Warns of what a roster edit would take from the mesh: a miner's last member with some role, the only copy of sectors,
+ * the capacity for a deadline, or the last member that sends notifications.
+ *
+ * roster-edit.ts calls it before it delivers an edit. Only a wrong network stops the edit. Everything else is a
+ * warning, which is printed with the command that undoes the edit.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { minerAddress } from '../codec/chain/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
@@ -64,7 +70,8 @@ async function networkWarnings({ home, node, before, after: { network } }: Chang
 
 async function roleWarnings(change: Change): Promise<readonly string[]> {
 	const report = await change.node?.get('/nodes').catch(unlessOlder);
-	// Watch mode only takes needs away, so most edits need no second request.
+	// First assume that no miner is in watch mode, which needs fewer roles. If nothing is missing even then, we need not
+	// ask for the modes.
 	if (newLacks(change, report, []).length === 0) return [];
 	const { miners = [] } = (await change.node?.get('/modes').catch(unlessOlder)) ?? {};
 	return newLacks(
@@ -74,7 +81,11 @@ async function roleWarnings(change: Change): Promise<readonly string[]> {
 	);
 }
 
-/** Without a report, each member is assumed to be up and to match the roster. */
+/**
+ * One warning for each role or adapter that a miner lacks after the edit, but did not lack before. It also counts as
+ * lacking if all its members are down. `watched` are the miners in watch mode. Without a report, each member is assumed
+ * to be up and to match the roster.
+ */
 function newLacks(
 	{ before, after }: Change,
 	report: NodesReport | undefined,
@@ -85,12 +96,14 @@ function newLacks(
 	const canDo = (peer: RosterPeer, role: Role, { miner, sender }: RosterMiner): boolean => {
 		const { configuredRoles, submits } = rows.get(peer.id) ?? {};
 		if (role !== 'submitter') return configuredRoles?.includes(role) ?? true;
-		// A member looks for a key only when the roster gives it that sender. This command may just have enabled its role.
+		// `submits` lists the miners whose key a member has found, but it looks for a key only once the roster gives it the
+		// role and the sender. If this edit gives it either, assume that it can sign.
 		const hasLooked =
 			before.miners.some((old) => old.miner === miner && old.sender === sender) &&
 			before.peers.some((old) => old.id === peer.id && isGranted(old, role, miner));
 		return !hasLooked || (submits?.includes(miner) ?? true);
 	};
+	// What a miner lacks under a roster, such as "prover node" or "running chain node".
 	const lacks = ({ peers }: Roster, entry: RosterMiner): readonly string[] => {
 		const { miner } = entry;
 		const had = (role: Role): boolean => grantedPeers(before.peers, role, miner).length > 0;

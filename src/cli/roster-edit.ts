@@ -35,6 +35,7 @@ import { inTurn } from './roster-turn.ts';
 const ROSTER_CONFIRM_MS = 5_000;
 const ROSTER_CONFIRM_POLL_MS = 100;
 
+/** What a command knows of the mesh. `newest` is the newer of the running node's roster and the home's file. */
 export interface Known {
 	readonly home: Home;
 	readonly newest: SignedRoster;
@@ -57,6 +58,7 @@ export interface Edited extends Pick<Known, 'home' | 'node'> {
 	readonly json: {
 		readonly version: number;
 		readonly hash: string;
+		/** True if a running node has taken the roster, and so passes it on to its peers. */
 		readonly spread: boolean;
 		readonly changed: boolean;
 		readonly warnings: readonly string[];
@@ -101,7 +103,12 @@ interface Delivered extends Known {
 	readonly warnings: readonly string[];
 }
 
-/** The node signs a roster for each machine that joins. An edit that such a roster overtakes starts again from it. */
+/**
+ * Signs the edit, and gives it to the running node or saves it in the home.
+ *
+ * The node itself signs a roster for each machine that joins. If it does so meanwhile, it refuses ours as older, and
+ * the edit starts again from the new one. So the number of tries is bounded by the size of a roster.
+ */
 async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Promise<Delivered> {
 	const { checkEdit } = await import('./roster-check.ts');
 	let warnings: readonly string[] = [];
@@ -115,7 +122,7 @@ async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Prom
 		const next = signRoster(roster, context.operator, newest);
 		if (editsOf(newest, next).length === 0) return { ...mesh, next: newest, warnings: [] };
 		if (rosterFormat(roster) > rosterFormat(newest.roster)) await requireUpgradedMembers(mesh);
-		// These steps take time, in which the next join would overtake the edit again.
+		// These steps are slow. If each try repeated them, the next join could overtake the edit again.
 		if (tries === 1) {
 			warnings = await checkEdit({ home, node, before: newest.roster, after: roster });
 			await prepare?.(next, context);

@@ -22,7 +22,9 @@ export function sectorNumbers(text: string, before: readonly number[] = []): rea
 	return numbers;
 }
 
-/** Only a leading zero tells a group of thousands from a list such as `7,123`. */
+/**
+ * `1,024` may be sector 1024, so it is refused. Without the leading zero, as in `7,123`, the text is read as a list.
+ */
 function items(text: string): string[] {
 	if (/\d[, ]0\d\d\b/.test(text)) {
 		throw new InvalidArgumentError('This could be one sector or several. Write 1024 for one, or 1,24 for two.');

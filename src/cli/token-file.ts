@@ -8,9 +8,12 @@ import type { Flags } from './privileges/grant.ts';
 import { askRoot } from './privileges/index.ts';
 
 /**
- * Root does not send an admin token to an address that only the node names, which is `first`. The command then goes on
- * with a token that the search finds, or with the file if the home's owner can read it anyway. Otherwise the operator
- * must confirm the address. Rejects `chain-permission`.
+ * Under sudo, root must exchange an admin token for a weaker one before the command gets it. If the file names no full
+ * node, the only address may be `first`, the node's first full node. The service could have forged that address, so
+ * root does not send the token there. The command then does the first of these that is possible:
+ * - It returns undefined, if the search finds a token for that full node.
+ * - It uses the file as it is, if the home's owner can read it anyway.
+ * - It rejects `chain-permission`, with a command by which the operator confirms the address.
  */
 export async function givenToken(flags: Flags, first: string | undefined): Promise<GivenToken | undefined> {
 	const { tokenFile } = flags;
@@ -34,7 +37,10 @@ export async function givenToken(flags: Flags, first: string | undefined): Promi
 	}
 }
 
-/** It uses the real path, because /dev/stdin would lead past closed directories. Root has already emptied a pipe. */
+/**
+ * Opens the real path, because /dev/stdin could reach a file in a directory that this user may not enter. Undefined for
+ * a pipe, which root has already read to its end.
+ */
 async function readAsOwner(file: string): Promise<GivenToken | undefined> {
 	const path = await realpath(file);
 	return (await stat(path)).isFile() ? readGivenToken(path) : undefined;

@@ -48,13 +48,16 @@ export function parseChoice<T extends string>(text: string, choices: readonly T[
 
 /** Accepts `f01000`, `t01000` and `1000`. */
 export function parseMiner(text: string): ActorId {
-	// A leading zero is refused, because `1,000` would otherwise be a list of two miners.
+	// `01000` is accepted too. A shorter number with a leading zero is not, or `1,000` would be a list of two miners.
 	const id = Number(/^(?:[ft]0|0(?=\d{4})|(?!0))(\d+)$/i.exec(unquote(text))?.[1]);
 	if (!Number.isSafeInteger(id)) throw badValue('expected a miner address such as "f01000"');
 	return actorId(id);
 }
 
-/** Each unit is 1000 times the previous one. Lotus prints the short forms (`chain/types/fil.go`). */
+/**
+ * The prefixes of "FIL", from attoFIL up to FIL or tFIL. Each unit is 1000 times the previous one. Lotus prints the
+ * short forms (`chain/types/fil.go`).
+ */
 const FIL_UNITS = ['a|atto', 'f|femto', 'p|pico', 'n|nano', '[uμµ]|micro', 'm|milli', 't?'];
 /** Five times the total supply. */
 const TOO_MUCH_FIL = 10n ** 28n;

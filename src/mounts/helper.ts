@@ -1,4 +1,9 @@
-/** The node's end of the helper process. It starts the process on demand, and again after it has died. */
+/**
+ * The node's end of the helper process. It starts the process on demand, and again after it has died.
+ *
+ * A call to a hung mount keeps one of the helper's threads (see index.ts). So each folder may use only a few of them,
+ * and the rest stay free for healthy folders.
+ */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, extname, join } from 'node:path';
 import { Semaphore } from '../ports/semaphore.ts';

@@ -16,7 +16,10 @@ const TABLE_POLL_MS = 5_000;
 let helper: Helper | undefined;
 let poll: NodeJS.Timeout | undefined;
 let table: MountTable = new Map();
-/** How often mounts have been detached, or hidden by others. Links can lead anywhere, so this counts for every path. */
+/**
+ * Grows whenever a mount that can hang is detached, or hidden by another. There is one counter for all paths, because a
+ * link can lead from any path to any mount.
+ */
 export let detachments = 0;
 /** One for each node that runs in this process. */
 const users = new Set<Disposable>();

@@ -31,6 +31,7 @@ export function shorten(text: string, chars: number): string {
 	if (text.length <= chars) return text;
 	if (chars < 1) return '';
 	const start = text.slice(0, chars - 1);
+	// An odd number of backticks means that the cut is inside a command. Elsewhere, it must not split a surrogate pair.
 	const isInCommand = start.split('`').length % 2 === 0;
 	return `${isInCommand ? start.slice(0, start.lastIndexOf('`')) : start.replace(/[\uD800-\uDBFF]$/, '')}…`;
 }

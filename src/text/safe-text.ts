@@ -9,7 +9,10 @@ const KNOWN_SECRETS = 256;
 /** A JWT, a key from `lotus wallet export` (hex of `{"Type"`) or an invitation. A truncated one matches too. */
 const CREDENTIAL =
 	/eyJ[\w-]{10,200}\.eyJ[\w.-]*|(?<![A-Za-z0-9])(?:eyJ[\w-]{10}[\w.-]*|7b2254797065\w*|poster-invite\.[\w-]{16,})/g;
-/** Secrets that only their position reveals. */
+/**
+ * Secrets that only their position reveals. In order: the token in `TOKEN:ADDRESS` (but not that placeholder), the user
+ * and password of a URL, a query parameter, the private key in a wallet's JSON, and the key in mesh.key.
+ */
 const SECRET_POSITIONS = [
 	/(?<![\w.+=-])[\w.+=-]+(?<!\bTOKEN)(?=:(?:\/(?:ip|dns)[46]?\/|(?:ws|http)s?:\/\/))/gi,
 	/(?<=:\/\/)[^\s/]+(?=@)/g,

@@ -12,7 +12,7 @@ const OWN_COMMAND = new RegExp(
 	'gm',
 );
 const SYSTEM_COMMAND = /(?<=`)(?=(?:chmod|chown|rm|install -o|timedatectl set-ntp|systemctl (?:start|stop|restart)) )/g;
-/** `sudo` does not extend to a redirection. */
+/** `sudo` does not extend to a redirection, so `> FILE` becomes `| sudo tee FILE`. */
 const REDIRECTION = /(?<=`[^`]+) > ('?\/[^`]+)(?=`)/g;
 
 export function withSudo(text: string): string {

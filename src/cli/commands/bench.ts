@@ -1,4 +1,9 @@
-/** `bench prove` measures the time per partition on the provers that the node would use. */
+/**
+ * `bench prove` measures the time per partition on the provers that the node would use.
+ *
+ * It starts the node's workers in a scratch directory, and has them prove synthetic sectors. The timings are saved in
+ * the home's store, unless there is no home or --no-keep is given.
+ */
 
 import { join, resolve } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
@@ -79,7 +84,8 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 		);
 	}
 	const keeps = home !== undefined && options.keep;
-	// A running node would distort the timings, and it holds the store.
+	// A running node would distort the timings, and it holds the store. Taking its lock for a moment shows that none
+	// runs.
 	if (keeps) await (await takeLock(home.paths.lock, ({ pid }) => nodeRuns(pid))).release();
 	const stop = new AbortController();
 	onEnd(() =>
@@ -266,6 +272,7 @@ function nothingToMeasure(): PosterError {
 	);
 }
 
+/** The last line of the output. */
 function kept(keeps: boolean, home: string): string {
 	return keeps ? `Timings saved in ${home}.` : 'Timings not saved: there is no home, or --no-keep was given.';
 }

@@ -34,7 +34,10 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	}
 }
 
-/** Shows one report. A restarted node has a new port and token, so this reconnects after a failure. */
+/**
+ * Shows one report, and returns the client for the next one. After a failure it returns undefined, so that the next
+ * call reconnects: a restarted node has a new port and token.
+ */
 async function refresh(
 	node: ControlClient | undefined,
 	home: string,

@@ -25,6 +25,7 @@ const CLAIM_MS = 3_000;
 
 export async function compute(options: ComputeOptions): Promise<void> {
 	const node = await connectControl(options.home);
+	// Saving no proofs only checks the directory, so that a wrong --out fails before the long run.
 	if (options.out !== undefined) await askRoot('saveProofs', options, []);
 	const state = await run(node, options);
 	const files = options.out === undefined ? [] : await askRoot('saveProofs', options, proofsOf(state));

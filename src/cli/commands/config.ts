@@ -50,6 +50,7 @@ export async function readSettings({ home, config }: ConfigOptions, redaction?: 
 	return { file, settings, running: false, notes };
 }
 
+/** `edits` is the answer to `GET /reload`, which changes nothing. So `applied` lists what a reload would apply. */
 function editNotes(edits: ReloadReport | Error): string[] {
 	if (edits instanceof Error) return [`The node cannot reload its config: ${edits.message}`];
 	return [

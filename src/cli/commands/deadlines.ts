@@ -38,7 +38,7 @@ export async function connectAndRead(options: ReportOptions): Promise<[ControlCl
 export async function deadlines(options: ReportOptions, index: number | undefined): Promise<void> {
 	const [node, report] = await connectAndRead(options);
 	const { epochMs } = report;
-	// The node refuses an index that does not exist.
+	// An index that does not exist must skip the summary, so that the node refuses it below.
 	const isKnown = report.miners.some((miner) => (index ?? 0) < miner.deadlines.length);
 	if (!options.json && isKnown && isBrief(options, report.miners.length)) {
 		return printText(renderFleetDeadlines(report.miners, epochMs, index));

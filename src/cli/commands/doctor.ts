@@ -28,6 +28,7 @@ export async function doctor({ json, report, strict, ...target }: DoctorOptions)
 	}
 	const log = buildNotice();
 	const reporter = report === undefined ? undefined : await import('../doctor/report.ts');
+	// Without a text, this only checks the target, so that a wrong --report fails before the checks run.
 	if (report !== undefined) await askRoot('saveReport', { ...target, report });
 	const results = await Array.fromAsync(examine(target, log));
 	const findings = {

@@ -1,4 +1,9 @@
-/** `evaluate` tests poster-node on the operator's own miners, with a node in a temporary home. */
+/**
+ * `evaluate` tests poster-node on the operator's own miners, with a node in a temporary home.
+ *
+ * It discovers the setup as `init` does, creates a mesh of one node in watch mode, and runs that node in this process.
+ * The steps themselves are in node/setup/evaluation/.
+ */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -59,6 +64,7 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const { roster, chosen, notes } = setup;
 	const next = nextCommand(options, steps);
 	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
+	// The result can quote a server's error, so hide any secret in it.
 	const shared: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
 	printResult(options.json, shared, () => renderEvaluation(shared));
 	if (!ok) process.exitCode = EXIT.failed;
@@ -80,7 +86,8 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	const survey = await surveyMachine(options, process.env, file);
 	const { findings } = survey;
 	await surveyMiner(survey);
-	// Without the layer, the steps would see only this machine's disks, and fail a healthy cluster.
+	// Curio keeps its settings in a database, from which the operator must save a layer for --from. Without that file,
+	// the steps would see only this machine's disks, and fail a healthy cluster.
 	const isCluster = findings.all('software').some(({ api = [] }) => api.length > 1);
 	const isNamed = (findings.get('miners') ?? options.storage ?? options.from?.[0]) !== undefined;
 	const layers = isCluster && !isNamed ? missingLayers(survey) : undefined;
@@ -155,6 +162,7 @@ async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Eva
 		if (!signal.aborted) throw error;
 		for (const step of STEPS) {
 			const done = steps.filter((one) => one.step === step);
+			// A step is complete if it has a result for each miner, or one for all of them.
 			if (done.length === setup.roster.miners.length || done[0]?.miner === null) continue;
 			add({ step, miner: null, status: 'not-run', text: 'interrupted', advice: 'Run the command again.' });
 		}

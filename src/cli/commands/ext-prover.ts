@@ -30,6 +30,7 @@ export async function extProver(stage: Stage, { home }: { readonly home: string 
 	]).catch((error: unknown) => warn(errorText(error)));
 	announceExtProver(home, stage === 'window_post' ? 'window' : 'winning');
 	const clock = createClock();
+	// Aborts when Damocles, our parent process, has exited.
 	const left = new AbortController();
 	// The end of stdin does not cancel anything, so that a request can be piped in. The end of the parent does.
 	const parent = process.ppid;

@@ -1,4 +1,9 @@
-/** `init` creates the home of a mesh's first node, or of an invited node. */
+/**
+ * `init` creates the home of a mesh's first node, or of an invited node.
+ *
+ * For a first node, it surveys the machine, drafts a config from the findings (node/setup/discovery/), creates the keys
+ * and signs the first roster. With --join, join.ts does the work.
+ */
 import { randomBytes } from 'node:crypto';
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { ProgramKind } from '../../domain/program-kinds.ts';
@@ -73,6 +78,8 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const miners = minersOf(survey);
 	await surveySoftware(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
+	// No deadline depends on a node that is not attached and has no sender. On the miner's own machine, its prover must
+	// therefore give way to the miner software.
 	const isLowPriority =
 		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
 	const found = await draftConfig(survey, {
@@ -83,8 +90,10 @@ async function createMesh(options: InitOptions): Promise<void> {
 		defaults: attachment?.sections ?? {},
 	});
 	const draft = discover ? withKeyDownload(found, survey) : found;
+	// Such a node does not use the discovered provers, so the summary must not name them as the source of its slots.
 	if (isLowPriority && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
+	// Undefined if the operator has put a config into the home. The draft is then not saved.
 	const config = hasOwnConfig(file) ? undefined : draft.config;
 	const identity = Ed25519Identity.generate();
 	const operator = Ed25519Identity.generate();
@@ -176,7 +185,10 @@ function blindSpots(attach: ProgramKind, roles: readonly Role[], { storage }: Co
 	].flat();
 }
 
-/** Peers count on what the roster grants. All roles are granted only if the operator still has to write the config. */
+/**
+ * The first node's roles in the roster. Peers rely on each role that the roster grants, so the node gets only those of
+ * --roles or of its new config. If neither names any, the operator writes the config, and the node gets all roles.
+ */
 function grantedRoles({ roles }: InitOptions, config: Config | undefined): readonly Role[] {
 	const own = roles ?? (config === undefined ? [] : configuredRoles(config));
 	return ROLES.filter((role) => own.length === 0 || own.includes(role));
@@ -187,6 +199,7 @@ function startText(home: string): string {
 	return home === SERVICE_HOME ? asService : `poster-node start${homeFlag(home)}\nOr, as a service: ${asService}`;
 }
 
+/** What the operator must do before the start, as a prefix for the start command. Empty if there is nothing. */
 function nextStep({ home, roles }: InitOptions, config: Config | undefined): string {
 	const { root, config: file } = homePaths(home);
 	if (config === undefined || roles?.join() === 'bootstrap') return '';

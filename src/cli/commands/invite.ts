@@ -1,4 +1,10 @@
-/** `roster invite` and `roster revoke`. */
+/**
+ * `roster invite` and `roster revoke`.
+ *
+ * With --name and --roles, `roster invite` creates a ticket, which admits one machine in one step. With only --out, it
+ * writes a manual invitation: a file with the mesh key and the roster, which admits nobody until the operator runs
+ * `roster add`. join.ts is the new machine's side of both.
+ */
 
 import { basename } from 'node:path';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -62,6 +68,7 @@ async function invite(options: InviteOptions): Promise<void> {
 	printText(`On a member that missed the key rotation: poster-node start --invite ${shellCommand([out])}`);
 }
 
+/** Creates a ticket. `all` are the addresses at which the new machine can reach this node. */
 async function inviteMember(
 	options: InviteOptions,
 	{ home, newest: { roster }, node }: Known,
@@ -79,6 +86,7 @@ async function inviteMember(
 		throw new PosterError(error.code, error.message, { advice: NEEDS_KEY });
 	});
 	requireSignerIsMember(roster, roster, home.identity.id);
+	// Check the file first, because creating the ticket revokes an earlier one for this name.
 	if (out !== undefined) await askRoot('saveInvite', options);
 	const addresses = all.map((address) => address.replace(`/p2p/${home.identity.id}`, ''));
 	const terms = {

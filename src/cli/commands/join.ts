@@ -1,3 +1,13 @@
+/**
+ * Joins a mesh with an invitation, for `init --join` and `start --invite`. There are two kinds:
+ * - A `Ticket` has a `guestKey`, with which this machine calls the inviting node. That node adds it to the roster at
+ *   once.
+ * - An `Invite` is a manual invitation: a file with the mesh key and a roster. This machine creates its home without
+ *   contacting anyone, and prints a `roster add` command for the operator.
+ *
+ * join-by-address.ts joins without an invitation.
+ */
+
 import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -63,7 +73,8 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
 		const flags = { ...options, discover: !isManualSetup(options) };
 		return joinManually(options, invitation, await surveyMachine(flags, process.env, file));
 	}
-	// One command line suits a whole fleet, whose other machines have no GPU.
+	// An operator may run one command line with `--gpus all` on every machine. It must not fail on those that are no
+	// provers and have no GPU.
 	const isUnused = options.gpus === 'all' && !invitation.roles.includes('prover');
 	const survey = await surveyMachine(isUnused ? { ...options, gpus: [] } : options, process.env, file);
 	if (options.name !== undefined || options.roles !== undefined) {
@@ -97,7 +108,7 @@ export async function rejoinMesh(options: JoinOptions, fileOrText: string, signa
 	const isKnownKey = (await readKeyring(home)).some((key) => meshKeyId(key) === meshKeyId(ticket));
 	if (!isKnownKey && ticket.operator !== home.operatorId) throw taken('another mesh');
 	if (isManual) return catchUp(home, ticket, ticket.roster, ticket.addresses);
-	// The invitation of an earlier admission has nothing to give to a node that already has a later key.
+	// This ticket was created before a key rotation that the node has followed, so it is outdated.
 	if ((ticket.keyGeneration ?? 0) < (home.keyGeneration ?? 0)) return;
 	if (ticket.host === identity.id) throw taken('the node that created the invitation');
 	const slots = rosterSlots(await loadConfig(options.config ?? paths.config), ticket.roles);
@@ -182,6 +193,7 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	return { home: paths.root, id: identity.id, operator, name, roles, rosterAdd, chosen, notes, text };
 }
 
+/** Saves the addresses for the next start, and the digest by which `rejoinMesh` recognizes this ticket. */
 async function remember(paths: HomePaths, ticket: Ticket, bootstrap: readonly string[]): Promise<void> {
 	const hosts = ticket.addresses.map((address) =>
 		address.includes('/p2p/') ? address : `${address}/p2p/${ticket.host}`,

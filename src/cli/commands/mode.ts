@@ -1,4 +1,11 @@
-/** `mode` shows or changes what the mesh sends for a miner. */
+/**
+ * `mode` shows or changes what the mesh sends for a miner.
+ *
+ * It also starts and ends a rescue, in which the mesh sends the proofs while the miner software cannot. For a miner
+ * without a working sender, --borrow takes a key of the full node's wallet (roster-borrow.ts). The new setting records
+ * the earlier mode as `rescuedFrom`, and the command prints the way back. A change to watch or shadow mode gives the
+ * borrowed key back.
+ */
 
 import { actorIdOfAddress } from '../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -64,6 +71,7 @@ async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], n
 	if (borrowing.failure !== undefined) throw borrowing.failure;
 }
 
+/** Empty means all miners. Undefined means that the command names none. */
 function wantedMiners(words: readonly string[], flag?: readonly ActorId[]): readonly ActorId[] | undefined {
 	if (words.includes('all')) return [];
 	return words.length === 0 ? flag : [...(flag ?? []), ...parseMinerList(words.join(';'))];
@@ -88,7 +96,7 @@ async function change(
 		const verb = senderless.length === 1 ? 'has' : 'have';
 		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
-	// A rescue must not wait, and its key is too new for the forecast.
+	// With --borrow we skip the forecast: a rescue must not wait, and the forecast does not know the new sender yet.
 	const risks = borrowing === undefined ? await risksOf(options, rows, name) : [];
 	for (const risk of risks) printRemark(`Warning: ${risk}`);
 	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
@@ -99,17 +107,20 @@ async function change(
 		const isTakeOver = name === 'active' && row.provingOff !== undefined;
 		const isRescue = !sendsNothing(name) && (borrowing !== undefined || (row.needsRescue && !isTakeOver));
 		const rescuedFrom = isRescue ? earlierMode(row) : undefined;
+		// A new setting replaces the old one as a whole, so it must repeat what is needed to end a rescue.
 		const kept = {
 			...(borrowed && { borrowed }),
 			...(ownSender && { ownSender }),
 			...(rescuedFrom && { rescuedFrom }),
 		};
 		const delivery = await setMode(options, row.miner, { ...setting, ...kept });
+		// The printed row already shows the sender that `giveKeysBack` restores below.
 		const returned = borrowed &&
 			sendsNothing(name) && { sender: ownSender ?? null, borrowed: undefined, ownSender: undefined };
 		return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, ...returned, ...delivery };
 	});
 	if (sendsNothing(name)) await giveKeysBack(options, rows);
+	// The miners whose proofs the mesh takes over, each with the mode to go back to.
 	const taken = rows.flatMap((row, index): EarlierSetting[] => {
 		const isTakenOver = name === 'active' && sendsNothing(row.mode);
 		const earlier = changed[index]?.rescuedFrom ?? (isTakenOver ? row.mode : undefined);
@@ -136,6 +147,7 @@ async function change(
 	if (back !== undefined) printText(back.advice);
 }
 
+/** The mode to return to after a rescue. A further change during the rescue keeps the original one. */
 function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
 	return row.rescuedFrom ?? (row.mode === 'active' ? undefined : row.mode);
 }
@@ -157,6 +169,7 @@ async function risksOf(
 	];
 }
 
+/** Replaces each borrowed sender in the roster with the miner's earlier sender, or with none. */
 async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Promise<void> {
 	const borrowers = rows.filter(({ borrowed }) => borrowed);
 	if (borrowers.length === 0) return;

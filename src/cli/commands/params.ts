@@ -62,6 +62,11 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 	printText([...lines, `${folder} has all files needed to ${use}.`].join('\n'));
 }
 
+/**
+ * Under sudo, the command runs as the home's owner, who may be unable to write the miner software's parameter
+ * directory. So it first asks root to download as that directory's owner (privileges/jobs.ts). If root declines, the
+ * command downloads as its own user.
+ */
 async function download(
 	options: ParamsFetchOptions,
 	config: Config | undefined,
@@ -72,13 +77,16 @@ async function download(
 	const { folder, files } = what;
 	if (!isSeparated() || files.every(({ name }) => existsSync(join(folder, name))))
 		return downloadParameters({ ...what, sources });
-	// The other process gets a signal too, and this one reports its answer.
+	// Ctrl-C also reaches the process that downloads. This one must stay alive to print that process's error.
 	onEnd(() => undefined);
 	const fetched = await askRoot('fetchParameters', options, { ...what, sources });
 	return fetched ?? downloadParameters({ ...what, sources }).catch((error: unknown) => askForFolder(error, folder));
 }
 
-/** Root writes into another user's directory only if more than the config names it. */
+/**
+ * The service can edit its config, so root does not write into a directory that only the config names. If our own
+ * download is then denied, this tells the operator to confirm the directory with --dir.
+ */
 function askForFolder(error: unknown, folder: string): never {
 	if (!isPosterError(error) || !hasCode(error.cause, 'EACCES')) throw error;
 	const advice = `If the parameters belong there, repeat the command with ${shellCommand(['--dir', folder])}.`;

@@ -1,3 +1,5 @@
+/** `recover` has the mesh check faulty sectors now, and waits until the good ones are declared recovered on chain. */
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActorId } from '../../domain/ids.ts';
@@ -21,6 +23,7 @@ export async function recover(sectors: readonly number[], options: MinersOptions
 	const line = openLine(process.stderr);
 	const latest = new Map<string, RecoverReport>();
 	const run = async (miner: ActorId | undefined): Promise<RecoverReport> => {
+		// The first request starts the recovery. Repeating it with the same id returns its progress.
 		const request = { id: randomUUID(), miner, sectors };
 		for (;;) {
 			const report = await node.post('/recover', request, 3 * limits.callHandlerMs);

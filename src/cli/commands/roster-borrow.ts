@@ -1,4 +1,10 @@
-/** `--borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
+/**
+ * `--borrow` makes keys of the full node's wallet the senders, until `mode` gives them back.
+ *
+ * This is for a rescue of a miner that has no working sender. The command looks for tokens that can sign
+ * (loan-tokens.ts), and the running node asks the chain nodes to offer a key for each miner (node/setup/borrow/). The
+ * command then marks each key as borrowed in the miner's mode, and enters it into the roster.
+ */
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
@@ -23,6 +29,7 @@ export interface BorrowOptions extends SigningOptions {
 	readonly tokenFile?: string;
 }
 
+/** An offer that names a key. */
 type Loan = Offer & RosterMiner;
 
 /** Each chain node that hangs takes one call's time. */
@@ -36,6 +43,7 @@ export interface Borrowing {
 	/** What has changed, for the operator. */
 	readonly lines: readonly string[];
 	readonly warnings: readonly string[];
+	/** For each lending member: what its token permits, and for how long it keeps that token. */
 	readonly powers: readonly string[];
 	readonly edited: Edited | undefined;
 	/** Set if a miner got no key. The other miners keep theirs. */

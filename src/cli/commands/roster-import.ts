@@ -55,7 +55,7 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 	const edit: Edit = {
 		what: `added ${what}`,
 		evolve,
-		// With a mode of its own, a miner does not become active when it gets a sender.
+		// A miner without a stored mode would become active as soon as it gets a sender, so store the mode first.
 		async prepare({ roster }, { node, operator }) {
 			if (node === undefined && roster.peers.length === 1)
 				return addModes(home.paths, operator, added, mode, Date.now());

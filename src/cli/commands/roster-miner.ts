@@ -76,7 +76,10 @@ export async function rosterMinerShow(options: CommonOptions, miner: ActorId): P
 	printResult(options.json, jsonOf(state, miner), () => textOf(state, miner));
 }
 
-/** A submitter before release 0.5 does not wait for the old sender. That matters only while a message is pending. */
+/**
+ * After a change of sender, a submitter waits for the old sender's pending proofs. One before release 0.5 would send
+ * them again and pay twice. Rejects `roster-members-older` if the miner has such a submitter and a proof is pending.
+ */
 export async function requireWaitingSubmitters(mesh: Known, miner: ActorId): Promise<void> {
 	if (mesh.node === undefined) return;
 	const submitters = mesh.newest.roster.peers.filter((peer) => isGranted(peer, 'submitter', miner));
@@ -157,7 +160,7 @@ function textOf({ mode, roles, askedMembers }: MinerState, miner: ActorId): stri
 	}
 	for (const { role, ready, faults } of roles) {
 		lines.push(`  ${role.padEnd('submitter'.length)}  ${ready.join(', ') || 'MISSING'}`);
-		// Few storage nodes hold sectors of every miner.
+		// It is normal that a storage node has no sectors of some miner. List those nodes only if none is ready.
 		for (const { member, reason, advice } of role === 'storage' && ready.length > 0 ? [] : faults) {
 			lines.push(safeText(`    ${member === null ? '' : `${member}: `}${reason}`), safeText(`      ${advice}`));
 		}

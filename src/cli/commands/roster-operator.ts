@@ -70,6 +70,7 @@ export async function rosterOperatorAdd(options: AddOptions, name: string): Prom
 			else if (file !== null) await createKeyFile(file, created);
 		},
 	}).catch(async (error: unknown) => {
+		// If the edit failed after the key file was written, say how to add that key.
 		if (file === null || (await target()).id !== id) throw error;
 		const { code, message } = expected(error);
 		throw new PosterError(code, message, {
@@ -123,7 +124,7 @@ async function requireKeyTarget(
 	{ file, exists, id, folder }: KeyTarget,
 	newId: NodeId,
 ): Promise<void> {
-	// A second try finds the file of the first.
+	// If another roster overtakes the edit, `editRoster` tries again, and the first try has already written the key.
 	if (id === newId) return;
 	if (exists) {
 		throw new PosterError('file-exists', `${file} already exists, and a key is never overwritten`, {

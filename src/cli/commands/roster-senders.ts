@@ -52,6 +52,7 @@ interface SendersOptions extends BorrowOptions {
 	readonly tool?: Tool;
 }
 
+/** How far this node is set up to send. `changes` is what the command did, and `steps` is left for the operator. */
 interface Submitter {
 	/** True if the config names the key directory. */
 	readonly isConfigured: boolean;
@@ -67,7 +68,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 	const config = await loadConfig(paths.config);
 	const self = ownEntry(mesh.newest.roster, identity.id);
 	const { miners: modes } = await node.get('/modes');
-	// A key of the mesh's own replaces a borrowed one.
+	// A borrowed sender counts as none, so that the miner gets a key file in its place.
 	const chosen = chosenMiners(mesh, self, config, options.miner).map((entry) =>
 		modes.some(({ borrowed }) => borrowed === entry.sender) ? withoutSender(entry.miner) : entry,
 	);
@@ -81,6 +82,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
 		? await prepareSubmitter(mesh, node, config, keys, program, options)
 		: { isConfigured: false, changes: [], steps: [] };
+	// `fund` and `control` are the commands that the owner has yet to run. A sender is usable once neither is left.
 	const usable = miners.filter(({ keyFile, fund, control }) => isConfigured && keyFile !== null && !fund && !control);
 	const edited = await enterSenders(options, modes, self, usable);
 	const rows = miners.map((row) => ({ ...row, inRoster: row.inRoster || usable.includes(row) }));

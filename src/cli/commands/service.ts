@@ -53,7 +53,10 @@ async function prepareMachine(options: ServiceOptions): Promise<void> {
 	);
 }
 
-/** Works out the unit for a home, and installs it if the options say so. This part reads the home, and root does the rest. */
+/**
+ * Works out the unit for a home, and installs it if the options say so. Root must not read a home that the service can
+ * write, so this function reads the config, and privileges/unit.ts does the rest.
+ */
 export async function setUpService(options: ServiceOptions): Promise<ServiceSetup> {
 	const { paths } = await openHome(options.home);
 	await showConfiguredPaths(options);
@@ -64,6 +67,7 @@ export async function setUpService(options: ServiceOptions): Promise<ServiceSetu
 	// Read the config as the service will.
 	Object.assign(process.env, variables);
 	const config = await readAs(owner, () => loadServiceConfig(configFile));
+	// --own-user changes the home's owner, and with it the meaning of `~`. Root refuses if the two readings differ.
 	const before =
 		owner.uid === presentOwner.uid ? config : await readAs(presentOwner, () => loadServiceConfig(configFile));
 	const isRunning = (await lockHolder(paths.lock)) !== undefined;

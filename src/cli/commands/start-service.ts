@@ -1,3 +1,5 @@
+/** `start --service` joins a mesh if this machine has no home yet, installs the systemd unit and starts it. */
+
 import { PosterError } from '../../domain/errors.ts';
 import { homeFlag, isHome, isSeparated, openHome } from '../../node/entry/home.ts';
 import { connectControl } from '../control-client.ts';

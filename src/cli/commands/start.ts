@@ -1,4 +1,12 @@
-/** `start` runs the node until shutdown. */
+/**
+ * `start` runs the node until shutdown.
+ *
+ * On an empty machine it first joins a mesh. It then loads the config, warns where that disagrees with the roster,
+ * downloads missing parameters and starts the node.
+ *
+ * Machine flags, such as --gpus and --storage, override the config for this run. The exception is the command line that
+ * created the home: its flags were saved in the config, so the config decides from then on (saved-flags.ts).
+ */
 import '../young-generation.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -106,6 +114,9 @@ export function runningText({ identity, paths }: Home, addresses: readonly strin
 	return lines.join('\n');
 }
 
+/**
+ * Joins a mesh if --invite or --bootstrap asks for it. Without these flags it does nothing, even if there is no home.
+ */
 export async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
 	const { invite, bootstrap = [] } = options;
 	const paths = homePaths(options.home);
@@ -131,7 +142,13 @@ function isJoinCommand({ invite, bootstrap }: StartCommandOptions, { paths }: Ho
 	return invite !== undefined || (bootstrap !== undefined && !existsSync(paths.joined));
 }
 
-/** A GPU driver that is down must not stop the node. A reload reuses `flags`, and looks for no GPUs. */
+/**
+ * Loads the config with the machine flags applied. In the returned `flags`, `--gpus all` has become a list of devices,
+ * so that a reload need not look for GPUs again.
+ *
+ * A driver that is down lists no GPU, which must not stop the node. A prover then uses the GPUs in its config, or else
+ * GPU 0, and waits for them.
+ */
 export async function startConfig(
 	options: StartCommandOptions,
 	home: Home,
@@ -154,13 +171,15 @@ export async function startConfig(
 	}
 }
 
+/** The machine flags as config options. */
 async function flagsOf(
 	options: StartCommandOptions,
 	home: Home,
 	roster: Roster,
 	env: NodeJS.ProcessEnv,
 ): Promise<Table> {
-	// An invitation decides the roles, so that one command line suits a whole fleet.
+	// An operator may run one command line on every machine. So with --invite, ignore the flags for roles that the roster
+	// does not grant.
 	const granted = (options.invite && roster.peers.find(({ id }) => id === home.identity.id)?.roles) || ROLES;
 	const used = granted.includes('prover') ? options : { ...options, gpus: [] };
 	const layer = { ...(await flagLayer(used, servedMiners(roster, home.identity.id), env)) };
@@ -265,8 +284,11 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 }
 
 /**
- * Warns if the addresses are outside the home's mesh, and returns those that it has checked. An address through which this
- * node joined is never one of another mesh, even if its member was removed since.
+ * An operator may run the command to join one mesh on a machine whose home belongs to another. This warns of that, and
+ * returns the addresses that it has checked.
+ *
+ * It checks none if the node once joined through one of them. That address is of this mesh, even if its member has been
+ * removed since.
  */
 export async function checkJoinAddresses(home: Home, addresses: readonly string[]): Promise<readonly string[]> {
 	const joinedAt = await readAddresses(home.paths.addresses, limits.inviteBytes);
@@ -276,6 +298,7 @@ export async function checkJoinAddresses(home: Home, addresses: readonly string[
 	return addresses;
 }
 
+/** How the running node loads its config again for a reload. */
 function sourceOf(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {
 	const load = async (): Promise<LoadedConfig> => {
 		const { roster } = await loadRoster(home);

@@ -20,6 +20,7 @@ export interface Evidence {
 	readonly tampered: Receipt;
 	/** Disputes of the mesh's proofs. */
 	readonly honest: Disputes;
+	/** Disputes of the tampered proof (control-experiment.ts). */
 	readonly control: Disputes;
 	readonly holders: DemoSummary['holders'];
 	readonly stageMs: DemoSummary['stageMs'];

@@ -21,11 +21,13 @@ export interface Progress {
 /** Returns the number of extra epochs to mine now. */
 export function epochsToMine({ height, report, isIdle }: Progress): number {
 	if (height >= CLOSE) return 1;
+	// Let the chain node catch up with the head first.
 	if (report === undefined || (report.epoch ?? -1) < height) return 0;
 	const claims = report.claims.filter(({ kind }) => kind === 'post');
 	const all = (holds: (claim: (typeof claims)[number]) => boolean): boolean =>
 		claims.length === PARTITIONS && claims.every(holds);
 	if (isIdle && all(({ phase }) => phase === 'done')) return CLOSE - height;
+	// Do not hurry while the announcement, a proof or a message is overdue.
 	const isWaiting =
 		(height >= CHALLENGE + ANNOUNCE_EPOCHS && claims.length < PARTITIONS) ||
 		(height > OPEN && !all(({ result }) => result !== null)) ||

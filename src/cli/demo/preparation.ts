@@ -14,6 +14,7 @@ import type { ProvenSector } from '../../ports/verifier.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
 const SEED = 'poster-devnet';
+/** Sectors per call of the worker. The progress is reported between calls. */
 const CHUNK = 2;
 
 /** `share` runs from 0 to 1. Unknown values are undefined. */

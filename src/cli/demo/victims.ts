@@ -45,7 +45,9 @@ export class Victims {
 	readonly #observer: Observer;
 	readonly #options: VictimsOptions;
 	#choice: VictimKind;
+	/** True until the first kill. */
 	#armed = true;
+	/** The kinds whose trigger event has already occurred. A key for one of them kills at once. */
 	readonly #passed = new Set<VictimKind>();
 	/** Chain nodes whose full node is dead. */
 	readonly #cutOff = new Set<string>();

@@ -2,7 +2,10 @@
 import type { Code } from '../../domain/alarms.ts';
 import { bySeverity, type CheckResult, type Incident, type StatusReport } from '../../node/entry/reports.ts';
 
-/** Release 0.6 does not name the alarm of a finding. Its subject is the finding's path or miner, or else the node. */
+/**
+ * A node of release 0.6 does not say which alarm belongs to a finding, so we derive the code from the check. The
+ * alarm's subject is then the finding's path or miner, or else the node.
+ */
 const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {
 	'full-node': 'chain-lost',
 	miner: 'fee-debt',
@@ -10,9 +13,15 @@ const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {
 	storage: 'storage-unavailable',
 };
 
+/**
+ * Their subject is another member. The finding names it, so that the output can group those that differ only in that.
+ */
 const LINK_CODES: readonly (Code | undefined)[] = ['storage-unreachable', 'member-unreachable'];
 
-/** The verdict lowers an alarm's severity if a redundant member covers the fault. */
+/**
+ * If the mesh has an incident for this finding, the finding takes its severity and the id of its cause. A failure can
+ * thus become a warning, because the verdict lowers an alarm's severity if a redundant member covers the fault.
+ */
 export function withIncident({ alarm, ...result }: CheckResult, status: StatusReport | undefined): CheckResult {
 	if (status === undefined || result.fix === null) return result;
 	const { code, subject } = alarm ?? {

@@ -1,4 +1,12 @@
-/** Runs the checks of `doctor`. They change nothing in the home. A running node checks its own settings. */
+/**
+ * Runs the checks of `doctor`. They change nothing in the home.
+ *
+ * If a running node uses the config file, we ask it to check its own settings, because only it knows the flags and
+ * variables of its start. Otherwise file.ts checks the file in this process.
+ *
+ * `run` labels findings with the name of their check. `attempt` returns a step's value, or undefined if the step fails.
+ * Both report an error as a finding, so that the other checks still run.
+ */
 
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
@@ -33,7 +41,8 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 	if (member !== undefined) {
 		for await (const result of examineMember(target, member, log)) yield withIncident(result, member.running?.status);
 	}
-	// The node keeps running while its home is broken. Its verdict may have changed during the checks.
+	// Ask the node again: its verdict may have changed during the checks, and it may run although its home could not be
+	// opened. Do not wait a second time for a node that has timed out.
 	const running = noAnswerOf(member?.whySilent) === 'busy' ? undefined : await askNode(target.home).catch(expected);
 	const status = running instanceof Error ? undefined : running?.status;
 	if (member !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
@@ -43,6 +52,7 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 	const { running, home, roster } = member;
 	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
 	const peers = running?.status.meshAlarms && running.control.get('/nodes', { clocks: true });
+	// Awaited below. Avoid an unhandled rejection until then.
 	peers?.catch(expected);
 	const own = running && (yield* attempt('node', running.control.get('/config').catch(unlessOlder)));
 	const file = target.config ?? own?.file ?? home.paths.config;
@@ -63,6 +73,7 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 }
 
 async function* examineRunning(member: Member, { control }: Running, file: string, log: Log): Examination {
+	// Listing the miner software's workers needs its admin token, so `doctor` refreshes the node's list.
 	const lists = await askRoot('listWorkers', { home: member.home.paths.root });
 	await control.post('/software/workers', { lists }).catch(expected);
 	const asked = control.post('/doctor', {}, DOCTOR_ANSWER_MS);
@@ -74,7 +85,8 @@ async function* examineRunning(member: Member, { control }: Running, file: strin
 	const { checks = [], head } = (yield* attempt('node', asked)) ?? {};
 	const results = [...checks, ...stepResults((yield* attempt('node', steps))?.checks ?? [])];
 	yield* results;
-	// This process can try an edit only if the file alone decides the node's settings.
+	// If the file has edits that the node has not applied, check them here, and report only new failures. Skip that if
+	// flags override the file, because this process would then check other settings than the node gets.
 	if (edits instanceof Error || edits.overrides?.length || edits.applied.length + edits.needsRestart.length === 0)
 		return head;
 	const known = new Set(results.map(({ message }) => message));

@@ -25,6 +25,7 @@ import { duration } from '../../text/format.ts';
 import { noAnswerOf } from '../control-client.ts';
 import type { Member } from './member.ts';
 
+/** Stands for an incident that is not limited to certain miners. Its finding then names no miner. */
 const EVERY_MINER = '';
 const CLOCK_FIX = 'Run `timedatectl set-ntp true` on the machine whose clock is wrong.';
 
@@ -86,6 +87,7 @@ export function* checkClock(
 	}
 }
 
+/** One finding for each cause with its consequences. It names a miner only if all of them concern just that miner. */
 export function* checkAlarms({ running }: Member): Findings {
 	const alarms = running?.status.meshAlarms;
 	const groups = groupsOf(alarms ?? []);

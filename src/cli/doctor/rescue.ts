@@ -1,4 +1,10 @@
-/** Says beforehand what a rescue will need. No finding is a fault, because a watching node should hold no such token. */
+/**
+ * Tells the operator before an outage what `mode --borrow` will need for each miner without a sender: a full node that
+ * has one of the miner's keys, and a token that can sign there.
+ *
+ * What is missing is reported as skipped and not as a fault, because a node that only watches should hold no such
+ * token.
+ */
 import { existsSync } from 'node:fs';
 import { actorIdOfAddress } from '../../codec/chain/address.ts';
 import { isLoopback } from '../../compat/listen.ts';
@@ -15,7 +21,7 @@ export async function* checkRescue({ home }: Member, { control, status }: Runnin
 	if (miners.length === 0) return;
 	const { wallets = [] } = (await control.get('/borrow').catch(unlessOlder)) ?? {};
 	const hasKey = existsSync(home.paths.operatorKey);
-	// The command runs beside an operator key, or with a spare key on a chain node.
+	// A rescue runs on the machine with the operator key, or with a spare key on a chain node. Elsewhere, say nothing.
 	if (!wallets.some(({ self }) => self || hasKey)) return;
 	const inReach = await (await import('../loan-tokens.ts')).walletsInReach({ home: home.paths.root }, wallets);
 	const needs = miners.map((miner) => ({ miner, finding: needOf(actorIdOfAddress(miner), wallets, inReach) }));
@@ -26,7 +32,7 @@ export async function* checkRescue({ home }: Member, { control, status }: Runnin
 	if (!hasKey) yield skip('this machine has no operator key, so a rescue from here needs --operator-key FILE');
 }
 
-/** The message continues "a rescue of f01000". */
+/** The message continues "a rescue of f01000". `inReach` are the full nodes for which this machine has a token. */
 function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly WalletRow[]): Finding {
 	const holders = wallets.filter(({ miners, guessed }) => [...miners, ...guessed].includes(miner));
 	const hasToken = (wallet: WalletRow): boolean => wallet.canSign || inReach.includes(wallet);
@@ -37,7 +43,8 @@ function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly 
 	const { label, member } = wallet;
 	const caveat = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
 	const { origin, hostname } = new URL(label);
-	// See token-file.ts. An operator who has prepared the command must learn this before the outage.
+	// Under sudo, an admin token may be refused unless its file names the full node (token-file.ts). An operator who has
+	// prepared such a file must learn this before the outage.
 	const rule = isSeparated()
 		? ` If you keep an admin token for --token-file, write it as TOKEN:${origin} now, or the rescue may refuse it.`
 		: '';

@@ -21,7 +21,10 @@ import {
 import { needsOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';
 
-/** The unit may set FULLNODE_API_INFO, which this process lacks. The check of the config reports any other error. */
+/**
+ * As `checkService`, but loads the config itself. The unit may set FULLNODE_API_INFO, which this process lacks, so the
+ * second try uses a placeholder URL. The check of the config reports any other error.
+ */
 export async function* checkRunningService(home: Home, file: string): AsyncGenerator<Finding> {
 	const config = await loadServiceConfig(file)
 		.catch(() => loadConfig(file, { chain: { url: 'http://unused.invalid' } }))
@@ -69,7 +72,7 @@ export async function* checkService(
 			const isHidden = unit.words('InaccessiblePaths').includes(`-${path}`);
 			if (!isHidden && (await mayOpen(path))) add(warn, `does not hide ${path}`);
 		}
-		// Release 0.11 built the view in this way.
+		// Only a unit of release 0.11 hides homes in this way. Its bind mounts hold on to a disk (service/view.ts).
 		if (unit.words('TemporaryFileSystem').length > 0)
 			add(warn, 'does not notice when a disk in a closed home is unmounted');
 	}

@@ -1,4 +1,7 @@
-/** What the operator has typed. It is all that root trusts. */
+/**
+ * A grant is what the operator has authorized by typing the command. Root builds it from its own command line, and
+ * trusts nothing else when it answers a request (see index.ts).
+ */
 import type { Account } from '../service/account.ts';
 
 /** The flags that root acts on. */

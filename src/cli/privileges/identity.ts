@@ -45,6 +45,7 @@ export async function asUser<T>(account: Account, step: () => Promise<T>): Promi
 }
 
 function joinGroups({ name, uid, gid }: Account): void {
+	// `accountOf` names a user without an account by its id. It has no groups to look up.
 	if (name === String(uid)) ids.setgroups([gid]);
 	else ids.initgroups(name, gid);
 }

@@ -4,6 +4,9 @@
  * The operator types `sudo` before each command, but the service can write its home, and may have been taken over. So
  * root's process only monitors. It runs the command in a child, which becomes the home's owner before it reads the home
  * or asks the node. For the few things that need root, the child sends a request. requests.ts lists them.
+ *
+ * Such a command is called separated. One that another user runs, or that root runs on its own home, is not.
+ * docs/development/sudo.md has the overview.
  */
 
 import { once } from 'node:events';
@@ -30,7 +33,12 @@ const PATH_FLAGS = ['home', 'config', 'dir', 'keys', 'params', 'testParameters']
 /** Set in the child. */
 let separation: (Grant & { readonly owner: Account }) | undefined;
 
-/** Call this before a command runs. `words` is its name, such as `roster add`. */
+/**
+ * Call this before a command runs. `words` is its name, such as `roster add`.
+ *
+ * For a separated command it runs twice. In root's process, it replaces the command's action with the monitor. The
+ * child parses the same command line, finds `OWNER_VARIABLE` set, and becomes that user.
+ */
 export async function separatePrivileges(action: Command, words: string): Promise<void> {
 	if (process.getuid?.() !== 0 || action.optsWithGlobals()['home'] === undefined) return;
 	const { invite, bootstrap, home, config } = action.optsWithGlobals();
@@ -57,7 +65,8 @@ async function monitor(grant: Grant & { readonly owner: Account }): Promise<void
 	const [{ answer }, namespace, noSetuid] = await Promise.all([
 		import('./requests.ts'),
 		ifAllowed('unshare', '--mount', '--propagation', 'slave'),
-		// As in the unit. A node outside a unit may need the setuid helper of NVIDIA's driver.
+		// Like the unit, forbid setuid programs. A node outside a unit is exempt: it may need the helper of NVIDIA's
+		// driver.
 		isSupervised(grant) ? [] : ifAllowed('setpriv', '--no-new-privs'),
 	]);
 	process.removeAllListeners('SIGHUP');
@@ -71,7 +80,10 @@ async function monitor(grant: Grant & { readonly owner: Account }): Promise<void
 	await serve(child, (request) => answer({ ...grant, viewer }, request));
 }
 
-/** A supervisor that runs as root gives a node its tokens in variables. The package's node gets its own from the unit. */
+/**
+ * True if root starts the node itself, as a supervisor other than our unit does. Such a node keeps all of root's
+ * variables, because they carry its tokens. The package's node is excluded: it gets its variables from its unit.
+ */
 function isSupervised({ words, flags, owner }: Grant): boolean {
 	return words === 'start' && !flags.service && owner?.name !== SERVICE_USER;
 }
@@ -94,7 +106,8 @@ export async function becomeOwner(): Promise<void> {
 	await askRoot('showOwnFiles', flags);
 	for (const name of Object.keys(process.env)) delete process.env[name];
 	Object.assign(process.env, kept, { HOME: owner.folder, USER: owner.name, LOGNAME: owner.name });
-	// A working directory would lead past the closed directories above it.
+	// An inherited working directory stays usable even if the new user may not enter its parents. So leave it, and enter
+	// it again as that user.
 	process.chdir('/');
 	dropPrivileges(owner);
 	await Promise.try(() => process.chdir(folder)).catch(() => undefined);
@@ -118,6 +131,7 @@ type Arguments<Name extends keyof Requests> = Requests[Name] extends (grant: Gra
 	: never;
 type Result<Name extends keyof Requests> = Awaited<ReturnType<Requests[Name]>>;
 
+/** Answers carry no id, so only one request is open at a time. */
 let turn: Promise<unknown> = Promise.resolve();
 
 /** A command that is not separated answers the request itself. The monitor ignores `flags`, and uses its own. */

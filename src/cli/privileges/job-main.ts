@@ -15,7 +15,10 @@ export type Job = { readonly user: Account } & (
 	| { readonly repair: RepairPlan; readonly flags: RepairFlags }
 );
 
-/** Returns a function that gives a path to this file, even once the directories above it are closed. */
+/**
+ * Opens a path while this process is still root. Call the result after the change of user: it returns the path if that
+ * user can reach it, and otherwise the open descriptor under /proc/self/fd.
+ */
 function opened(path: string): () => string {
 	const descriptor = existsSync(path) ? openSync(path, 'r') : undefined;
 	return () => (descriptor === undefined || existsSync(path) ? path : `/proc/self/fd/${descriptor}`);

@@ -1,6 +1,9 @@
 /**
- * Root's requests to write into the miner's directories. The node proposes them, but a flag, a default or the miner
- * software's own files must name them too. The job then runs in another process, as the directory's owner.
+ * Under sudo, `params fetch` and `sectors repair` write into the miner's directories, which the home's owner often
+ * cannot. Root runs such a job in another process (job-main.ts), as the directory's owner.
+ *
+ * The directories in a request come from the config or the node, which root does not trust. So a flag, a default or the
+ * miner software's own files must confirm them.
  */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -55,7 +58,7 @@ export async function repairSectors({ flags, owner }: Grant, asked: RepairPlan):
 	const users = await Promise.all(stores.map((path) => jobUser(join(path, 'cache'), owner)));
 	const writers = new Set(flags.out === undefined ? users : [await jobUser(flags.out, owner)]);
 	if ([...writers].every((uid) => uid === owner?.uid)) return undefined;
-	// The owner of --out may be unable to read the replicas.
+	// The owner of --out may be unable to read the replicas, so root tries what is left.
 	if (flags.out !== undefined) writers.add(0);
 
 	const { miner, minerId, node, proofType, threads } = asked;
@@ -65,7 +68,7 @@ export async function repairSectors({ flags, owner }: Grant, asked: RepairPlan):
 	let result: Repaired = { rows: [], unsearched: [...others, ...asked.unsearched] };
 	let { sectors } = asked;
 	for (const uid of writers) {
-		// Through a store of its own, the home's owner could point another user's job anywhere.
+		// The home's owner could place links in a store that it can write. So another user's job gets no such store.
 		const storage = stores.filter((_, index) => uid === owner?.uid || users[index] !== owner?.uid);
 		const repair = { ...common, storage, sectors, unsearched: [...others, ...asked.unsearched] };
 		const { rows, unsearched } = (await runJob({ user: await accountOf(uid), repair, flags })) as Repaired;
@@ -77,7 +80,10 @@ export async function repairSectors({ flags, owner }: Grant, asked: RepairPlan):
 	return result;
 }
 
-/** Where the home's owner can write, it could have placed links. So it must write there itself. */
+/**
+ * The user who writes into a directory: normally its owner. If the home's owner can write there, it could have placed
+ * links that redirect the job, so the job gets only that user's rights.
+ */
 async function jobUser(folder: string, owner: Account | undefined): Promise<number> {
 	const uid = writerOf(folder, owner?.uid);
 	if (owner === undefined || uid === owner.uid) return uid;
@@ -86,6 +92,7 @@ async function jobUser(folder: string, owner: Account | undefined): Promise<numb
 	return (await succeedsAs(owner, ['test', '-w', '.'], existing)) === false ? uid : owner.uid;
 }
 
+/** True if a repair may have failed for lack of permission, so that the next user should try. */
 function mayBeDenied({ error }: RepairRow): boolean {
 	return (
 		error !== null && !/-(damaged|mismatch|terminated|unknown-sector|other-layout|busy|disk-full)$/.test(error.code)

@@ -24,7 +24,7 @@ export function startChild(prefix: readonly string[], module: string, args: read
 	return child;
 }
 
-/** Returns the words if they can start a program here, and otherwise none. A container forbids some. */
+/** Tries a wrapper such as `unshare --mount`. Returns its words if it works, and none if a container forbids it. */
 export function ifAllowed(...words: readonly [string, ...string[]]): Promise<readonly string[]> {
 	return promisify(execFile)(words[0], [...words.slice(1), 'true']).then(
 		() => words,
@@ -47,7 +47,8 @@ export async function serve(child: ChildProcess, answer: (request: unknown) => P
 	});
 	const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
 	if (code !== null) process.exitCode = code;
-	// A request may still wait for a pipe or a mount, and a shell stops its loop only for a command that a signal has ended.
+	// A signal has ended the child, so raise it here too. A normal exit could wait for a request that hangs on a pipe or
+	// a mount. Also, a shell leaves a loop at Ctrl-C only if the signal has ended the command.
 	else process.removeAllListeners(signal).kill(process.pid, signal);
 }
 

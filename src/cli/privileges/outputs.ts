@@ -14,9 +14,13 @@ import type { Grant } from './grant.ts';
 import { asUser } from './identity.ts';
 import { accountOf, writerOf } from './owners.ts';
 
+/** Every file of `doctor --report` starts like this. */
 const REPORT_START = '{\n\t"written"';
 
-/** Root's own node keeps its secrets from other users, except from the one who called sudo. */
+/**
+ * Root runs `write` as the directory's owner, and any other user as itself. If the node is root's own, that would give
+ * its secrets to another user. Root then writes the file itself, unless the directory belongs to the caller of sudo.
+ */
 async function inFolder<T>({ owner }: Grant, folder: string, write: () => Promise<T>): Promise<T> {
 	const uid = process.getuid?.() === 0 ? writerOf(folder, owner?.uid) : undefined;
 	if (uid === undefined || (owner === undefined && String(uid) !== process.env['SUDO_UID'])) return write();

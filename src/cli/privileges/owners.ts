@@ -1,4 +1,10 @@
-/** Decides whose a home or a path is, without following a link that its user could have placed. */
+/**
+ * Decides which user a command becomes under sudo, and as which user root writes a file.
+ *
+ * The owner of the final path is not enough. A service that was taken over could replace a directory with a link to one
+ * of root's, and so keep the command running as root. These functions therefore look at every directory and link on the
+ * way. `suspect` is the user who is not trusted: the home's owner.
+ */
 
 import { lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -17,7 +23,8 @@ const MOST_LINKS = 40;
 /** The user that a command of root becomes, or 0. Rejects `home-owner` if root would then obey the service's config. */
 export async function userFor(home: string, config: string | undefined, creates: boolean): Promise<number> {
 	const uid = await homeOwner(home, creates);
-	// If the operator runs the node as root, it has nothing to gain, and only root can read what it writes.
+	// If the unit runs the node as root, the command stays root. Such a node cannot gain any rights from it, and only
+	// root can read the files that the node writes.
 	const unit = uid === 0 ? undefined : await findUnit(resolve(home));
 	if (unit !== undefined && ['root', '0'].includes(unit.words('User').at(-1) ?? 'root')) return 0;
 	const service = uid === 0 && config !== undefined ? serviceUid() : undefined;

@@ -1,4 +1,10 @@
-/** Root's requests for tokens. The node names the full nodes that it wants one for, but never where a token is sent. */
+/**
+ * Root's requests for tokens. Root can read the admin token of a full node, and has that full node exchange it for a
+ * weaker one.
+ *
+ * The node says for which full nodes it wants a token. It never chooses where an admin token is sent, because it could
+ * name a server of its own.
+ */
 import { isLoopback } from '../../compat/listen.ts';
 import { isSameServer } from '../../io/chain/same-server.ts';
 import {
@@ -33,14 +39,16 @@ export async function findWeakTokens({ flags }: Grant, urls: readonly string[]):
 }
 
 /**
- * The token of --token-file. If it is no admin token, or the command is not separated, it may still be stronger.
+ * Reads --token-file, and exchanges an admin token for a weaker one. Any other token is returned as it is. If the
+ * exchange fails, a separated command fails too, and any other keeps the admin token.
  *
- * `first` is the node's first full node. Root trusts that address only if its own FULLNODE_API_INFO or the unit's has it
- * too, because the service can change neither.
+ * `first` is the node's first full node. Root trusts that address only if its own FULLNODE_API_INFO or the unit's has
+ * it too, because the service can change neither.
  */
 export async function weakenTokenFile({ flags, owner }: Grant, first: string | undefined): Promise<GivenToken> {
 	const given = await readGivenToken(flags.tokenFile ?? '');
-	// A remote daemon's 0.0.0.0 reads as loopback. Any other address says where the token belongs.
+	// `lotus auth api-info` on another machine may print 0.0.0.0, which reads as loopback here. So only an address other
+	// than loopback settles which full node the token is for.
 	const isPlaced = given.issuer !== undefined && !isLoopback(new URL(given.issuer).hostname);
 	const variables = owner === undefined || isPlaced ? [] : [process.env, await serviceVariables(flags.home)];
 	const known = variables.flatMap((env) => addressesIn(env['FULLNODE_API_INFO'] ?? '', 'v1'));

@@ -1,6 +1,9 @@
 /**
  * Root's requests to install a service. The unit's name, user, program and home come from the grant. The config only
  * proposes paths: access.ts decides which of them the unit shows, and root creates none of them.
+ *
+ * The command calls `prepareUnit` to learn the service's user and variables, reads the config with them, and passes it
+ * to `setUpUnit`. `start --service` then calls `enableUnit`.
  */
 import { join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
@@ -79,8 +82,9 @@ export async function prepareUnit(grant: Grant, required: readonly string[]) {
 		requireRootAndSystemd(`Run: ${command}`);
 		requireFreeName(name, installed?.name);
 	}
-	// A service that has run may have changed its config to ask for a token in root's shell. sudo passes only those that
-	// the operator names.
+	// A service that was taken over could name any variable in its config, to get a token from root's shell. So once a
+	// unit is installed, those variables are copied only under `sudo poster-node`, which passes just the ones that the
+	// operator names.
 	const mayAsk = grant.owner === undefined || installed === undefined || isCalledBySudo();
 	const saved = install ? await readText(environmentFile(name)) : '';
 	const variables = {
@@ -102,6 +106,7 @@ function isCalledBySudo(): boolean {
 	return /^\S*poster-node /.test(process.env['SUDO_COMMAND'] ?? '');
 }
 
+/** Composes the unit, and installs it if the grant says so. */
 export async function setUpUnit(grant: Grant, facts: HomeFacts): Promise<ServiceSetup> {
 	const { config } = facts;
 	const { home, installed, name, ownConfig, configFile, install, presentOwner } = await targetOf(grant);

@@ -68,6 +68,7 @@ export function blocksCsv({ rows }: BlocksReport): string {
 
 export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows }: BlocksReport): string {
 	const lost = perChallenge(rows).filter(({ outcome }) => outcome === 'lost');
+	// Of several miners, show only those that have won a block or should have.
 	const { shown = [], quiet = [] } = Object.groupBy(miners, (one) =>
 		miners.length === 1 || one.included || one.lost || one.unknown || one.onChain || (one.expected ?? 0) >= 1
 			? 'shown'

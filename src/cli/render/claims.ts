@@ -49,6 +49,7 @@ const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 /** Phases in which a message exists or none is needed. */
 const SENT: readonly string[] = ['signed', 'pending', 'posted', 'included', 'done'];
 const ID_CHARS = 8;
+/** With less time left than this, an unfinished partition's time is shown in red. */
 const HURRY_MS = 10 * 60_000;
 
 const claimColumns = (blindMiners: readonly string[]): readonly Column<ClaimRow>[] => [
@@ -107,6 +108,8 @@ export function renderClaims(report: ClaimsReport, width?: number, incidents?: r
 export function waitNotes(rows: readonly ClaimRow[], defaultAdvice?: string): readonly string[] {
 	const waiting = rows.filter((row) => ['open', 'proven'].includes(row.phase) && !isFinished(row));
 	const notes = waiting.flatMap((row) => {
+		// Prefer the reason of the member that has the next step. Otherwise take this node's own: why it has not sent the
+		// proof, or why it has not claimed the partition.
 		const code = row.meshWait?.reason ?? (row.result && row.submission?.reason) ?? row.why;
 		const advice = ADVICE.find(([reasons]) => reasons.includes(code))?.[1] ?? defaultAdvice;
 		return advice === undefined ? [] : safeText(`Waiting (${reason(row)}). ${advice}`);
@@ -188,6 +191,7 @@ function reason({ phase, result, submission, why, meshWait }: ClaimRow): string 
 	return WHY[why] ?? why;
 }
 
+/** For a step that this node cannot do itself: why the members with that role have not done it. */
 function meshWaitText({ role, node, reason: code }: NonNullable<ClaimRow['meshWait']>): string {
 	const texts: Readonly<Record<string, string>> = {
 		...(role === 'prover' ? WHY : UNSENT),

@@ -1,4 +1,9 @@
-/** The text of `doctor`: failures first, each fault once, and the healthy miners and paths of a check in one line. */
+/**
+ * The text of `doctor`: failures first, each fault once, and the healthy miners and paths of a check in one line.
+ *
+ * With many miners and disks, one fault shows up in dozens of findings. So findings are grouped, and each group is
+ * printed as one statement with one fix.
+ */
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { CheckResult } from '../../node/entry/reports.ts';
 import { minersText } from '../../text/lists.ts';
@@ -31,6 +36,7 @@ const SUMMARIES: Readonly<Record<string, (count: number) => string>> = {
 export function renderDoctor(results: readonly CheckResult[], scope: Scope = {}): string {
 	const miners = scope.miner?.map(minerAddress);
 	const shown = results.filter(({ miner }) => miner === undefined || !miners?.length || miners.includes(miner));
+	// Findings with the same key form a statement. The index is a unique key, so it keeps a finding on its own.
 	const groups = Map.groupBy(
 		shown,
 		({ status, check, message, fix, incident, miner, path, member, verdict }, index) => {
@@ -65,7 +71,10 @@ function minersIn(group: readonly CheckResult[]): string[] {
 	return [...new Set(group.flatMap(({ miner }) => miner ?? []))];
 }
 
-/** Many miners can each have a fault of their own, such as an empty sender. */
+/**
+ * Many miners can each have a fault of their own, such as a sender without funds. For each check, this keeps the first
+ * `SHOWN` of those statements, and replaces the rest with one that names their miners.
+ */
 function capped(statements: readonly (Statement & { readonly onlyMiner: string | undefined })[]): Statement[] {
 	const singles = Map.groupBy(
 		statements.filter(({ onlyMiner }) => onlyMiner),
@@ -82,7 +91,7 @@ function capped(statements: readonly (Statement & { readonly onlyMiner: string |
 }
 
 function statementOf(group: readonly CheckResult[], summary: ((count: number) => string) | undefined): Statement {
-	// An alarm is the cause of the other findings of its incident.
+	// One finding gives the statement its check, first line and fix. Prefer the alarm, which is the cause of the others.
 	const lead = group.find(({ check }) => check === 'alarms') ?? (group[0] as CheckResult);
 	const verdicts = shownVerdicts(
 		group.flatMap(({ verdict }) => verdict ?? []),

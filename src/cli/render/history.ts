@@ -26,6 +26,7 @@ const columns: readonly Column<HistoryRow>[] = [
 	{ title: 'Gas', align: 'right', cell: ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`) },
 	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
 ];
+/** How long before or after the miner software's proof landed the mesh had its own ready. */
 const lead: Column<HistoryRow> = { title: 'Mesh was', align: 'right', cell: leadText };
 const message: Column<HistoryRow> = { title: 'Message', align: 'left', cell: (row) => row.message ?? '-' };
 
@@ -107,7 +108,8 @@ export function historyCsv({ rows }: HistoryReport): string {
 /** The skips of the proof that landed, or else of the mesh's proof. */
 function shownSkips({ kind, outcome, skipped, postedSkips }: HistoryRow): number | null | undefined {
 	if (outcome === 'posted') return postedSkips;
-	// The miner software leaves the sectors that it skips out of its request.
+	// The miner software leaves the sectors that it skips out of its request. So 0 would mislead, and is shown as
+	// unknown.
 	return kind === 'request' ? skipped || null : skipped;
 }
 

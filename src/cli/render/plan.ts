@@ -47,6 +47,10 @@ const columns: readonly Column<PlannedDeadline>[] = [
 	},
 ];
 
+/**
+ * The report's `attached` miners are proven only on request. The mesh does not see their deadlines, so they get a
+ * sentence instead of table rows.
+ */
 export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	const { attached = [], verdicts } = report;
 	const brief = isBrief(scope, new Set([...report.deadlines, ...attached].map(({ miner }) => miner)).size);
@@ -146,17 +150,22 @@ export function renderMaintenance(report: MaintenanceAnswer): string {
 	return [...lines.map(safeText), ...verdictLines(report.verdicts)].join('\n');
 }
 
-/** The fix for lost sectors is to restore them, which does not apply to a server that still runs. */
+/**
+ * What to do if there is no safe interval. It omits the usual fix for `sectors-lost`, which is to restore the sectors,
+ * because here they are lost only during the planned downtime.
+ */
 function waysOut(problems: MaintenanceReport['problems']): readonly string[] {
 	const fixes = fixesOf([{ problems: problems.filter((problem) => problem !== 'sectors-lost') }]);
 	return [...fixes, 'See docs/guides/operations.md#what-if-there-is-no-safe-interval.'];
 }
 
+/** The commands for a downtime that can start now: mute the alarms, stop the node, and end the mutes. */
 function stopSteps(report: MaintenanceAnswer): readonly string[] {
 	const { part, node, minutes, muteCodes = [], muteMs = minutes * MINUTE_MS } = report;
 	const isMember = part !== 'software' && part !== 'full-node';
 	const targets = [...(isMember ? [`--node ${node}`] : []), ...muteCodes.map((code) => `--code ${code}`)];
 	if (targets.length === 0) return [];
+	// `2h00m` becomes `2h`.
 	const muteTime = duration(Math.min(muteMs, limits.silenceMaxMs)).replace(/(?<=[hm])00[ms]$/, '');
 	return [
 		`The downtime can page you. To mute it for ${muteTime}, first run:`,

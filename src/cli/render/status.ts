@@ -1,4 +1,9 @@
-/** The text of `poster-node status`. */
+/**
+ * The text of `poster-node status`.
+ *
+ * With several miners, and without --miner or --all, the report is `brief`: the alarms come right after the verdicts,
+ * similar rows share a line, and each topic gets only a few lines.
+ */
 
 import type { MinerMode } from '../../domain/mode.ts';
 import { type AdapterRow, type Connection, groupsOf, type StatusReport, severityOf } from '../../node/entry/reports.ts';
@@ -29,6 +34,7 @@ type Line = readonly [name: string, value: string];
 export function renderStatus(report: StatusReport, wallMs: number, scope: Scope = {}): string {
 	const { verdicts = [], miners = [], meshAlarms, foreignBootstrap: foreign } = report;
 	const brief = isBrief(scope, verdicts.length);
+	// The lines of one topic. `most` limits them only in a brief report.
 	const some = (name: string, values: readonly string[], most: number): Line[] =>
 		(brief ? firstLines(values, most) : values).map((value) => [name, value]);
 	const minerLines = inScope(miners, scope).map((miner) => `${minerText(miner)}, at epoch ${miner.epoch}`);
@@ -93,7 +99,7 @@ function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief
 	});
 }
 
-/** One line for each reason for which standby sends first. */
+/** Standby normally waits for the miner software's proof. This gives one line for each reason why it does not now. */
 export function sendsFirstLines(modes: StatusReport['modes'] = []): string[] {
 	const rows = modes.filter(({ mode, sendsFirst }) => mode === 'standby' && sendsFirst);
 	return alike(rows, (row) => `${row.sendsFirst}`).map((all) => `${namesOf(all)}: the mesh ${all[0].sendsFirst}.`);

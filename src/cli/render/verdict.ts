@@ -34,6 +34,7 @@ export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): reado
 	});
 }
 
+/** One verdict for miners with the same state. The first is the most urgent, and gives it its time and advice. */
 function merged(group: readonly Verdict[]): Verdict {
 	const first = group[0] as Verdict;
 	if (group.length === 1) return first;
@@ -51,7 +52,10 @@ function merged(group: readonly Verdict[]): Verdict {
 	};
 }
 
-/** A reason that names its miner, as that of faulty sectors does, holds for no other. */
+/**
+ * The text for safe miners whose reasons differ. A reason that names its miner, such as one about faulty sectors, is
+ * not true of the others. So the text starts with a general sentence, and then quotes the first such reason.
+ */
 function safeSummary(group: readonly Verdict[]): string {
 	const [first, ...others] = group.filter(({ miner, reason }) => reason.includes(miner));
 	const more = others.length === 0 ? '' : ` Add --all for the reason of ${namesOf(others)}.`;

@@ -1,4 +1,9 @@
-/** Works out which files of other users a service needs, and what keeps it from reading them. */
+/**
+ * Works out which files of other users a service needs, and what keeps it from reading them.
+ *
+ * `service` and `doctor` use it through privileges/unit.ts. `planView` chooses what the unit shows and hides (see
+ * homes.ts). `accessProblems` then tests each path as the service's user, and gives a fix for each that fails.
+ */
 import { lstat } from 'node:fs/promises';
 import { dirname, extname, join, relative } from 'node:path';
 import { probeStorage } from '../../io/native/storage/probe-storage.ts';
@@ -24,7 +29,10 @@ export interface AccessProblem {
 	readonly fix: string;
 }
 
-/** `shown` is what the installed unit shows. It stays, because a disk that is unmounted now looks like any directory. */
+/**
+ * `shown` are the directories that the installed unit shows. The new unit keeps them without looking for the miner's
+ * files, because their disk may be unmounted just now.
+ */
 export async function planView(
 	node: ServedNode,
 	writable: readonly WritableFolder[],
@@ -32,7 +40,8 @@ export async function planView(
 ): Promise<FileView> {
 	const { config, configFile, home, owner } = node;
 	const named = [...writable.map(({ path }) => path), ...dataFolders(config), ...settingFiles(node).map(dirname)];
-	// A config in the home could be a link to anywhere.
+	// The operator chose a config outside the home, so its directory is shown. The service could replace one inside the
+	// home with a link to anywhere.
 	const trusted = isWithin(configFile, home) ? shown : [dirname(configFile), ...shown];
 	const homes = await planHomes({ user: owner, home, trusted, named });
 	const view = { ...homes, runtime: await runtimeFolders(writable, owner) };
@@ -71,6 +80,7 @@ export async function accessProblems(node: ServedNode, { mounted }: FileView): P
 	const paths = [...new Set([...files, ...dataFolders(config)])];
 	const targets = await probeStorage('realPaths', [paths]);
 	const table = await readMountTable();
+	// Keyed by the file or directory to fix, so that many paths behind one closed directory give one problem.
 	const problems = new Map<string, AccessProblem>();
 	for (const [index, named] of paths.entries()) {
 		const path = targets[index];
@@ -87,10 +97,11 @@ export async function accessProblems(node: ServedNode, { mounted }: FileView): P
 			continue;
 		}
 		const steps = foldersAbove(path).filter((folder) => isWithin(folder, mount));
+		// The topmost directory on the way that the user may not enter.
 		let closed: string | undefined;
 		for (const folder of steps) closed ??= (await denies('-x', folder)) ? folder : undefined;
 		if (closed === undefined && !(files.includes(named) && (await denies('-r', path)))) continue;
-		// An ACL cannot help there. The node's own check of a storage path has the fix.
+		// An ACL cannot help on a network mount. The node's own check of a storage path has the fix.
 		if (mountOf(table, closed ?? path)?.isNetwork && config.storage?.paths.includes(named)) continue;
 
 		let fix = `Run ${sudo('setfacl', '-m', `u:${owner.name}:${closed ? 'x' : 'r'}`, closed ?? path)}.`;

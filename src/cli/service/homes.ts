@@ -61,7 +61,10 @@ export async function planHomes({ user, home, trusted, named }: ViewRequest): Pr
 	return { mounted, own: mounted.filter((folder) => own.has(folder)), hidden };
 }
 
-/** The subdirectories of closed homes that these untrusted paths may reveal, also through a storage.json among them. */
+/**
+ * Of the paths in a config, which root does not trust, returns the subdirectories of closed homes that really have the
+ * miner's files. If one of them has a storage.json, the stores that it lists are tested too.
+ */
 export async function confirmedFolders(paths: readonly string[], user: Account): Promise<string[]> {
 	const named = await withTargets(paths.flatMap((path) => (extname(path) === '' ? [path] : [path, dirname(path)])));
 	const folders = await foldersToShow(named, user);
@@ -83,7 +86,10 @@ async function foldersToShow(
 	return folders;
 }
 
-/** A home that not everyone can enter. A service that runs as a person's user keeps those that this user may enter. */
+/**
+ * A home directory is closed if not everyone may enter it. That holds for the user poster-node even if a group admits
+ * it. For any other user, a home that this user may enter is not closed.
+ */
 export async function isClosed(home: string, user: Account): Promise<boolean> {
 	const found = await stat(home).catch(() => undefined);
 	if (found === undefined || (found.mode & 0o001) !== 0) return false;

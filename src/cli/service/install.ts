@@ -93,6 +93,7 @@ export async function readText(path: string): Promise<string> {
 	return (await unlessMissing(readFile(path, 'utf8'), path)) ?? '';
 }
 
+/** Before systemd 246, a node's message that it is ready can be lost. See `UnitPlan.type`. */
 export async function unitType(): Promise<'simple' | 'notify'> {
 	const { stdout } = await run('systemctl', ['--version']).catch(() => ({ stdout: '' }));
 	return Number(/\d+/.exec(stdout)?.[0]) < 246 ? 'simple' : 'notify';

@@ -1,4 +1,7 @@
-/** Works out what a home needs from its service. */
+/**
+ * Works out what a config needs from its unit: writable directories, access to GPUs, and variables. `service` writes
+ * the unit from this, and `doctor` compares the installed one with it.
+ */
 import { join } from 'node:path';
 import { type Config, isTable, readLayer, variableReferences, withBases } from '../../node/entry/config.ts';
 import { isWithin } from '../../node/entry/home.ts';

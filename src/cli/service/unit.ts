@@ -1,4 +1,9 @@
-/** Writes the systemd unit. docs/service.md explains its choices. */
+/**
+ * Writes the systemd unit. docs/service.md explains its choices.
+ *
+ * In systemd's syntax, `-` before a path or a command ignores its absence or failure, and `+` runs a command as root
+ * outside the sandbox.
+ */
 import { basename } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import { isWithin } from '../../node/entry/home.ts';
@@ -111,7 +116,10 @@ WantedBy=multi-user.target
 `;
 }
 
-/** The sandbox would forbid `mkdir`, so it runs outside. It runs as the service's user, who chooses these paths. */
+/**
+ * Creates the writable directories again that a reboot may have removed. The sandbox would forbid `mkdir`, so it runs
+ * outside. It must not run as root, because the service can choose these paths in its config.
+ */
 function volatileLines(plan: UnitPlan): string[] {
 	const create = 'exec setpriv --reuid="$0" --regid="$(id -g "$0")" --init-groups mkdir -p "$1"';
 	const runtime = plan.view?.runtime ?? [];
@@ -129,6 +137,7 @@ function writablePaths({ writable, view }: UnitPlan): string[] {
 	return [...new Set(writable.map(({ path }) => disks.find((disk) => isWithin(path, disk)) ?? path))];
 }
 
+/** The lines that hide other users' homes, and show the needed parts of them. view.ts explains the scripts. */
 function viewLines({ name, view, type }: UnitPlan): string[] {
 	const { mounted = [], own = [], hidden = [] } = view ?? {};
 	const hiding = hidden.map((path) => `InaccessiblePaths=${word(`-${path}`)}`);

@@ -13,11 +13,13 @@ import type { Chain } from '../../../ports/chain.ts';
 const AMPLE_PROOFS = 100n;
 
 export interface Key {
+	/** The ID address (f0…) that the miner actor lists. `address` is the same account's f1 or f3 address. */
 	readonly id: string;
 	readonly address: string;
 	readonly balance: bigint;
+	/** The full node's wallet has the private key. */
 	readonly isHeld: boolean;
-	/** The other system uses it for sealing or deals. */
+	/** The miner software uses it for sealing or deals. */
 	readonly isBusy: boolean;
 }
 
@@ -33,6 +35,7 @@ export async function keysOf(chain: Chain, miner: ActorId, head: TipSet, reserve
 		});
 		if (!/^f[13]/.test(address)) continue;
 		const [{ balance }, isHeld] = await Promise.all([chain.actor(id, head.key), chain.walletHas(address)]);
+		// A test network's addresses start with t instead of f.
 		const isBusy = id === worker || reserved.some((one) => [id, address].includes(`f${one.slice(1)}`));
 		keys.push({ id, address, balance, isHeld, isBusy });
 	}
@@ -68,7 +71,8 @@ export function chooseKey(
 		const stuck = pending(key).find((message) => !isProof(message) && message.gasFeeCap < baseFee);
 		return stuck && `is blocked until its message ${stuck.nonce} gets a fee cap above the base fee`;
 	};
-	// Only its own key can replace a waiting proof. That proof would otherwise fail later, and cost its gas.
+	// The first preference in which two keys differ decides. The third favors a key with a pending proof of this miner,
+	// because only the same key can replace that proof. It would otherwise fail after ours, and still cost its gas.
 	const preferences: readonly ((key: Key) => boolean | bigint)[] = [
 		(key) => pending(key).every(isProof),
 		(key) => key.balance >= AMPLE_PROOFS * price,

@@ -1,4 +1,10 @@
-/** Makes a running chain node sign with the wallet of a full node. */
+/**
+ * A chain node's side of `--borrow`. It finds a token that can sign for each of its full nodes, and chooses a key from
+ * their wallets for each miner (choose-key.ts). It then records the loan (loan.ts), adds the full node's wallet to its
+ * config and reloads.
+ *
+ * A full node's `label` is its URL without secrets.
+ */
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -66,6 +72,7 @@ export async function lendKeys(parts: LendParts, loan: Loan, request: LendReques
 	const obstacles = tested.flatMap((one) => ('advice' in one ? one.advice : [])).join(' ');
 	if (signing.length === 0) return request.miners.map((miner) => ({ miner, sender: null, reason: obstacles }));
 
+	// Read the wallets through a temporary client, so that the node's own is untouched if no key is usable.
 	await using trials = new AsyncDisposableStack();
 	const options = {
 		endpoints: signing.map(({ endpoint }) => endpoint),
@@ -110,6 +117,7 @@ async function testFullNodes(parts: LendParts, { tokens }: LendRequest): Promise
 	return Promise.all(retested);
 }
 
+/** Finds the first token that can sign at one full node. It tries the node's own, and then the offered ones. */
 async function testTokens(
 	parts: LendParts,
 	entry: FullNodeAccess,

@@ -1,4 +1,11 @@
-/** Holds the tokens and the wallet that `--borrow` adds, and gives them back once the roster names no borrowed key. */
+/**
+ * Holds the tokens and the wallet that `--borrow` adds, and gives them back once the roster names no borrowed key.
+ *
+ * A token that can sign can spend from every key of the full node, so the node should have it only during the rescue.
+ * The loan file records what was added, and outlasts a restart. At each roster change, and once a minute, `#check`
+ * tries to end the loan: it removes the wallet from the config, returns to the config's own tokens, and deletes the
+ * lent ones. If a remaining sender still needs one of these, it stops there, and tries again later.
+ */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
@@ -41,7 +48,9 @@ export interface LoanParts extends LotusChainComponents, Needs<'home' | 'setting
 export class Loan {
 	readonly #parts: LoanParts;
 	readonly #turns = new Semaphore(1);
-	/** The keys that the roster has not named yet. After a restart they are unknown. */
+	/**
+	 * The offered keys that the roster has not named yet. Undefined after a restart, when every key counts as offered.
+	 */
 	#offered: readonly string[] | undefined;
 	#offeredAtMs: number;
 	#isWatching = false;
@@ -130,6 +139,7 @@ export class Loan {
 			this.#parts.log.info({}, 'gave back the access to the full node that came with the borrowed key');
 		});
 
+	/** True while the roster names a borrowed key, or the command may still be about to enter one. */
 	#isInUse({ keys }: LoanTerms): boolean {
 		const { roster, clock } = this.#parts;
 		const named = keys.filter((key) => roster().miners.some(({ sender }) => sender === key));

@@ -1,6 +1,7 @@
 /**
- * A borrowed key's other messages are safe as long as one full node assigns all its nonces. These are the setups in which
- * something else assigns some.
+ * The warnings that `--borrow` prints. The miner software may send its own messages from a borrowed key, and a proof
+ * with the same nonce could replace one of them. That cannot happen while a single full node assigns all of the key's
+ * nonces. Each warning names a way in which something else may assign one.
  */
 import type { Setup } from '../../../domain/setup.ts';
 import type { Profile } from '../../monitoring/observations/members/profile.ts';

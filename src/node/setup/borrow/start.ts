@@ -1,4 +1,10 @@
-/** Serves `roster miner senders --borrow`. The operator's node asks the chain nodes in turn for keys of their full nodes. */
+/**
+ * Serves `--borrow` of `mode` and `roster miner senders`.
+ *
+ * `GET /borrow` lists the mesh's full nodes, so that the command can look for their tokens. For `POST /borrow`, the
+ * operator's node asks the chain nodes in turn, itself first, until each miner has a key. A chain node answers in
+ * lend.ts. The command then enters the offered keys into the roster.
+ */
 
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -64,10 +70,13 @@ export interface WalletRow {
 	readonly label: string;
 	readonly isFirst: boolean;
 	readonly program: FullNodeProgram | undefined;
-	/** These four are as in `RescueMeans`. */
+	/** The member looks for a token on its own machine if the command brings none. */
 	readonly searches: boolean;
+	/** The member's own token can sign at this full node. */
 	readonly canSign: boolean;
+	/** The miners that have a key in this wallet. */
 	readonly miners: readonly number[];
+	/** The miners that may have one, because nothing tells where their keys are. */
 	readonly guessed: readonly number[];
 }
 

@@ -1,4 +1,11 @@
-/** Turns a survey into the config of a new home. */
+/**
+ * Turns a survey into the config of a new home, for `init`, a join and `evaluate`. Nothing is written here.
+ *
+ * A layer is a table of options as config.toml has them. From the weakest to the strongest, the layers are: the
+ * caller's defaults, what the survey has found, the shared config of --conf-dir, and the flags. The draft then loses
+ * the sections of roles that the node does not get, and its slots are fitted to the GPUs and the memory. Notes tell the
+ * operator what was left out.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -24,6 +31,7 @@ import type { Survey } from './survey.ts';
 /** The default of MaxWindowPoStGasFee in Lotus. */
 export const MAX_FEE = '5 FIL';
 
+/** The advice for a machine that is given a role, but lacks the means for it. */
 const NEEDS = {
 	chain: 'Add --full-node with the output of `lotus auth api-info --perm sign`, or set FULLNODE_API_INFO.',
 	storage: 'Add --storage with a directory that contains sealed/ and cache/.',
@@ -66,10 +74,12 @@ export async function draftConfig(
 	const winning = winningSection(survey, roles, isLowPriority, notes);
 	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));
 	const layer = { ...overlay(without(found, shared), given) };
+	// Without `roles`, each section here gives the node its role. With a shared config, discovery adds no role.
 	const offered = flags.confDir === undefined ? layer : { ...shared, ...given };
 	for (const role of Object.keys(NEEDS) as (keyof typeof NEEDS)[]) {
 		if (!(roles?.includes(role) ?? isTable(offered[role]))) {
 			if (role in given) notes.push(`This node has no ${role} role, so the flags for that role are not saved.`);
+			// `false` switches off a section that the shared config would supply.
 			layer[role] = role in shared ? false : undefined;
 		} else if (!isTable(layer[role] ?? shared[role])) {
 			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
@@ -160,6 +170,7 @@ function fitsReserve(config: Config, machine: Machine): boolean {
 	return hasRoomForReserve({ config, members: 1, proofTypes, slotFilters: [], winning }, machine);
 }
 
+/** The survey's findings as config options. */
 async function foundLayer(
 	{ findings, flags }: Survey,
 	miners: readonly RosterMiner[],
@@ -179,6 +190,7 @@ async function foundLayer(
 	const external = local === undefined || roles?.includes('storage') === false ? [] : wanted;
 	if (external.length < wanted.length) notes.push('An ext-prover needs --storage, so a built-in slot replaces it.');
 	const submits = chain !== undefined && miners.some(hasSender);
+	// Any machine can prove on its CPU. So the layer has a prover, unless none of these was given or found.
 	const proves =
 		roles ??
 		chain ??

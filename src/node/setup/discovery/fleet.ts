@@ -1,4 +1,10 @@
-/** Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up. */
+/**
+ * Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up.
+ *
+ * Each path gives one or more sources. `Findings` takes each fact from the first source that has it, so a fact that
+ * adds up is merged into an extra source, which goes first. Layers, the settings that the operator has saved from a
+ * program's database, override each other, and are therefore read together.
+ */
 
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -44,13 +50,15 @@ export async function addFleet(
 		sources.push(...found);
 		if (layer !== undefined) layers.push(layer);
 	}
-	// The order of the paths must not decide. Only the miners keep it, because --sender follows them.
+	// Sort the sources, so that the order of the paths does not decide which one wins. Only the miners keep the typed
+	// order, because each --sender belongs to the miner at its position.
 	const ranked = sources.toSorted(byOrigin);
 	for (const [program, files] of Map.groupBy(layers, (layer) => layer.program)) {
 		const stacked = PROGRAMS[program].discovery.layers?.read(files, findings);
 		if (stacked !== undefined) sources.push(stacked);
 	}
 	if (needsMiners) await completeMiners(sources, findings);
+	// The sources that were added since the sort come last.
 	ranked.push(...sources.slice(ranked.length));
 	findings.add(...combined(ranked, sources), ...ranked);
 	for (const [key, what] of SINGLE_FACTS) {
@@ -96,7 +104,10 @@ function union<T>(lists: readonly (readonly T[])[]): T[] {
 	return [...new Set(lists.flat())];
 }
 
-/** The config follows only one manager and one miner API, so the paths of further managers are listed. */
+/**
+ * [storage] can name only one Damocles config and one lotus-miner API, so it gets the first of each. The stores of
+ * further Damocles managers become plain `paths`.
+ */
 function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
 	const first = (key: string): unknown => all.map(({ section }) => section[key]).find(Boolean);
 	const listed = (lists: readonly unknown[]): unknown[] | undefined => {

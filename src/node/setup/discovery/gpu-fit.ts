@@ -1,4 +1,9 @@
-/** Fits the GPU slots of a new config to this machine, so that the node starts and proves. */
+/**
+ * Fits the GPU slots of a new config to this machine, so that the node starts and proves.
+ *
+ * A GPU is unfit if it has too little memory, or if the installation has no GPU worker. Its slot is then dropped,
+ * unless the operator has asked for that GPU. If no GPU slot is left, or the worker is missing, the CPU proves instead.
+ */
 
 import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
@@ -48,7 +53,8 @@ export async function fitGpus(
 		typeof worker === 'string'
 			? undefined
 			: `this installation has no GPU worker, and ${worker.obstacle}. ${releaseAdvice(backend)}, or build the worker`;
-	// The operator who asks for GPUs may install the worker afterwards. `all` does not ask for a card that is too small.
+	// A GPU that only nvidia-smi has found is dropped. One from a flag or a config stays, because the operator may
+	// install the worker afterwards. But `--gpus all` does not keep a card that is too small.
 	const stays = (reason: string | undefined): boolean =>
 		findings.origin('prover') !== NVIDIA_SMI && (flags.gpus !== 'all' || reason === noWorker);
 	const unfit = Map.groupBy(

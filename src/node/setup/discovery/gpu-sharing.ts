@@ -1,4 +1,10 @@
-/** Finds the Lotus, Curio and Damocles processes that may use a card, and shares their lock (bellperson `gpu/locks.rs`). */
+/**
+ * Lets a new config share its GPUs with the Lotus, Curio and Damocles processes on this machine, here called sealers.
+ *
+ * Two programs that prove on one card at once can run out of its memory. A sealer takes a lock file in its TMPDIR while
+ * it uses the GPU (bellperson `gpu/locks.rs`). A slot with that folder as its `lock_dir` takes turns with it. Where
+ * that cannot work, the operator gets a note.
+ */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';

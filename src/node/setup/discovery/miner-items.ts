@@ -15,6 +15,7 @@ export const COMMENT = /(#(?!\d|N\/?[AV]\b|[A-Z/0]+[!?])|(?<!:)\/\/).*/;
 const QUOTED_LENGTH = 20;
 /** Also matches a mistyped address, which must be refused and not skipped as a title. */
 const LIKE_ADDRESS = /\b([ft]o?\d\w{2}|[ft]0\d|[a-z]{1,2}0\d{3})/i;
+/** A title such as "Miner ID" or "SP address", in lower case without spaces. The second half has the Chinese forms. */
 const MINER_TITLE =
 	/^((storage)?(miner|provider|sp|actor)s?(actor)?(ids?|addr|address(es)?|number|no)?|(矿工|节点|存储提供者)(号|编号|id|地址)?)$/;
 
@@ -35,7 +36,11 @@ export const isComment = (text: string): boolean => text.search(COMMENT) === 0;
 export const isNumber = (text: string): boolean => /^\d+$/.test(text);
 export const hasAddress = (text: string): boolean => LIKE_ADDRESS.test(text);
 
-/** Returns the test that tells a miner from a title. Where miners are written as addresses, a title may have a number. */
+/**
+ * Returns a test for whether one of these texts names a miner, rather than being a title. If the list has addresses, a
+ * number among words is part of a title, as in "Rack 2". Otherwise any number counts. A spreadsheet's error such as
+ * `#N/A` counts too, so that it is refused and not skipped.
+ */
 export function hasMiner(texts: readonly string[]): (text: string) => boolean {
 	const number = texts.some(hasAddress) ? /^\W*\d+\w?\W*($|[,;#])/ : /\b\d+\w?\b/;
 	return (text) => hasAddress(text) || number.test(text) || (/^#[A-Z]/.test(text) && !isComment(text));

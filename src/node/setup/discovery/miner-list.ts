@@ -20,7 +20,9 @@ import { readMinerTable } from './miner-table.ts';
 
 /** Actor ids of miners start here. A smaller number among others is a row number, a count or a group of thousands. */
 const FIRST_MINER = 1000;
+/** An address and then a name, as in `f01000 - Oslo`. */
 const NAMED = /^[\s|]*([ft]0\d+)[\s,;:=|–—-]+(\d*\p{L}.*)/iu;
+/** The marker of a list item, such as `- `, `* [x] ` or `1. `. */
 const BULLET = /^[>\s]*([-*+•·–]\s*(\[[ x]\])?\s|•|\d{1,3}([.)]\s|、))/i;
 
 /** Returns each miner once, in the order of the text. Throws `bad-value` with the line and the reason. */
@@ -33,7 +35,7 @@ export function parseMinerList(text: string): readonly ActorId[] {
 
 function readPlainList(texts: readonly string[]): readonly ActorId[] {
 	const all = texts.map((text, index) => ({ number: index + 1, text: plainText(text) }));
-	// A flag's value has no line end. A word in it is more likely a typing error than a name.
+	// Text without a line end is the value of a flag. A word in it is more likely a typing error than a miner's name.
 	if (all.length > 1) for (const line of all) line.text = withoutName(line.text);
 	const lines = all.filter(({ text }) => /[\p{L}\d]/u.test(text) && !isComment(text) && !text.startsWith('```'));
 	if (all.filter(({ text }) => text !== '').length === 1) return lines.flatMap(({ text }) => readLine({ text }, true));
@@ -57,7 +59,8 @@ function readLine(line: Line, isWholeList: boolean): readonly ActorId[] {
 	const items = itemsOf(line, text);
 	const miners = items.map((item) => minerAt(line, item));
 	const isAlone = items.length === 1;
-	// On several lines, a number beside another item is more likely a column of a table without a header.
+	// A plain number below `FIRST_MINER` is a miner only if it is the whole list. A larger one must be alone on its line,
+	// or in a list of one line. Otherwise it is more likely a column of a table without a header.
 	const unclear = items.find(
 		(item) => isNumber(item) && (Number(item) < FIRST_MINER ? !(isAlone && isWholeList) : !(isAlone || isWholeList)),
 	);

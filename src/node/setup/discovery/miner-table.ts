@@ -1,4 +1,10 @@
-/** Reads the miners' column of a table: CSV, TSV, Markdown, wiki markup or aligned columns. */
+/**
+ * Reads the miners' column of a table: CSV, TSV, Markdown, wiki markup or aligned columns.
+ *
+ * miner-list.ts tries this first. The format is unknown, so the text is split with each delimiter in turn. The first
+ * result whose header has a title such as "Miner" wins, or else the first with any header. A row that could be read in
+ * two ways is refused with its line number, so that no miner is silently dropped or invented.
+ */
 import { parse } from 'csv-parse/sync';
 import type { ActorId } from '../../../domain/ids.ts';
 import {
@@ -103,7 +109,10 @@ function findTable(all: readonly Row[]): Table | undefined {
 	return header && hasColumns ? { header, rows } : undefined;
 }
 
-/** A column of addresses needs no known title. A column of plain numbers does. */
+/**
+ * Prefers a column that has both a title such as "Miner" and addresses. Next comes one with such a title and plain
+ * numbers, or one with addresses under another title, and last one with only the title. Throws if two are equally good.
+ */
 function minerColumn({ header, rows }: Table): number {
 	const columns = header.cells.map((title, index) => {
 		const cells = rows.map((row) => row.cells[index] ?? '');
@@ -130,6 +139,9 @@ function minerColumn({ header, rows }: Table): number {
 	);
 }
 
+/**
+ * Skips totals, repeated headers and comments. `hasAddresses` says that the column has addresses, not plain numbers.
+ */
 function readRow(row: Row, header: Row, column: number, hasAddresses: boolean): readonly ActorId[] {
 	const { cells } = row;
 	const line = { number: row.number, text: cells[column] ?? '' };

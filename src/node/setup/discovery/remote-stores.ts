@@ -1,3 +1,8 @@
+/**
+ * Finds out whether the miner software has sectors in stores that this machine has not mounted. The new config then
+ * reads those through that program, with storage.proxy. A program's index lists which store has which sector.
+ */
+
 import { RpcClient } from '../../../compat/rpc-client.ts';
 import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { expected } from '../../../domain/errors.ts';

@@ -1,3 +1,8 @@
+/**
+ * Works out which program proves each miner today, for the [[miner_software]] entries of a new config. With such an
+ * entry, a node checks the program and its full nodes, and so notices an outage before a proof is late.
+ */
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -51,7 +56,10 @@ function certainty({ isRunning, miners = [] }: Software): number {
 	return miners.length > 0 ? 1 : 0;
 }
 
-/** The files of a stopped lotus-miner do not name its miner. That is clear only if one miner is left. */
+/**
+ * The miners that a program proves, among those that no earlier candidate has taken. A program that names none takes
+ * all that are left. But a stopped lotus-miner, whose files do not name its one miner, takes none if several are left.
+ */
 function minersOf({ program, miners = [] }: Software, unclaimed: ReadonlySet<ActorId>): ActorId[] {
 	if (miners.length > 0) return miners.filter((miner) => unclaimed.has(miner));
 	return !PROGRAMS[program].servesMany && unclaimed.size > 1 ? [] : [...unclaimed];

@@ -1,4 +1,9 @@
-/** Collects what the given files, the environment and the repos say about this machine. */
+/**
+ * Collects what the given files, the environment and the repos say about this machine.
+ *
+ * For each fact, the first source that has it wins. So the order in `addSources` is the precedence: --from, the
+ * variables, and then the default repos.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import type { Role } from '../../../domain/roster.ts';
@@ -54,10 +59,11 @@ export async function addSources(
 		);
 	}
 	if (needsStorage) findings.requireReadable(STORAGE_ADVICE);
+	// If --attach or a saved layer names the miner software, look only for that program.
 	const program = attach ?? given.find(({ layerSettings }) => layerSettings)?.software?.program;
 	const chosen = program && PROGRAMS[program].discovery;
 	const likely = chosen === undefined ? usualPrograms(processes) : [chosen];
-	// The machine's default miner may not be the one that --from names.
+	// If --from already describes a miner, skip the program's variables and default repos. They may be another miner's.
 	const isDescribed = from.length > 0 && (chosen?.isDescribedBy ?? namesMiner)(findings);
 	const searched = isDescribed ? [] : likely;
 	findings.add({
@@ -76,6 +82,7 @@ export async function addSources(
 		const sources = await (daemonRepos.includes(names)
 			? findings.optional(repo, read)
 			: findings.storageFile(repo, read));
+		// A repo that no variable names may be out of date, so a running program overrules it.
 		const isSaved = !names.variables.some((name) => env[name]);
 		for (const source of sources ?? []) findings.add({ ...source, isSaved });
 	}
@@ -88,8 +95,8 @@ function namesMiner(findings: Findings): boolean {
 }
 
 /**
- * A repo can be left over from a change of programs, so those that run come first. The repo of a stopped program counts
- * only if it has that program's settings.
+ * The programs to look for if the operator has named none. A repo can be left over from a change of programs, so those
+ * that run come first. A stopped program is left out if its settings are in a database instead of its repo.
  */
 function usualPrograms(processes: readonly MinerProcess[]): Discovery[] {
 	const running = DISCOVERIES.filter(({ repos }) =>

@@ -1,4 +1,10 @@
-/** Finds out what this machine has, and which miners and network it belongs to. */
+/**
+ * Finds out what this machine has, and which miners and network it belongs to.
+ *
+ * `init` and `evaluate` call `surveyMachine`, `surveyMiner`, `surveyChain` and `surveySoftware` in this order. A join
+ * needs at most the first two. Each adds sources to the survey's `findings`, where the first source that has a fact
+ * decides it. draft.ts then turns the findings into a config.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -56,6 +62,8 @@ export async function surveyMachine(
 ): Promise<Survey> {
 	const { network, miner: miners, sectorSize: sectorSizes, params, storage: paths } = flags;
 	const findings = new Findings();
+	// draft.ts applies the flags itself. The empty `section` and `prover` below only keep later sources from deciding
+	// them.
 	const given = await flagLayer(flags, [], env);
 	findings.add({
 		origin: COMMAND_LINE,
@@ -143,7 +151,7 @@ export async function surveyChain(survey: Survey): Promise<void> {
 		);
 	}
 	const chain = await askChain(survey, miners);
-	// One repo or worker knows only the sizes of its own miners.
+	// A repo or worker in --from knows only the sizes of its own miners. The chain knows those of all, so it wins.
 	if (chain?.sectorSizes?.length && survey.flags.from && !(survey.flags.sectorSize ?? survey.flags.confDir))
 		findings.drop('sectorSizes');
 	findings.add(...[chain, files].filter((source) => source !== undefined));
@@ -160,7 +168,8 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
 		const isDown = ['chain-unreachable', 'chain-timeout'].includes(error.code);
-		// --miner and --sender are a complete command, which a full node that nobody asked for must not fail.
+		// With --miner and --sender, or without the chain role, the command needs no full node. So the failure of one that
+		// we have merely discovered is only a note.
 		const isComplete = flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
 		const isUnasked = origin !== COMMAND_LINE && (isComplete || flags.roles?.includes('chain') === false);
 		if (isUnasked || (isDown && flags.network !== undefined)) {
@@ -181,6 +190,7 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 	}
 }
 
+/** Returns the full node's answer. Throws if it contradicts --network or --sector-size. */
 function agreeing(chain: Source, { network, sectorSize }: SurveyFlags): Source {
 	if (network !== undefined && (chain.network ?? network) !== network) {
 		throw new PosterError('chain-network', `the full node is on ${chain.network}, but --network is ${network}`, {

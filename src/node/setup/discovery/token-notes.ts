@@ -19,6 +19,7 @@ export async function tokenNotes(config: Config): Promise<string[]> {
 	const records = config.minerSoftware ?? [];
 	const own = fullNodesOf(config);
 	const hrefs = own.map(({ url }) => parseApiInfo(url).href);
+	// The miner software's other full nodes. The node only checks their health, so a read token would do.
 	const probed = withToken(records.flatMap(({ fullNodes }) => fullNodes)).filter(
 		({ url }) => !hrefs.includes(parseApiInfo(url).href),
 	);

@@ -10,7 +10,10 @@ import { type MinerProcess, minerProcesses, procFolder } from '../../programs/co
 import { WORKERS_FILE, type WorkerList } from '../../programs/common/workers.ts';
 import { DISCOVERIES, PROCESS_NAMES, PROGRAMS } from '../../programs/index.ts';
 
-/** `known` are the APIs that the operator has named. Never pass one from a node's home. */
+/**
+ * `known` are the APIs that the operator has named. Never pass one from a node's home: this can run as root, and the
+ * service can write its home.
+ */
 export async function findWorkerLists(
 	env: NodeJS.ProcessEnv,
 	known: readonly Endpoint[] = [],

@@ -13,7 +13,7 @@ import { type EvaluationParts, POLL_MS } from './parts.ts';
 import { awaitFreeDisks, type DeadlineRead } from './read.ts';
 import { notRun, type Outcome } from './result.ts';
 
-/** A plan knows a proof's time from the node's next heartbeat. */
+/** How long we wait for `plan` to know the proof's time, which it learns from the node's next heartbeat. */
 const ESTIMATE_MS = 60_000;
 const MIB = 2 ** 20;
 const PROVER_ADVICE =
@@ -68,7 +68,10 @@ export async function proveOnePartition(
 	};
 }
 
-/** A node would retry a failed proof until the run expires. Here the first failure is the answer. Undefined after expiry. */
+/**
+ * Proves the deadline's fullest partition as a dry run. `made` has the facts of the `proof-made` event. A node would
+ * retry a failed proof until the run expires, but this rejects at the first failure. Undefined if the run expires.
+ */
 async function compute(
 	{ clock, hub, runs, progress, signal }: EvaluationParts,
 	{ miner, minerId }: MinerSummary,

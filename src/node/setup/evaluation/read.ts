@@ -12,7 +12,10 @@ import { healthyIn, NO_SECTORS, stateOf } from './sectors.ts';
 
 export type DeadlineRead = Pick<CheckReport, 'deadline' | 'sectors'>;
 
-/** Waits until the own system of one of the miners is not reading for a proof, and returns that miner. */
+/**
+ * Our reads must not slow down a real proof. So this waits until the miner software is not reading for one of these
+ * miners, and returns that miner.
+ */
 export async function awaitFreeDisks(parts: EvaluationParts, miners: readonly ActorId[]): Promise<ActorId> {
 	const { clock, core, health, signal } = parts;
 	const pauseMs = (miner: ActorId): number => {

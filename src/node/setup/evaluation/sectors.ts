@@ -56,6 +56,8 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	const absent = deadlines.map(({ partitions }) =>
 		unionOf(partitions.map(healthyIn).map((due) => due.subtract(held?.intersect(due) ?? Bitfield.empty))),
 	);
+	// The files of a new sector may still be on their way to storage. The summary only counts such sectors, so a
+	// deadline's absent sectors are excused if there are no more of them than that.
 	const arriving = unionOf(absent.filter(({ size }, index) => size <= (summary.deadlines[index]?.arriving ?? 0)));
 	const missing = unionOf(absent).subtract(arriving);
 	const faulty = unionOf(deadlines.flatMap(({ partitions }) => partitions.map((sets) => sets.faulty)));

@@ -1,4 +1,8 @@
-/** Runs the steps of `evaluate` in order, and decides which of them lack their means. */
+/**
+ * Runs the four steps of `evaluate` on its temporary node. For each miner, it finds the live sectors, verifies a proof
+ * from the chain, and reads one deadline. It then proves one partition of one miner. A step that lacks storage,
+ * parameters or memory is reported as not run.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -31,6 +35,7 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 		report({ step, miner: minerAddress(miner), ...(await outcome.catch(failed)) });
 
 	const obstacle = parts.config.storage === undefined ? NO_STORAGE : await awaitListing(parts, miners).catch(failed);
+	// The miners whose sectors are still to be read. One drops out if none of its sectors is found.
 	const stored = new Set(obstacle === undefined ? miners : []);
 	if (obstacle !== undefined) {
 		report({ step: 'sectors', miner: null, ...obstacle });

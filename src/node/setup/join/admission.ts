@@ -1,6 +1,10 @@
 /**
  * The host's side of a join. For an invited machine, it checks the invitation and signs a roster with the new member.
  * To any machine that the roster lists, it gives the mesh key.
+ *
+ * The host is the running member that the new machine calls. An invited machine connects with the key in its ticket, so
+ * `guest` identifies the invitation, and the request's `id` the new member. The other side is in redeem.ts, or in
+ * await-admission.ts for a machine without an invitation.
  */
 
 import type { z } from 'zod';
@@ -89,7 +93,7 @@ async function admit(
 	const isRepeated =
 		isListed() && signature !== undefined && home.identity.verify(id, joinStatement(digest), signature);
 	if (!isRepeated) requireOpen(invitation, clock.wallMs());
-	// A roster from a peer can win against ours.
+	// A concurrent roster from a peer can win against ours. We then add the member to that one.
 	while (!isListed()) {
 		const operator = await readSigningKey(home, keeper.current.roster);
 		if (isOutdated(invitation, keeper.current.roster)) throw outdatedError();
@@ -122,7 +126,9 @@ function requireOpen({ member, state, expiresWallMs }: Invitation, nowWallMs: nu
 	requireUnexpired(expiresWallMs, nowWallMs, advice);
 }
 
-/** A new invitation with fewer terms would admit the machine for all miners. */
+/**
+ * The command that renews an invitation. It repeats every term: without --miners, the machine would serve all miners.
+ */
 function inviteCommand({ name, roles, site, weight, slots, miners }: Invitation['member']): string {
 	const terms = {
 		name,

@@ -1,4 +1,10 @@
-/** The mesh keys that a node holds. The signed roster decides which of them open a connection. */
+/**
+ * The mesh keys that a node holds. The signed roster decides which of them open a connection.
+ *
+ * The current key is the newest that the roster names. The roster also names older keys, each until its grace period
+ * ends, so that a member that was offline can still connect. The key in use is the one in the file `mesh.key`. During a
+ * rotation it stays behind the current key until `putInUse`.
+ */
 import { randomBytes } from 'node:crypto';
 import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';

@@ -1,4 +1,9 @@
-/** Who has the current mesh key, as `GET /mesh-key` and the alarm report it. */
+/**
+ * Who has the current mesh key, as `GET /mesh-key` and the alarm report it.
+ *
+ * When two nodes have no key in common, the handshake fails without showing which of them is behind. So `keyAlarms`
+ * first decides whether to blame this node, or to name both sides. It then reports the other members that lack the key.
+ */
 import type { Facts } from '../../../domain/alarms.ts';
 import type { RosterMeshKey } from '../../../domain/roster.ts';
 
@@ -44,7 +49,8 @@ export function keyAlarms(
 	const generation = meshKey?.generation ?? 0;
 	const own = members.find(({ self }) => self)?.name ?? 'this node';
 	const refusing = members.filter(({ refuses }) => refuses).map(({ name }) => name);
-	// A node that hears nobody may be the one that is behind, unless it has merely lost its only peer.
+	// A node that reaches no member may itself be behind. But if it had a peer and only one member refuses it, that
+	// member is the likelier cause.
 	const isOutside = !members.some(({ self, up }) => up && !self) && (!hadPeer || refusing.length > 1);
 	const alarms = new Map<string, Facts<'mesh-key-missing'>>();
 	if (refusing.length > 0 && (meshKey === null || isOutside)) {

@@ -1,6 +1,10 @@
 /**
  * Follows the roster's mesh key. Each node fetches the keys that its roster names from any member, so a rotation has no
  * coordinator and resumes after any crash.
+ *
+ * `roster rotate-key` has one node create the key, and signs a roster with the key's id. Every other node then gets the
+ * key over a connection that still uses the old one (`fetch`). It accepts both keys and announces that it has the new
+ * one (`apply`), and finally writes the new one to `mesh.key` (`settle`).
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
@@ -170,6 +174,7 @@ class Rotation {
 		if (keyring.current() !== undefined && clock.now() < this.#fetchOlderAt) return;
 		this.#fetchOlderAt = clock.now() + OLDER_KEY_POLL_MS;
 		const holders = this.#holders();
+		// Ask in random order, but first the members that have announced the key.
 		const turns = shuffled(random, peers).map((peer) => ({ peer, turn: -Number(holders.has(peer)) }));
 		const ask = async ({ peer }: { readonly peer: NodeId }): Promise<void> => {
 			const keys = await queries.ask(peer, MESH_KEYS, null, { signal, timeoutMs: KEY_ANSWER_MS }).catch(expected);

@@ -31,7 +31,10 @@ export function firstFundsFil(tool: Tool | undefined): number {
 
 export interface OwnerSteps {
 	readonly owner: string;
-	/** Each is null if it is done. The address must exist before it can become a control address. */
+	/**
+	 * The commands that fund the sender and make it a control address. Each is null if it is done. The funds come first,
+	 * because the address must exist on chain before it can become a control address.
+	 */
 	readonly fund: string | null;
 	readonly control: string | null;
 	readonly warning: string | null;
@@ -60,7 +63,8 @@ export async function ownerSteps(
 		control.length > MAX_CONTROL_ADDRESSES
 			? `${address} has the maximum of ${MAX_CONTROL_ADDRESSES} control addresses. Remove an unused one from the command.`
 			: null;
-	// The second text is Forest's.
+	// The command depends on the kind of owner. An account has a key, a contract has an f4 address, and for a multisig
+	// the call fails. The second error text is Forest's.
 	const key = await unless(/account actor state|Unknown actor code/, ask('StateAccountKey', owner));
 	if (key?.startsWith('f4')) {
 		const command = `glif agent miners change-worker ${address} ${worker} ${control.join(' ')}`;
@@ -71,6 +75,7 @@ export async function ownerSteps(
 		return { owner, fund, control: software.controlCommand(address, control.join(' ')), warning };
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
 	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
+	// The miner software is unknown, so call the miner actor directly.
 	if (key !== undefined) {
 		const command = `lotus send --from ${key} --method ${CHANGE_WORKER_ADDRESS} --params-hex ${params} ${address} 0`;
 		return { owner, fund, control: command, warning: warning ?? UNKNOWN_PROGRAM_NOTE };

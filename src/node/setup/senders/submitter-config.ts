@@ -1,4 +1,9 @@
-/** Edits the wallets and the token file in a node's config, and keeps the operator's text. */
+/**
+ * Edits the wallets and the token files in a node's config, for `roster miner senders` and `--borrow`.
+ *
+ * The edits work on the text, so that the operator's comments and layout stay. Their patterns do not cover every form
+ * of TOML. So `editConfig` loads the result first, and writes it only if the caller accepts it.
+ */
 
 import { statSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
@@ -50,7 +55,11 @@ export async function editConfig(
 	return () => write(before);
 }
 
-/** Restores the token file from before a loan, unless the operator has named another file since. The last replaced line is the oldest. */
+/**
+ * Undoes the edit of a loan from a release before 0.11: removes the line that names `path`, and restores the line that
+ * was commented out. Of several such lines, the last is the original. If the operator has named another file since,
+ * nothing changes.
+ */
 export function withoutTokenFile(text: string, path: string): string {
 	const rest = text.replace(`\ntoken_file = ${JSON.stringify(path)}`, '');
 	return rest === text ? text : rest.replace(new RegExp(`^(.*)${REPLACED}`, 's'), '$1');
@@ -60,7 +69,10 @@ export function withoutFullNodeWallet(text: string): string {
 	return text.replace(/^([ \t]*(?:submitter\.)?wallets\s*=\s*\[[^\]]*?)"node"(?:\s*, ?)?/m, '$1');
 }
 
-/** Names the token file of the full node at this position. False, without a change, like `addWallet`. */
+/**
+ * Sets the token file of a full node. Index 0 is [chain], and the others are its fallbacks. Returns false, and changes
+ * nothing, if the file is read-only or has a form that this edit does not cover.
+ */
 export async function setTokenFile(file: string, index: number, path: string): Promise<boolean> {
 	const option = `token_file = ${JSON.stringify(relative(dirname(file), path))}`;
 	const undo = await editConfig(

@@ -1,4 +1,10 @@
-/** Finds the tokens of full nodes that this user can read on this machine. */
+/**
+ * Finds the tokens of full nodes that this user can read on this machine.
+ *
+ * A node that only watches needs just a read token. `roster miner senders` needs one that can write, and `--borrow` one
+ * that can sign. The token in a full node's repo is an admin token, so we weaken it: the full node that issued it
+ * creates one with only the needed permission (mint.ts).
+ */
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -54,7 +60,10 @@ export function fullNodesFor<T extends { readonly label: string; readonly isFirs
 	return named.length > 0 ? named : fullNodes.filter(({ isFirst }) => isFirst);
 }
 
-/** The file may be a pipe. A repo's token has the repo's address. */
+/**
+ * Reads --token-file, which may be a pipe. `address` is the full node that the file itself names. `issuer` is that
+ * address, or else that of the repo whose `token` file this is.
+ */
 export async function readGivenToken(file: string): Promise<GivenToken & { readonly issuer: string | undefined }> {
 	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
 	const token = parseToken(text);
@@ -65,9 +74,9 @@ export async function readGivenToken(file: string): Promise<GivenToken & { reado
 }
 
 /**
- * Has an admin token exchanged at the address that its file or its repo names, or else at `trusted`. If that is not
- * possible, the operator's choice stands, unless the token `mustWeaken` because it would go to another user. Rejects
- * `chain-permission`.
+ * Exchanges an admin token at the address that its file or its repo names, or else at `trusted`. If that fails, it
+ * returns the admin token, which the operator has chosen. Set `mustWeaken` if the token goes to another user: a failure
+ * then rejects `chain-permission`.
  */
 export async function weakenGivenToken(
 	{ token, address, issuer }: Awaited<ReturnType<typeof readGivenToken>>,
@@ -88,7 +97,10 @@ export async function weakenGivenToken(
 	});
 }
 
-/** Only for a token that the node's user can read anyway, because the node names the address. */
+/**
+ * Exchanges an admin token at `url`, and otherwise returns the token as it is. The node names that address, so pass
+ * only a token that the node's user can read anyway.
+ */
 export async function weakenAt(url: string, token: string, permission: Permission): Promise<string> {
 	const weak = await weakestToken({ url: `${token}:${parseApiInfo(url).href}` }, permission).catch(expected);
 	return typeof weak === 'string' ? weak : token;

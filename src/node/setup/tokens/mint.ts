@@ -34,6 +34,7 @@ function payloadOf(token: string): unknown {
 
 /** AuthNew needs an admin token, and Venus lacks that method. Rejects with `chain-…`. */
 export async function mintToken(url: string, adminToken: string, permission: Permission): Promise<string> {
+	// While a local full node is down, the service could listen on its port to catch the admin token.
 	if (await mayReachService(url)) {
 		throw new PosterError('chain-unreachable', `no full node listens at ${parseApiInfo(url).label}`, {
 			advice: 'Start it, and repeat the command.',

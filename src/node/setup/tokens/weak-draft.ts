@@ -1,6 +1,9 @@
 /**
- * Leaves a new config only the tokens that its roles need. Each one is copied, because the service's user can read
- * neither a repo's token nor a file of root.
+ * Replaces the tokens in a new config with the weakest ones that its roles need. `init` and a join do this with
+ * --weak-tokens, and whenever root creates a home for another user.
+ *
+ * The config gets a copy of each token instead of its path, because the service's user can read neither a repo's token
+ * nor a file of root.
  */
 
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -92,7 +95,10 @@ class Weakening {
 		return { url: token === undefined ? href : `${token}:${href}`, ...rest };
 	}
 
-	/** A probe is not worth a token that can spend, so such a full node is left out of the record. */
+	/**
+	 * Does the same for the full nodes of a [[miner_software]] entry, whose health the node only probes. That is not
+	 * worth a token that can spend, so a full node without a weaker one is left out.
+	 */
 	async applyToProbes(record: Table): Promise<Table> {
 		const kept: Table[] = [];
 		for (const entry of tablesIn(record['full_nodes'])) {
@@ -106,6 +112,10 @@ class Weakening {
 		return { ...record, full_nodes: kept };
 	}
 
+	/**
+	 * In order of preference: the token itself if it is no stronger than needed, none if the full node lets anyone read,
+	 * or a new one that the full node creates. Failing these, a token that can spend stays only if the operator chose it.
+	 */
 	async #weakest(href: string, token: string, { needed, isChosen, isForOtherUser }: Use): Promise<string | undefined> {
 		const facts = await askToken({ url: `${token}:${href}` }).catch(expected);
 		if (isPosterError(facts)) {
