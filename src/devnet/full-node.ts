@@ -1,5 +1,8 @@
 /**
  * The embedded full node: chain, mpool and wallet. Head changes are serialized, and subscribers receive them in order.
+ *
+ * On a real network, the blocks of an epoch arrive one by one, so a client can see a head that is soon replaced at the
+ * same height. Simulations imitate that with `minePartial`. We call such a head partial.
  */
 import { parseAddress } from '../codec/chain/address.ts';
 import { messageCid, signingBytes } from '../codec/chain/message.ts';

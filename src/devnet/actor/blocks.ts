@@ -1,6 +1,7 @@
 /**
- * A miner's state as blocks, in the layout of builtin-actors miner `state.rs`. Each link changes when its part does.
- * Only the state and its list of deadlines can be read.
+ * Encodes a miner's state as IPLD blocks for `ChainReadObj`, in the layout of builtin-actors miner `state.rs`. A client
+ * compares their links to see which parts of the state have changed. So only the state and its list of deadlines are
+ * real blocks. The other links are hashes that change when their part does, and cannot be read.
  */
 import { hash } from 'node:crypto';
 import { encodeCbor } from '../../codec/cbor.ts';

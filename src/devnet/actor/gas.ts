@@ -41,15 +41,23 @@ const GAS: Readonly<Record<GasClass, number>> = {
 };
 /** On-chain message storage (ref-fvm price list: 1,300 gas for each byte). */
 const GAS_PER_BYTE = 1300;
+/** The assumed size of a message without its parameters. */
 const ENVELOPE_BYTES = 200;
-/** The partition stores several bitfields, which are decoded and written run by run. A longer gap takes more bits. */
+/**
+ * Gas for each run of consecutive sector numbers, because the partition's bitfields are decoded and written run by run.
+ * `first` is the base, `bit` is for each bit that the gap between runs takes, and `changed` is added if the call names
+ * sectors.
+ */
 const RUN = { first: 4_700, bit: 680, changed: 1_000 };
-/** The sectors are stored in a tree of width 32. */
+/** Gas to load sectors from their tree of width 32: for each leaf, further branch and sector. */
 const LOAD = { leaf: 1_120_000, branch: 500_000, sector: 17_500 };
-/** The expiration queue has one entry per day, in a tree of width 16. */
+/** Gas to move sectors in the expiration queue, which has one entry per day in a tree of width 16. */
 const QUEUE = { day: 2_720_000, leaf: 3_300_000, sharedDay: 800_000, run: 200 };
+/**
+ * Gas to declare or retract recoveries: once (`first`), and per sector. `run` is per run of marked or faulted sectors.
+ */
 const MARK = { first: 900_000, sector: 15_500, run: 18_000 };
-/** `first` includes the call to the power actor. */
+/** Gas for new faults: once (`first`), which includes the call to the power actor, and per sector. */
 const FAULT = { first: 11_800_000, sector: 38_000 };
 const RECOVERED_SECTOR_GAS = 85_000;
 /** ref-fvm price list, `verify_post_lookup`. */

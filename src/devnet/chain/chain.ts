@@ -1,5 +1,7 @@
 /**
  * Builds and reverts tipsets on request, without a clock or I/O. The seed and the messages determine the whole chain.
+ *
+ * In the embedded chain, a `node` of type `TipSetNode` is a tipset, and a `world` is the state of all actors.
  */
 
 import { assert, isPosterError } from '../../domain/errors.ts';
@@ -18,8 +20,7 @@ import { beaconEntry, digestOf, draw, drawTag, filler, int64, postChallenge, tic
 import { ancestry, competingBids, type Executed, type TipSetNode, tipSetAt } from './tipset.ts';
 
 /**
- * Tipset count that triggers pruning, and the count that remains. 3,600 epochs cover the dispute window, proving
- * period and finality.
+ * Tipset count that triggers pruning, and the count that remains. The latter exceeds a proving period plus finality.
  */
 export const DEVNET_TIP_SETS = 4400;
 const DEVNET_TIP_SETS_KEPT = 4000;
@@ -49,6 +50,7 @@ export interface Built {
 }
 
 const FIRST_PARENT = cidText('bafyreiaqpwbbyjo4a42saasj36kkrpv4tsherf2e7bvezkert2a7dhonoi');
+/** The BLS aggregate of no signatures: the point at infinity. */
 const NO_AGGREGATE = { type: 2, data: Uint8Array.of(0xc0, ...new Uint8Array(95)) };
 /** Blocks are made by this system address, because elections are not simulated. */
 const BLOCK_MINER = 'f099';
@@ -208,6 +210,7 @@ export class Chain {
 		};
 	}
 
+	/** Completes a tipset whose messages have run: builds its header, and runs the cron of its epoch. */
 	#seal(content: {
 		readonly parent: TipSetNode | undefined;
 		readonly height: number;

@@ -20,6 +20,7 @@ import {
 
 /** Mimics Lotus v1.36.2. Clients check only the API version. */
 const VERSION = 'v1.36.2-dev+devnet';
+/** 1.5.0 and 2.3.0, with one byte for each part. */
 export const API_VERSION = { v0: 66_816, v1: 131_840 } as const;
 const NETWORK_VERSION = 28;
 
@@ -110,6 +111,7 @@ function atHeight(from: TipSetNode, height: number, nullRound: 'after' | 'before
 
 /** Throws for a pruned height, as a non-archival full node does. */
 function requireUnpruned(found: TipSetNode, height: number): TipSetNode {
+	// A tipset without a parent is the oldest one kept. Only the genesis has a parent weight of zero.
 	if (found.parent === undefined && found.header.parentWeight > 0n && height < found.height) {
 		throw new RpcError(`tipset at height ${height} is no longer held: ipld: could not find its block`);
 	}

@@ -123,6 +123,7 @@ export function minerInfoToJson(miner: Miner): object {
 	};
 }
 
+/** A message together with its CID, as Lotus returns it. */
 export function namedMessageToJson(message: Message): object {
 	return { ...messageToJson(message), CID: cidToJson(messageCid(message)) };
 }

@@ -2,7 +2,10 @@
 import type { ActorRefusal } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 
-/** The first frame of the FVM's backtrace, which Lotus, Venus and Forest all pass on. */
+/**
+ * The first frame of the FVM's backtrace, which Lotus, Venus and Forest all pass on. It has the actor's reason and exit
+ * code: `00: f01000 (method 5) -- invalid post was submitted (16)`.
+ */
 const FRAME = /\(method \d+\) -- (.*) \((\d+)\)/;
 
 /** Returns undefined for any other error. */

@@ -32,7 +32,10 @@ export function fullNodesOf({ chain }: Config): readonly { url: string; tokenFil
 	return chain === undefined ? [] : [{ url: chain.url, tokenFile: chain.tokenFile }, ...chain.fallback];
 }
 
-/** Calls `applied` after each reload. */
+/**
+ * A reload has two steps. The first tests the new config over temporary connections, and rejects the reload if a test
+ * fails. It returns the second, which switches the node over and then calls `applied`.
+ */
 export function followChainSettings(parts: ChainSettingsParts, applied: () => void): void {
 	const { settings, chain, wallet, loanFile } = parts;
 	settings.follow(['chain', 'submitter'], async (next): Promise<Commit> => {
@@ -50,6 +53,9 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 		const access = loanFile.accessOf(next);
 		const endpoints = await Promise.all(access.map(endpointOptions));
 		const before = fullNodesOf(settings.current);
+		// For each full node of the new config, `isListed` says that the old config has its URL. `isUsed` says that its
+		// token is unchanged too. Such a full node is tested again only if it now needs a stronger permission, or if
+		// another one is removed.
 		const isListed = entries.map(({ url }) => before.some((entry) => entry.url === url));
 		const isUsed = endpoints.map((endpoint) => chain.uses(endpoint));
 		const accessBefore = loanFile.accessOf(settings.current);
@@ -70,6 +76,7 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 			if (isChanged) chain.replaceEndpoints(endpoints);
 			switchWallets?.();
 			applied();
+			// A token file can have a new token although the config reads the same. Report its key as changed.
 			const isRenewed = (i: number): boolean => !isUsed[i] && before.some((old) => isDeepStrictEqual(old, entries[i]));
 			return [...entries.keys()].filter(isRenewed).map((i) => (i === 0 ? 'chain.token_file' : 'chain.fallback'));
 		};
@@ -85,7 +92,8 @@ async function testFullNode(trial: LotusChain, permission: string, isListed = fa
 		await trial.admit();
 		for (const check of trial.checks(permission).values()) {
 			const error = await check().catch(expected);
-			// A full node that hides the market still serves deadlines, and gets a warning.
+			// A full node that lacks only the methods for reading market prices can still serve deadlines. It gets a warning
+			// from full-node-checks.ts instead.
 			if (error && error.meta['optional'] !== true) throw error;
 		}
 		return await trial.head();

@@ -16,8 +16,11 @@ export interface ClosedDeadline {
 }
 
 /**
- * The actor clears PostSubmissions at the close, so no tipset shows a proof that landed in the last one before it. Such a
- * proof shows only in that the sectors did not become faulty. Rejects with the errors of the chain.
+ * The state lists a deadline's proven partitions in PostSubmissions, but the actor clears that list at the close. A
+ * proof that lands in the last tipset before the close therefore never appears in it. So for each partition that the
+ * list lacks, we look at its sectors after the close: if they are not faulty, it was proven.
+ *
+ * Rejects with the errors of the chain.
  */
 export async function readClosedDeadline(
 	chain: PastChain,

@@ -35,6 +35,7 @@ export interface DueQuery {
 	readonly select?: (state: PartitionState) => Bitfield;
 }
 
+/** A partition whose manifest has been stored. `due` announces its job, and `shape` predicts the gas of its proof. */
 interface Known {
 	readonly recovering: Bitfield;
 	readonly toProve: Bitfield;
@@ -43,9 +44,11 @@ interface Known {
 	readonly shape: PartitionShape;
 }
 
+/** A partition as the chain state shows it, before the commitments of its sectors have been read. */
 interface Wanted {
 	readonly key: string;
 	readonly index: PartitionIndex;
+	/** `size` and `runs` become the fields of its `PartitionShape`. */
 	readonly size: number;
 	readonly runs: number;
 	readonly recovering: Bitfield;
@@ -56,6 +59,7 @@ export class DuePartitions {
 	readonly #chain: Chain;
 	readonly #book: ManifestStore;
 	readonly #held: (root: Hex32, sectors: Bitfield) => void;
+	/** By `miner/openEpoch/deadline/partition`. */
 	readonly #known = new Map<string, Known>();
 
 	/** `held` is called once a manifest is on disk, before any job refers to it. */
@@ -99,7 +103,7 @@ export class DuePartitions {
 		);
 	}
 
-	/** True if the partition was read and had no recovering sectors. */
+	/** True if the partition was read and had no recovering sectors. The chain accepts its proof without verifying it. */
 	isOptimistic({ miner, open, deadline, partition }: WorkItem): boolean {
 		return this.#known.get(`${miner}/${open}/${deadline}/${partition}`)?.recovering.size === 0;
 	}

@@ -2,6 +2,10 @@
  * Follows the full node's heads and gives the core one view per miner and head. A full node outage does not stop
  * proving: the core keeps its last views and learns that they are stale. An error for one miner does not affect the
  * others.
+ *
+ * A view is what the core needs to know of one miner at one head (view-reader.ts). Three loops run side by side:
+ * `#listen` receives heads, `#pollWhileQuiet` notices a hung full node, and `#readViews` reads the views. To spare the
+ * full node, less is read for miners with nothing to send. sender-reads.ts defines busy, idle and resting.
  */
 
 import { raceSignal } from 'race-signal';
@@ -22,10 +26,9 @@ import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-rea
 
 /** Miners whose state is read concurrently. */
 export const CHAIN_MINERS_AT_ONCE = 8;
-/**
- * Poll ChainHead after this long without contact with the full node, and the delay before a failed read is retried.
- */
+/** Poll ChainHead after this long without contact with the full node. */
 const CHAIN_SILENCE_MS = 5_000;
+/** The delay before a failed read is retried. */
 const CHAIN_RETRY_MS = 1_000;
 
 export interface FollowerPorts extends Needs<'clock' | 'log' | 'metrics'> {
@@ -64,6 +67,7 @@ export class ChainFollower {
 	readonly #mpool: SharedMpool;
 	/** Why the last attempt failed, by miner address or method. */
 	readonly #errors = new Map<string, string>();
+	/** Which senders are read at this head. */
 	#reads: (HeadReads & { readonly head: TipSet }) | undefined;
 	#latest: TipSet | undefined;
 	#lastContactAt: MonoMs;
@@ -75,6 +79,7 @@ export class ChainFollower {
 	readonly #lastRead = new Map<ActorId, TipSet | null>();
 	/** The value of `#heads` when each miner's last read started. */
 	readonly #startedAt = new Map<ActorId, number>();
+	/** These two count the heads received and the calls of `refresh`. */
 	#heads = 0;
 	#refreshes = 0;
 	#lost = true;

@@ -21,7 +21,14 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
 	readonly onMissingKey?: () => void;
 }
 
-/** Keeps the alarms of each full node up to date. `chain-lost` and `sender-refused` cover the outage and the keys of a single one. */
+/**
+ * Checks each full node periodically. `needed` gives the permission that its token must have, and `senders` the
+ * addresses whose keys its wallet must have.
+ *
+ * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
+ * failed check in a row. If there is only one full node, `chain-lost` and `sender-refused` already report an outage or
+ * a missing key, so `full-node-unusable` is then raised only for missing API methods.
+ */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
 	needed: (url: string) => string,
@@ -54,6 +61,7 @@ export function startFullNodeChecks(
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
 		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
 		else if (failing.has(url)) {
+			// `methods` names the API methods that the full node lacks. `optional` means that proofs can do without them.
 			const { methods, optional } = error.meta;
 			const extra = {
 				...(typeof methods === 'string' && { methods }),

@@ -1,5 +1,7 @@
 /**
- * Records what `--borrow` has added to this node, and lays it over the full nodes of the config.
+ * To rescue a miner that has no usable sender, the operator can let the mesh sign with a key of the miner software,
+ * which stays in the full node's wallet (`--borrow`, docs/miners.md#borrow-a-key). We call that a loan, and the full
+ * nodes with the key its lenders. `loan.json` records the loan, and overrides the tokens of the config while it lasts.
  *
  * Example: the config names two full nodes without tokens, and the second has the miner's keys. During the loan, the
  * second gets the lent token and must permit `sign`. The first still needs only `read`.
@@ -20,6 +22,7 @@ import { IN_FULL_NODE, requiredPermission } from './wallets.ts';
 export const LOAN_TOKEN_PREFIX = 'loan-token-';
 
 const LoanTerms = z.object({
+	/** The addresses of the borrowed keys. */
 	keys: z.array(z.string()),
 	/** True if the loan has added "node" to submitter.wallets. */
 	addedWallet: z.boolean(),

@@ -3,15 +3,21 @@ import { max, min } from '../../../domain/fees.ts';
 import { type AttoFil, attoFil } from '../../../domain/ids.ts';
 import type { Gas } from '../../../domain/message.ts';
 
-/** Lotus answers 200,000 attoFIL if the tipsets paid less than 100,000, and adds about 1% of noise. */
+/**
+ * An estimate up to this shows no competition. If recent tipsets paid less than 100,000 attoFIL, Lotus answers 200,000
+ * and adds about 1% of noise.
+ */
 const LEAST_ESTIMATE = 210_000n;
 /** FIP-0115 reads the premium at four fifths of one block's gas limit. */
 const FULL_GAS = 8_000_000_000;
 
 /**
- * The higher of the full node's estimate and the price of the head's messages. It is zero if neither shows
- * competition, and undefined if that is unknown. The estimate alone cannot rule competition out: if the full blocks of a tipset hold the
- * same messages, Lotus reports the cheapest of them (`medianGasPremium`).
+ * Returns the higher of two prices: the full node's `estimate`, and the premium that was needed to be among the
+ * best-paying `FULL_GAS` of the head's messages (`included`). An argument is undefined if it could not be read. The
+ * result is zero if neither shows competition, and undefined if that is unknown.
+ *
+ * The estimate alone cannot rule competition out: if the full blocks of a tipset hold the same messages, Lotus reports
+ * the cheapest of them (`medianGasPremium`).
  */
 export function marketPremiumOf(
 	estimate: bigint | undefined,

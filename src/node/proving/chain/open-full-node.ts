@@ -1,4 +1,9 @@
-/** Connects to the configured full nodes and opens the submitter's wallets. */
+/**
+ * Connects to the configured full nodes and opens the submitter's wallets, when a node starts.
+ *
+ * An outage never stops the start. A wrong network stops it only if the node is the only member, and a token with too
+ * few permissions only if the node has no storage or prover role. Neither stops a node that serves miner software.
+ */
 
 import { raceSignal } from 'race-signal';
 import { expected, isPosterError } from '../../../domain/errors.ts';
@@ -67,7 +72,7 @@ export async function openFullNode(
 	return { loanFile, chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
 }
 
-/** Another system's proofs may depend on this node, and they need no full node. */
+/** True if miner software may request its proofs through this node. Those need no full node, so the node must start. */
 function servesSoftware(config: Config, { miners }: Roster): boolean {
 	return attachedPrograms(config).length > 0 || !miners.every(hasSender);
 }

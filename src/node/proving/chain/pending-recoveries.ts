@@ -18,7 +18,10 @@ export class PendingRecoveries {
 		this.#chain = chain;
 	}
 
-	/** Near the cutoff a pending message may be stuck, and paying twice is cheaper than a day of fault fees. */
+	/**
+	 * Returns the sectors that the submitter should leave out of its own declaration. Near the fault cutoff (`close`) it
+	 * returns none: the other message may be stuck, and paying twice is cheaper than a day of fault fees.
+	 */
 	async read({ miner, close }: RecoveryItem, head: TipSet): Promise<Bitfield> {
 		if (head.height >= close - limits.hurryEpochs) return Bitfield.empty;
 		const sectors = unionOf(await this.#inMpool(miner, head).catch(none));

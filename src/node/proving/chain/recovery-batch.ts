@@ -18,7 +18,7 @@ export interface BatchLimits {
 
 /** The CBOR of a declaration without its bitfield. */
 const DECLARATION_BYTES = 10;
-/** Gas estimates spent on one refused batch. One bad partition takes at most three. */
+/** The most gas estimates for one batch. One refused partition costs at most three: the batch and its two halves. */
 const MAX_ESTIMATES = 15;
 
 /** Faulty sectors that nobody has declared recovered. */
@@ -26,7 +26,10 @@ export function undeclared(partitions: readonly PartitionState[]): Bitfield {
 	return unionOf(partitions.map(({ faulty, recovering }) => faulty.subtract(recovering)));
 }
 
-/** The gas limit of the partition's next proof. `listed` has the sectors that are recovering once the declaration lands. */
+/**
+ * Predicts the gas limit of the partition's next proof if `declared` is declared recovered. `listed` has the chain's
+ * records of all sectors that are then recovering, and `runs` is the partition's `storedRuns`.
+ */
 export function recoveringProofGas(
 	{ all, live, faulty, recovering }: Omit<PartitionState, 'active'>,
 	declared: Bitfield,

@@ -1,6 +1,9 @@
 /**
  * Checks in advance that a miner's sender can submit proofs. Otherwise a wrong address, a missing key or a low balance
  * would first show as a failed gas estimate during an open deadline.
+ *
+ * `read` runs for every view of a miner, and only looks things up. The rehearsal also calls `rehearse`, which really
+ * signs and estimates a message.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -25,7 +28,7 @@ export interface SenderQuery {
 	readonly periodStart: Epoch;
 	readonly at: TipSetKey;
 	readonly baseFee: AttoFil;
-	/** The account is not read again. */
+	/** Use the last balance and nonce instead of reading them (sender-reads.ts). */
 	readonly isResting?: boolean;
 }
 
@@ -53,10 +56,16 @@ export class SenderCheck {
 	/** Each miner's sender as it was last read. */
 	readonly #accounts = new Map<ActorId, { readonly sender: string; readonly actor?: ActorState; id?: string }>();
 	readonly #trials: Chain;
-	/** A gas estimate executes the head's messages, so one that succeeds counts once for each miner. */
+	/**
+	 * The latest trial estimate, and the miners that have used it. An estimate makes the full node execute the head's
+	 * messages, so the miners share one per head. A miner makes its own if the shared one fails, or if it asks again.
+	 */
 	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void>; readonly miners: Set<ActorId> } | undefined;
 
-	/** `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trials` serves `rehearse`. */
+	/**
+	 * `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trials` is the
+	 * client through which `rehearse` estimates gas.
+	 */
 	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trials = chain) {
 		this.#trials = trials;
 		this.#chain = chain;
@@ -80,7 +89,7 @@ export class SenderCheck {
 		}
 		const control = await this.#addressFault(query);
 		const ownFault = keyFault === 'left-to-others' ? null : (keyFault ?? this.#feeFault(query, actor));
-		// A fault that is yet to come must not hide a present one.
+		// A pending change of the worker will lock the sender out only later, so a present fault is reported first.
 		const fault = control?.isPending ? (ownFault ?? control.fault) : (control?.fault ?? ownFault);
 		return { ...actor, fault };
 	}
@@ -150,7 +159,7 @@ export class SenderCheck {
 		if ([info.owner, ...info.controlAddresses].includes(id)) return null;
 		const { worker, workerChange } = info;
 		if (id === worker && (workerChange === undefined || workerChange.to === id)) return null;
-		// The command replaces the whole list.
+		// The command that sets control addresses replaces the whole list, so it must name the present ones too.
 		const target = [...info.controlAddresses, sender].join(' ');
 		const advice = 'Make the sender a control address of the miner, unless the sender in the roster is the wrong one.';
 		const isPending = id === worker;

@@ -1,4 +1,10 @@
-/** Decides whose account is read at a head. A sender with nothing to send rests at most heads. */
+/**
+ * Decides whose account the follower reads at a head, so that dozens of miners do not each cost a call per head.
+ *
+ * A miner is idle if it has nothing to prove and no message on its way. Otherwise its sender is busy, and is read at
+ * every head. The other senders are read in rotation. Between its turns a sender is resting: its last balance and nonce
+ * are used again.
+ */
 import type { ChainView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
@@ -17,6 +23,7 @@ export class SenderReads {
 	readonly #hasMessages: (miner: ActorId) => boolean;
 	/** The sender of each miner whose last view was idle. */
 	readonly #idle = new Map<ActorId, string>();
+	/** The position among the senders at which the rotation continues. */
 	#next = 0;
 
 	constructor(hasMessages: (miner: ActorId) => boolean) {

@@ -3,7 +3,7 @@ import type { TipSet } from '../../../domain/chain.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { type Queue, readQueue } from './view-reader.ts';
 
-/** While no sender has work, a reading only finds foreign messages that wait. */
+/** While no sender has work, a reading only serves to find stuck external messages, so it is reused for this long. */
 const IDLE_EPOCHS = 8;
 
 export interface QueueQuery {
@@ -34,7 +34,10 @@ export class SharedMpool {
 	}
 }
 
-/** Each block of an epoch makes a new head with the same parents. */
+/**
+ * Whether the last reading can be reused. With a busy sender, it must be of the same epoch and fork. The head changes
+ * with each block that arrives in an epoch, so we compare the heads' parents instead of their keys.
+ */
 function answers(last: QueueQuery, { addresses, busy, head }: QueueQuery): boolean {
 	if (last.addresses.join() !== addresses.join()) return false;
 	const age = Math.abs(head.height - last.head.height);

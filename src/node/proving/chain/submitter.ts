@@ -1,4 +1,9 @@
-/** Runs the core's message effects: prepare, sign, push and search. */
+/**
+ * Runs the core's message effects. The core decides what to send and when, and gets each outcome as an event.
+ *
+ * A message takes four steps: `prepare` reads the chain and estimates the gas, `sign` signs it, `push` puts it into the
+ * mpool, and `search` looks for its receipt. After a close, `lookBack` finds out which partitions were proven.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
@@ -52,7 +57,10 @@ export class Submitter {
 	/** Each miner's last gas estimate for an optimistically accepted proof. */
 	readonly #estimates = new Map<ActorId, Gas>();
 	readonly #pending: PendingRecoveries;
-	/** By miner address. It ends only with a push, because the earlier steps succeed again at each retry. */
+	/**
+	 * Logs each miner's failure to send without repeating it. Only a successful push ends that failure, because the steps
+	 * before the failing one succeed again at each retry.
+	 */
 	readonly #sendError: LastingError;
 
 	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
@@ -284,9 +292,12 @@ export class Submitter {
 	}
 
 	/**
-	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the core's expected
-	 * gas limit. It adds the amount by which 1.25 times the miner's last plain estimate exceeds the model's plain proof.
-	 * The fee cap covers twice the base fee.
+	 * Estimates a proof's gas. A full node that is too busy to estimate can still accept a message, so after a timeout we
+	 * predict the gas instead, with a fee cap that covers twice the base fee.
+	 *
+	 * The prediction starts from `gasLimit`, which comes from the core's gas model. To correct that model, we take the
+	 * miner's last estimate for a plain proof, which neither skips nor recovers, plus a margin of 25%. Whatever that
+	 * exceeds the model's plain proof by is added. For example, 24 million becomes 30, the model has 26, and we add 4.
 	 */
 	async #gas(
 		{ work, nonce, gasLimit }: EffectOf<'prepare'>,

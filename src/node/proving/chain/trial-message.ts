@@ -15,7 +15,10 @@ export async function signTrialMessage(wallet: Pick<Wallet, 'sign'>, miner: Acto
 	await wallet.sign(miner, { kind: 'declare-recovered', declarations: [] }, 0, UNINCLUDABLE);
 }
 
-/** Rejects with the errors of the chain. The miner actor accepts no call at any time, so this estimates an empty transfer. */
+/**
+ * An estimate fails if the actor refuses the call, and the miner actor accepts our calls only at certain times. So this
+ * estimates an empty transfer from the sender to itself. Rejects with the errors of the chain.
+ */
 export async function estimateTrialMessage(
 	chain: Pick<Chain, 'estimateGas'>,
 	sender: string,

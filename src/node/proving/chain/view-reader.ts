@@ -1,4 +1,8 @@
-/** Reads the core's view of one miner at one tipset. */
+/**
+ * Reads the core's view of one miner at one tipset: its active deadlines with their due partitions, and its sender's
+ * balance, nonce and pending messages. follower.ts calls `readPool` once per head, and then `ViewReader` for each
+ * miner.
+ */
 
 import { encodeSignedMessage, signedMessageCid } from '../../../codec/chain/message.ts';
 import { decodeMinerCall } from '../../../codec/chain/miner-params.ts';
@@ -156,8 +160,11 @@ export class ViewReader {
 }
 
 /**
- * The sender's nonce after the head's messages. The state at a tipset excludes its own messages, but `readPool` has
- * removed them. So use the lowest pending nonce, or MpoolGetNonce if nothing is pending.
+ * The sender's nonce after the head's messages have run. The state at a tipset does not include that tipset's messages,
+ * so the actor's nonce (`atHead`) may be behind. The lowest pending nonce is up to date, and so is MpoolGetNonce
+ * (`next`) if nothing is pending.
+ *
+ * Example: the head includes nonce 7, and 8 is pending. `atHead` is 7, `next` is 9, and the result is 8.
  */
 function nonceAfter(atHead: number, next: number | undefined, pool: readonly PoolMessage[] | null): number {
 	if (next === undefined || pool === null) return atHead;

@@ -1,4 +1,9 @@
-/** A submitter's wallets: key files and the full node's wallet. They sign as the sender in the current roster. */
+/**
+ * A submitter's wallets: key files and the full node's wallet. They sign as the sender in the current roster.
+ *
+ * The config has two forms. `submitter.wallets` lists places in which to look for any miner's key. `submitter.miners`
+ * instead names a wallet for each miner, and the node then signs only for those.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -14,6 +19,7 @@ import type { SendingWallet, Wallet } from '../../../ports/wallet.ts';
 import type { Config } from '../../base/config/config.ts';
 import { servedMiners, unnamedMiners, walletsOf } from '../../base/config/served-miners.ts';
 
+/** In the config, this stands for the full node's wallet. Any other value is the path of keys on disk. */
 export const IN_FULL_NODE = 'node';
 
 export type SubmitterConfig = NonNullable<Config['submitter']>;
@@ -27,7 +33,7 @@ interface WalletPorts {
 	readonly log: Log;
 }
 
-/** The opened wallets of one config, by `sourcesOf`. */
+/** The opened wallets of one config. A key is `IN_FULL_NODE`, `KEY_FILES`, or a path from `submitter.miners`. */
 type Sources = ReadonlyMap<string, Wallet>;
 
 /** Where a sender's key was at the last lookup. A key that is `lost` was there earlier in this run. */
@@ -42,6 +48,7 @@ export function requiredPermission({ submitter }: Config): 'read' | 'write' | 's
 export class Wallets implements SendingWallet {
 	readonly #ports: WalletPorts;
 	readonly #self: string;
+	/** By sender. A sender has no entry until its first lookup. */
 	readonly #keys = new Map<string, KeyState>();
 	#config: SubmitterConfig;
 	#sources: Sources = new Map();
@@ -134,7 +141,10 @@ export class Wallets implements SendingWallet {
 		return this.#config.miners.length > 0 || isLost || this.miners().length === 0;
 	}
 
-	/** The senders whose key must be in the wallet of every full node. A key that none has is a fault of the sender. */
+	/**
+	 * The senders whose key full-node-checks.ts looks for in every full node, so that each can take over. A key that no
+	 * full node has is left out, because `sender-refused` reports it.
+	 */
 	sendersInFullNode(): readonly string[] {
 		return this.#served()
 			.filter(({ miner, sender }) => {
@@ -166,6 +176,7 @@ export class Wallets implements SendingWallet {
 		return this.#use(miner, (wallet) => wallet.sign(miner, call, nonce, gas));
 	}
 
+	/** For a borrowed key: the full node assigns the nonce, signs and pushes the message. */
 	send(miner: ActorId, call: MinerCall, gas: Gas): Promise<SignedMessage> {
 		return this.#use(miner, (wallet) =>
 			wallet instanceof RemoteWallet ? wallet.send(miner, call, gas) : Promise.reject(needsFullNode(miner)),

@@ -1,4 +1,9 @@
-/** Runs the core's gather effects, with one `WorkGather` per partition. Vanilla proofs never pass through the core. */
+/**
+ * Runs the core's gather effects, with one `WorkGather` per partition. Vanilla proofs never pass through the core.
+ *
+ * To gather is to fetch a partition's vanilla proofs into a spool, from which a slot then proves. The core splits the
+ * sectors into shares, and names a storage node for each share.
+ */
 import type { EffectOf, HowFound } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
@@ -76,7 +81,10 @@ export class Gatherer {
 		this.#ports.hub.emit('holder', { work, peer, found });
 	}
 
-	/** Effect `gather-stop`. Resolves when the spool is closed (`keep`) or removed; no event follows the call. */
+	/**
+	 * Effect `gather-stop`. Without `keep`, the spool is removed. With it, the spool stays until its space is needed, and
+	 * `ready` also reserves it for proving. Resolves when that is done. No event follows the call.
+	 */
 	async stop({ work, keep, ready = false }: EffectOf<'gather-stop'>): Promise<void> {
 		const active = this.#works.has(work);
 		await this.#stop(work, keep, ready);

@@ -1,6 +1,7 @@
 /**
- * Lets a submitter test whether a holder can serve sectors that a result skips. The vanilla proofs are fetched and
- * checked as for proving, into a temporary spool.
+ * A prover's result may skip sectors that a storage node, their holder, says it has. A skip costs power, so a submitter
+ * can test the holder by asking it for some of them. Their vanilla proofs are fetched and checked as for proving, into
+ * a temporary spool.
  */
 import type { EffectOf, EventOf } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -11,7 +12,7 @@ import type { ManifestStore } from '../chain/manifest-store.ts';
 import { SpoolFolder } from './spool-folder.ts';
 import { type GatherPorts, WorkGather } from './work-gather.ts';
 
-/** Spool space for skip checks: 4 x 16 x 25,520 bytes. */
+/** Room for 4 questions at once, each about 16 sectors with a vanilla proof of 25,520 bytes. */
 const QUESTION_SPOOL_BYTES = 2 * 1024 * 1024;
 
 export interface HolderQuestionsPorts extends Omit<GatherPorts, 'local' | 'spools'> {
@@ -49,6 +50,7 @@ export class HolderQuestions {
 	/** Effect `ask-holder`. Emits `holder-answered` with the sectors received within `limits.questionMs`. */
 	async ask({ work, peer, sectors }: EffectOf<'ask-holder'>): Promise<void> {
 		const { manifestStore, clock } = this.#ports;
+		// True if the holder has answered or timed out. False if this node failed or stopped, which says nothing about it.
 		const over = Promise.withResolvers<boolean>();
 		let ok = Bitfield.empty;
 		const gather = new WorkGather(

@@ -1,4 +1,7 @@
-/** Fetches a few sectors from one holder through the streams, check worker and spool that a partition uses. */
+/**
+ * The rehearsal's test of gathering. It fetches a few sectors from one storage node, through the same streams, check
+ * worker and spool folder as a partition, and discards them.
+ */
 import { raceSignal } from 'race-signal';
 import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import type { SectorFault } from '../../../core/api.ts';

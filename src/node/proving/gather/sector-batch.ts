@@ -7,7 +7,7 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import type { SectorNumber } from '../../../domain/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
-/** Outcomes go to the core in batches of so many sectors or after this time: 24 events instead of 2,349. */
+/** A batch goes to the core when it has this many sectors, or after `SECTOR_BATCH_MS`. */
 export const SECTOR_BATCH = 64;
 export const SECTOR_BATCH_MS = 100;
 

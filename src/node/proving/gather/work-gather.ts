@@ -25,6 +25,7 @@ export const GATHER_CHECKS = 32;
 /** Invalid proofs per stream before the remaining sectors are requested elsewhere. A check costs 25 ms. */
 export const GATHER_FORGED = 16;
 
+/** The sectors that one peer is asked for. */
 type Share = Pick<GatherShare, 'peer' | 'sectors'>;
 
 export type GatherEvent = EventOf<'gathered' | 'gather-ended' | 'gather-lost'>;
@@ -69,6 +70,7 @@ export class WorkGather {
 	readonly #options: WorkGatherOptions;
 	readonly #log: Log;
 	readonly #stop = new AbortController();
+	/** The sectors whose checked vanilla proof is in the spool. */
 	readonly #good = new Set<SectorNumber>();
 	readonly #shares = new Set<Promise<void>>();
 	#session: Promise<SpoolSession> | undefined;
@@ -158,6 +160,7 @@ export class WorkGather {
 			if (wanted.length > 0) await this.#stream(session, peer, wanted, batch);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
+			// These failures are this node's own, so asking another peer would not help.
 			if (/^(spool|check|manifest)-/.test(error.code)) {
 				this.#lose(error);
 				return;
@@ -186,6 +189,7 @@ export class WorkGather {
 		await before;
 		await spools.reserve(id, sectors.length * proofShape(proofType).vanillaBytes);
 		const session = await checker.begin({ proofType, miner, randomness, sectors }, spools.path(id));
+		// An earlier gather may have left valid proofs in the spool. Report them as if this node had delivered them.
 		const kept = new SectorBatch(clock, (outcomes) => {
 			this.#emit({ type: 'gathered', work: id, peer: self, ...outcomes });
 		});

@@ -1,4 +1,7 @@
-/** Sets modes in the home of a stopped node that is the only member. */
+/**
+ * Sets the first modes of miners, for commands such as `init` and `evaluate`. A mode is normally sent to the running
+ * mesh. Here the node is stopped and is the only member, so the signed settings are written straight into its home.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Identity } from '../../../ports/identity.ts';
@@ -14,7 +17,10 @@ export function startInWatchMode(paths: HomePaths, operator: Identity, miners: r
 	return writeSettings(paths, miners.map(sign));
 }
 
-/** Keeps the home's other settings. The wall time makes these newer than the setting of a miner that was removed. */
+/**
+ * Keeps the home's other settings. A miner that was once removed may still have a mode among them. The higher version
+ * wins, so the new settings take the wall time as theirs.
+ */
 export async function addModes(
 	paths: HomePaths,
 	operator: Identity,

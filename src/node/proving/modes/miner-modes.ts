@@ -9,6 +9,7 @@ import { hasSender, type Role, type Roster, type RosterMiner } from '../../../do
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
+/** What a rescue has changed, so that it can be undone. `MinerMode` describes the fields. */
 const rescue = {
 	borrowed: z.string().optional(),
 	ownSender: z.string().optional(),
@@ -25,6 +26,7 @@ export const MODE: OperatorCommand<MinerMode> = {
 	durable: true,
 };
 
+/** A miner's mode as the control API reports it. */
 export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'rescuedFrom'> {
 	readonly miner: string;
 	readonly mode: MinerMode['mode'];
@@ -44,7 +46,10 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	readonly needsRescue?: true;
 	/** Set by `GET /modes` while the miner software has an open skip of sectors that the mesh could read. */
 	readonly hasSkipped?: true;
-	/** Set if standby mode sends first, or would. The text follows "the mesh", and says why and until when. */
+	/**
+	 * Set if standby mode does not wait for the miner software, or would not if the miner were in that mode. The text
+	 * completes a sentence that starts with "the mesh", and says why and until when.
+	 */
 	readonly sendsFirst?: string | undefined;
 	/** Set by `GET /modes` if the mesh has sent part of the open deadline, and so may have voided the software's batch. */
 	readonly isPartlySent?: true;
@@ -80,7 +85,10 @@ export class MinerModes {
 		this.#listeners.add(listener);
 	}
 
-	/** A miner without a sender is in shadow mode, unless it is watched. */
+	/**
+	 * A miner without a setting is active. One without a sender cannot send, so it is in shadow mode unless it is set to
+	 * watch. A borrowed key is reported only while it is the miner's sender in the roster.
+	 */
 	of(entry: RosterMiner): MinerMode {
 		const {
 			borrowed: key,
@@ -97,7 +105,10 @@ export class MinerModes {
 		return roster.miners.filter((entry) => this.#inEffect(entry, roster) === mode).map(({ miner }) => miner);
 	}
 
-	/** A followed miner with neither a sender nor a prover is only watched, so that no sector is read for a shadow proof. */
+	/**
+	 * In shadow mode, storage nodes read sectors for a proof. That is wasted if the miner has no prover. So a miner with
+	 * a chain node, but with neither a sender nor a prover, is only watched.
+	 */
 	#inEffect(entry: RosterMiner, { peers }: Roster): MinerMode['mode'] {
 		const has = (role: Role): boolean => grantedPeers(peers, role, entry.miner).length > 0;
 		return !hasSender(entry) && has('chain') && !has('prover') ? 'watch' : this.of(entry).mode;

@@ -48,6 +48,7 @@ export class PendingPosts {
 			const messages = shared ?? (await this.#chain.pending([minerAddress(miner)]));
 			const pending = Bitfield.of((await proofsInMpool(this.#chain, messages, open.challenge, head)).keys());
 			const last = this.#last.get(miner);
+			// An epoch can be read several times, and each of those readings must keep what the previous epoch saw.
 			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
 			this.#last.set(miner, { close, epoch, pending, before });
 			this.#readError.succeeded(miner);

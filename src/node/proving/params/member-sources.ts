@@ -1,4 +1,7 @@
-/** Finds the members that have parameter files and offers them as download sources. */
+/**
+ * A node that starts without its parameter files can copy them from other members (compose/fetch-on-start.ts). This
+ * file finds the members that have them, and offers each as a download source.
+ */
 
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';

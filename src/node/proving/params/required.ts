@@ -16,12 +16,20 @@ import type { Config } from '../../base/config/config.ts';
 export interface NamedParameters {
 	readonly sizes?: readonly SectorSizeName[] | undefined;
 	readonly kinds?: readonly ('window' | 'winning')[] | undefined;
+	/** True for parameters and verifying keys, false for the keys alone. */
 	readonly proves?: boolean | undefined;
 }
 
 /** Used when neither the config nor the caller gives a sector size. */
 const DEFAULT_SIZE: SectorSizeName = '32GiB';
 
+/**
+ * The sector sizes come from the command line, or else from the slots' `proof_types`, or else from
+ * `proofs.sector_sizes`. WinningPoSt has the same sizes, unless [winning] lists its own types.
+ *
+ * Example: a built-in slot proves 32 GiB and an external prover 64 GiB. The node needs both verifying keys, but only
+ * the parameters for 32 GiB.
+ */
 export function wantedParameters(
 	{ prover, winning, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'proofs'>>,
 	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
@@ -51,6 +59,7 @@ export function missingParameters(config: Config): readonly ParameterFile[] {
 	return wantedParameters(config, {}).filter(({ name }) => !existsSync(join(folder, name)));
 }
 
+/** Filecoin numbers its proof types by sector size: 0 to 4 for WinningPoSt, and 10 to 14 for WindowPoSt. */
 function typesOf(kind: 'window' | 'winning', sizes: readonly SectorSizeName[]): readonly PoStProofType[] {
 	return sizes.map((size) => SECTOR_SIZES.indexOf(size) + (kind === 'window' ? FIRST_WINDOW_TYPE : 0));
 }

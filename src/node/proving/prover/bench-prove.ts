@@ -1,6 +1,9 @@
 /**
  * Benchmarks each slot while the node is stopped, and saves the timings as its first estimates. Every proof is
  * verified.
+ *
+ * For each slot and proof type, `bench prove` makes a warm-up proof and times the engine that the node would use. Where
+ * they apply, it then times the GPU's other kernels, two jobs at once on that GPU, and rust-fil-proofs.
  */
 import { rm } from 'node:fs/promises';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -116,6 +119,7 @@ async function benchSlot(
 	const job = await workers.sample(proofType, signal);
 	/** Phase names in order of appearance. */
 	const order = new Set<string>();
+	/** Makes and verifies one proof. `place` is the slot or its spare. */
 	const one = async (repetition: number, place: ProverSlot = slot, choice: EngineChoice = {}) => {
 		const step = { slot: place.name, proof, repetition, repetitions, stock: false, ...choice };
 		const startedMs = clock.now();
@@ -223,6 +227,7 @@ export async function saveBench(home: Home, results: readonly BenchResult[], log
 				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...by });
 				// A reserve slot's time must not become the node's estimate.
 				if (isReserveName(slot)) continue;
+				// Beside the timings of each slot, the core keeps one list of durations for the whole node.
 				const key = keys.durations(proofType);
 				const known = await store.get(key);
 				const all = [...(known === undefined ? [] : readNumbers(known)), ...samples.map(({ ms }) => Math.max(1, ms))];

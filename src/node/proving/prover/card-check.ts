@@ -1,4 +1,7 @@
-/** The first check of a card. It makes as few proofs as possible, so that it fits between two deadlines. */
+/**
+ * Lets `bench` test whether a new GPU makes valid proofs. Unlike a benchmark, it makes as few proofs as possible, so
+ * that it fits between two deadlines.
+ */
 import { rm } from 'node:fs/promises';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { circuitName } from '../../../domain/parameters.ts';
@@ -78,7 +81,7 @@ async function failureOf(
 		const { message, cause } = made;
 		return cause instanceof Error && cause.message !== message ? `${message}: ${cause.message}` : message;
 	}
-	// The worker repeats a wrong sum on the CPU. The proof is then valid, but the card is not sound.
+	// If the GPU gets an MSM wrong, the worker repeats it on the CPU. The proof is then valid, but the card is not sound.
 	if (made.alarm !== undefined) return made.alarm;
 	const { ok } = await workers.verifier.verifyPost(job.statement, made.proof, signal);
 	return ok ? null : 'the proof does not verify';

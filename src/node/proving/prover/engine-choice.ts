@@ -1,6 +1,12 @@
 /**
  * Which engine gets a slot's next job of one proof type. The order is fixed, and an engine that has failed moves to the
  * back until it passes a trial, which is one sample proof in idle time.
+ *
+ * A failed job may be the fault of its input or of the machine. So an engine counts as failed only once another engine
+ * has made a valid proof. A crash or a hang is a strike, and after two strikes the next engine gets its turn.
+ *
+ * Example: sppark crashes twice, so bellperson's kernels get the next job. If they prove it, sppark has failed, and
+ * gets its first trial after a minute. If all engines crash twice, none is blamed, and sppark is first again.
  */
 import { z } from 'zod';
 import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
@@ -14,7 +20,10 @@ import type { BuiltInWorker, GpuInfo, GpuKernels, ProverSlot } from '../../../po
 const ENGINE_RETRY_MS = 60_000;
 const ENGINE_RETRY_MAX_MS = 24 * 3_600_000;
 
-/** A set of kernels stands for the built-in prover on a GPU, and `blst` for that prover without its vector arithmetic. */
+/**
+ * All but `stock` are the built-in prover. `own` runs on a CPU with the worker's arithmetic, `blst` on a CPU without
+ * vector arithmetic, and `sppark` and `bellperson` on a GPU with those kernels.
+ */
 export type EngineName = 'own' | GpuKernels | 'blst' | 'stock';
 
 /** The kernels that a card gets, in order of preference. */
@@ -50,7 +59,7 @@ export function kernelsOf(name: EngineName): GpuKernels | null {
 	return name === 'bellperson' || name === 'sppark' ? name : null;
 }
 
-/** The out-of-memory killer or an operator may cause one crash. */
+/** One crash is not enough to change the engine, because the out-of-memory killer or an operator may have caused it. */
 const STRIKES_TO_YIELD = 2;
 
 /** The part of an engine's state that outlives a restart. */

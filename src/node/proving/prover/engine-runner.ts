@@ -1,4 +1,8 @@
-/** Gives each job of a built-in slot to its best engine, and to the next one if that fails. */
+/**
+ * Gives each job of a built-in slot to its best engine, and to the next one if that fails.
+ *
+ * The supervisor runs proofs through this file, which records their outcomes in the slot's ranking (engine-choice.ts).
+ */
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
@@ -15,7 +19,10 @@ export interface Chooser {
 	readonly changed: () => void;
 	/** A low estimate of a proof by rust-fil-proofs in this slot. */
 	readonly stockMs: () => number;
-	/** A worker before release 0.5 runs rust-fil-proofs unless it has a record of its self-test. */
+	/**
+	 * The worker ran rust-fil-proofs although we asked for the built-in prover. A worker before release 0.5 does that
+	 * unless it has a record of its self-test.
+	 */
 	isOverruled: boolean;
 	/** The latest attempt ended with an error of sppark's kernels. */
 	hasSpparkFailed: boolean;
@@ -122,6 +129,9 @@ export class EngineRunner implements Runner {
 		return isAfterEffect ? this.#attempt(run, name) : made;
 	}
 
+	/**
+	 * Records which engine made the proof and which ones failed. `asked` is the engine that the worker was told to use.
+	 */
 	#accept(run: Run, asked: EngineName, made: ProofOutput): EngineOutput {
 		const { chooser, job } = run;
 		const { choice } = chooser;
@@ -147,7 +157,10 @@ export class EngineRunner implements Runner {
 	}
 }
 
-/** An engine that has failed before has a better chance than rust-fil-proofs, if that would finish too late. */
+/**
+ * The engines in the order in which they get the job. If rust-fil-proofs would finish too late, it goes last: even an
+ * engine that has failed before then has a better chance.
+ */
 function orderFor({ leftMs = Infinity }: ProofJob, { choice, stockMs }: Chooser): readonly EngineName[] {
 	const isLate = (name: EngineName): number => Number(name === 'stock' && stockMs() > leftMs);
 	return choice.ranking.toSorted((a, b) => isLate(a) - isLate(b));

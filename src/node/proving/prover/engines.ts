@@ -1,4 +1,10 @@
-/** Keeps the engine choice of each built-in slot and proof type, stores it, and reports it. */
+/**
+ * Keeps the engine choice of each built-in slot and proof type, stores it, and reports it.
+ *
+ * engine-choice.ts ranks the engines, and engine-runner.ts runs jobs by that ranking. This file connects both to the
+ * node: it restores what earlier runs found, and sends the core the `own-prover` events that raise and clear that
+ * alarm.
+ */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import type { Event } from '../../../core/api.ts';
@@ -15,7 +21,10 @@ import type { ProofTimes } from './proof-times.ts';
 export const ENGINE_PREFIX = 'engine/';
 /** On a CPU, rust-fil-proofs takes at least this many times as long as the built-in prover (benchmarks.md). */
 const STOCK_LEAST_TIMES = 6;
-/** The GPU workers of these releases hold the whole witness, and share no resident parameters. */
+/**
+ * Releases 0.1 to 0.4. Their GPU workers need more memory than the node budgets, because they hold the whole witness
+ * and share no resident parameters.
+ */
 const BEFORE_STREAMING = /^0\.[1-4]\./;
 const CPU_FIX =
 	'After a hang, check the disk or share of the parameters. If this lasts, test the memory of the machine, and set arithmetic = "blst" in [proofs].';
@@ -58,6 +67,7 @@ export interface EngineRow {
 export class Engines {
 	readonly #ports: EnginesPorts;
 	readonly #stored: Map<string, Stored>;
+	/** By store key. `conditions` names the worker's version, device and engines. A change of them replaces the entry. */
 	readonly #choosers = new Map<string, Chooser & { readonly conditions: string }>();
 
 	static async load(ports: EnginesPorts): Promise<Engines> {
@@ -169,7 +179,7 @@ export class Engines {
 		return latest.whole.p50Ms * (latest.engine === 'own' && latest.device === 'cpu' ? STOCK_LEAST_TIMES : 1);
 	}
 
-	/** A block must not wait for the disk. */
+	/** Writes in the background, because this also runs after a WinningPoSt, which must not wait for the disk. */
 	#save(key: string, stored: Stored): void {
 		const text = JSON.stringify(stored);
 		if (text === JSON.stringify(this.#stored.get(key))) return;

@@ -1,7 +1,7 @@
 /**
- * The own engine proves a partly filled partition faster by merging its padding. Estimates and hang timeouts must hold
- * for a full partition, so these rules keep such proofs out of the timings. They still show that a slow period has ended
- * (`ProofTimes.noteSpeed`).
+ * A partly filled partition is padded to full size with copies of its last sector. The built-in prover can merge those
+ * copies, and then finishes sooner. Estimates and hang timeouts must hold for a full partition, so these rules keep
+ * such proofs out of the timings. They can still show that a slow period has ended (`ProofTimes.noteSpeed`).
  */
 import { proofShape } from '../../../domain/proof.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';

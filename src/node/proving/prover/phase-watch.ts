@@ -45,6 +45,7 @@ export class PhaseWatch {
 
 	onPhase({ phase, state, engine }: ProofPhase): void {
 		this.#cancel();
+		// The job has lost its worker, and will start again from its first phase.
 		if (state === 'waits') {
 			this.#begun.clear();
 			this.hasFallenBack = false;
@@ -52,6 +53,7 @@ export class PhaseWatch {
 		}
 		const { known, attempts, otherPhaseMs } = this.#options;
 		if (state === 'start') this.#usualMs = known(engine)[phase]?.p95Ms ?? otherPhaseMs;
+		// A phase that starts a second time shows that the worker is repeating the proof with another engine.
 		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.hasFallenBack = true;
 		this.#begun.add(phase);
 		if (this.hasFallenBack) return;
@@ -70,6 +72,7 @@ export class PhaseWatch {
 		this.#wait(Math.max(hungAfterMs(usualMs, attempts), TIMEOUTS.hungLeastMs), () => hung(after));
 	}
 
+	/** Reports a hang after `ms` if the worker was idle for the second half of it, and otherwise after `hungLeastMs`. */
 	#waitAwake(ms: number, hung: () => void): void {
 		const { activity = () => undefined } = this.#options;
 		this.#wait(ms / 2, () => {

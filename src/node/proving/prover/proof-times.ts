@@ -28,7 +28,10 @@ const PREFIX = 't/';
 const STOCK_SLOWDOWN = 4;
 /** The same relative to sppark's kernels, which are estimated to be 10 to 20 times faster. */
 const STOCK_SLOWDOWN_SPPARK = 32;
-/** `params` is slow in a new process. `read` is the same for both engines. */
+/**
+ * Two phases of the worker. `params` loads the parameters, which is slow in a new process. `read` reads the vanilla
+ * proofs, which takes both engines equally long.
+ */
 const LOADING = 'params';
 const READING = 'read';
 
@@ -64,6 +67,7 @@ const Samples = z.object({
 	proofType: z.int(),
 	device: z.string(),
 	engine: z.enum(['own', 'stock']).nullable().default(null),
+	/** The durations of whole proofs, in milliseconds. */
 	whole: z.array(z.number()).max(limits.durations),
 	phases: z.record(z.string(), z.array(z.number()).max(limits.durations)),
 });
@@ -82,7 +86,11 @@ export class ProofTimes {
 	readonly #store: Store;
 	readonly #log: Log;
 	readonly #known = new Map<string, Samples>();
-	/** By the same keys: the fill of the latest slow proof, and the proofs since then that were far faster. */
+	/**
+	 * For `noteSpeed`, by the same keys: the current series of proofs that were far faster than the planning time. It has
+	 * their count, the longest of their times and the start of the first. `slowFill` is the fill of the last proof before
+	 * the series.
+	 */
 	readonly #fastRuns = new Map<string, { slowFill: number; proofs: number; slowestMs: number; startMs?: number }>();
 	#listener: EstimateListener | undefined;
 
@@ -120,8 +128,11 @@ export class ProofTimes {
 	}
 
 	/**
-	 * Call this for every valid WindowPoSt, also for one that is not learned. It ends a slow period, whose times would
-	 * otherwise set the planning time until dozens of full partitions have displaced them.
+	 * Ends a slow period. After a machine was overloaded for a while, its slow times would set the planning time until
+	 * dozens of full partitions have displaced them. So a series of fast proofs (`RECOVERY`) replaces those times.
+	 *
+	 * Call this for every valid WindowPoSt, also for one that is not passed to `learn`. `fill` is its share of a full
+	 * partition's work, from 0 to 1.
 	 *
 	 * Example: the times are 7, 20 and 20 minutes. After five proofs of 6 minutes in partly filled partitions, they are
 	 * 7, 7 and 7.
@@ -132,6 +143,7 @@ export class ProofTimes {
 		if (known === undefined) return;
 		// This also undoes the time that the core has assumed after unfinished proofs.
 		this.#notify(known);
+		// The planning time must be over `slowTimes` as long for a proof to count as fast.
 		const isFast = (ms: number, thanMs = planningMs(known.whole)): boolean => TIMEOUTS.slowTimes * ms < thanMs;
 		const slowFill = isFast(done.ms) ? 0 : done.fill;
 		const run = (isFast(done.ms) && this.#fastRuns.get(key)) || { slowFill, proofs: 0, slowestMs: 1 };

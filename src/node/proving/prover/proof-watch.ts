@@ -10,12 +10,16 @@ const PACE_PERMILLE = 100;
 
 export class ProofWatch implements Disposable {
 	readonly stopwatch: ProofStopwatch;
-	/** Checks the pace of a cancelled proof a last time. Set while it is watched. */
+	/**
+	 * The supervisor calls this when the proof is cancelled. It is set from `watchPace` until `tooSlow` has been called.
+	 */
 	checkPace: (() => void) | undefined;
 	readonly #clock: Clock;
 	#phases: PhaseWatch | undefined;
 	#cancelPace: (() => void) | undefined;
-	/** These three are readings of the stopwatch. */
+	/**
+	 * Times on the stopwatch: the start of the current phase, the worker's last report, and the phase's predicted end.
+	 */
 	#phaseStartMs = 0;
 	#reportedMs = 0;
 	#predictedMs = 0;

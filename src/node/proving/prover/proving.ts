@@ -1,4 +1,9 @@
-/** Executes the core's `prove`, `prove-cancel` and `verify` effects. */
+/**
+ * Executes the core's `prove`, `prove-cancel` and `verify` effects.
+ *
+ * For `prove`, it builds the job from the partition's spool and manifest, and gives it to the slot's supervisor.
+ * `verify` covers the proofs of peers too. For one of this node, it reuses the supervisor's verification.
+ */
 
 import { raceSignal } from 'race-signal';
 import { resultHash } from '../../../codec/mesh/work-id.ts';
@@ -116,7 +121,7 @@ export class Proving {
 				progressed.emit('progress', { ...progress, state: phase.state });
 				enqueue({ type: 'prove-progress', ...progress });
 			},
-			// A wrong proof can be arbitrarily fast.
+			// Only a valid proof is timed, because a wrong one can be arbitrarily fast.
 			onVerified: async (proof, error) => {
 				if (error !== undefined) return;
 				if (isTimed(proof)) await proofTimes.learn(name, work.proofType, proof);

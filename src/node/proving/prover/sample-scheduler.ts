@@ -1,6 +1,7 @@
 /**
- * Decides when a WindowPoSt slot proves a sample. One sample runs at a time, and real work cancels it. It never shares a
- * worker with a real proof, because cancelling it ends that process.
+ * Decides when a WindowPoSt slot proves a sample, which is a proof that only tests or times the slot
+ * (docs/development/slots.md#samples). One sample runs at a time, and real work cancels it. It never shares a worker
+ * with a real proof, because cancelling it ends that process.
  */
 import { raceSignal } from 'race-signal';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -26,7 +27,7 @@ export interface SampleSchedulerPorts extends Needs<'clock' | 'log' | 'metrics' 
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 	readonly proofTimes: ProofTimes;
-	/** Whether a caller has a prover of its own, and so uses only the slots that are offered. */
+	/** Whether a lotus-miner is attached. It can prove by itself, so it is offered only slots that have passed a test. */
 	readonly wantsOffers: () => boolean;
 }
 
@@ -60,6 +61,7 @@ export interface SampleTarget {
 }
 
 interface Target extends SampleTarget {
+	/** False for a prover that reads the sector files itself, and so needs a real sector. */
 	readonly takesSynthetic: boolean;
 	/** Since when a sample has been due. It is kept when real work cancels the sample. */
 	dueSinceMs?: number | undefined;
@@ -72,6 +74,10 @@ interface Target extends SampleTarget {
  */
 const FIRST_TIMING_ATTEMPTS = 2;
 
+/**
+ * Why a sample is due. `first-timing`: the node has no time for the proof type yet. `test`: the slot must show that it
+ * works. `trial`: an engine that has failed gets another chance.
+ */
 type Reason = 'first-timing' | 'test' | 'trial';
 
 interface RunningSample {
@@ -206,7 +212,10 @@ export class SampleScheduler {
 		return !this.#realJobs.values().some(({ worker }) => worker === workerOf(target.supervisor));
 	}
 
-	/** Cancelling a sample restarts its worker, which then has to load the parameters again. */
+	/**
+	 * Whether the sample would still run when the next partitions become due. They would cancel it, which restarts its
+	 * worker, and the real proof would have to load the parameters again.
+	 */
 	#isChallengeNear({ supervisor, proofType, accepts }: Target): boolean {
 		const { core, proofTimes } = this.#ports;
 		const endEpoch = core.epoch() + (proofTimes.planningMs(supervisor.name, proofType) ?? 0) / core.shortEpochMs();

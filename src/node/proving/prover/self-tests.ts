@@ -1,5 +1,6 @@
 /**
- * Plans `bench prove --self-test`: each proof type once on the CPU and once per GPU, where a built-in slot proves it.
+ * Plans `bench prove --self-test`, which compares the built-in prover with rust-fil-proofs. Each proof type is tested
+ * once on the CPU and once per GPU, where a built-in slot proves it.
  */
 import { join } from 'node:path';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -20,6 +21,7 @@ export interface SelfTestFacts {
 	/** The native worker without its mode, and the one for GPUs. */
 	readonly command: readonly string[];
 	readonly gpuCommand: readonly string[] | undefined;
+	/** The folder in which a worker before release 0.5 keeps its self-test records. */
 	readonly decoded: string;
 	readonly scratch: string;
 	/** Window types to test, if a slot takes them. */

@@ -1,4 +1,6 @@
-/** What a supervisor knows. Only the supervisor changes it. */
+/**
+ * The state of a slot's supervisor (supervisor.ts), which alone changes it, and the texts of its `slot-fails` alarm.
+ */
 import type { Facts } from '../../../domain/alarms.ts';
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -32,7 +34,7 @@ export interface SlotRecord {
 
 interface Slowness {
 	readonly alarm: SlotAlarm;
-	/** A sample has no deadline, so it has its own limit. */
+	/** A sample that takes no longer than this shows that the slots are fast again. */
 	readonly sampleLimitMs: number;
 	/** The slots whose proofs were too slow. */
 	readonly slots: Set<string>;

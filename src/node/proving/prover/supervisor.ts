@@ -1,4 +1,12 @@
-/** Runs and verifies every proof of one slot, and decides from them whether it is healthy (docs/development/slots.md). */
+/**
+ * Runs and verifies every proof of one slot, and decides from them whether it is healthy (docs/development/slots.md).
+ *
+ * `prove` watches a proof for a hang and for its pace. The proof ends in `#onValid`, `#onFailed` or `#onCancelled`,
+ * which pass their evidence to the state machine in slot-health.ts. timeouts.ts explains each limit.
+ *
+ * A sample is a proof that only tests the slot, and a trial is a sample for an engine that has failed. A caller is
+ * miner software that requests proofs. A slot is offered to lotus-miner while it works, and withdrawn when it does not.
+ */
 import type { EffectOf } from '../../../core/api.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -98,6 +106,7 @@ export class SlotSupervisor {
 		return this.#ports.clock.now() >= this.traits.processor.overdueAtMs;
 	}
 
+	/** A delay up to this long is not held against the slot, because a restart or a burst of work could explain it. */
 	get patienceMs(): number {
 		return Math.max(limits.rehearsalPatienceMs, TIMEOUTS.patienceEpochs * this.#ports.core.longEpochMs());
 	}
@@ -204,6 +213,13 @@ export class SlotSupervisor {
 		});
 	}
 
+	/**
+	 * A proof is too slow if it takes clearly longer than usual, and also longer than `fitMs`, the time that each proof
+	 * may take if all waiting partitions are to land. Behind a request, more partitions may wait than the core can see,
+	 * so its limit can be lower.
+	 *
+	 * Example: proofs usually take 2 minutes, and `fitMs` is 30. The limit is 30 minutes, or 10 for a request.
+	 */
 	#watchPace(run: Run, { fitMs, isRequest }: ForPartition): void {
 		const { core, tasks } = this.#ports;
 		const usualMs = this.#usualMs(run);
@@ -243,6 +259,7 @@ export class SlotSupervisor {
 		};
 	}
 
+	/** Whether the job lets a sealing job on its GPU go first. Its duration then says nothing about the slot. */
 	#mayWait({ job }: Run): boolean {
 		return this.traits.sharesGpu && job.background === true;
 	}

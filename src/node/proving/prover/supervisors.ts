@@ -16,6 +16,7 @@ import { explain, type Processor } from './slot-record.ts';
 import { SlotSupervisor, type SlotTraits, type SupervisorPorts } from './supervisor.ts';
 
 const PREFIX = 'slot-result/';
+/** `isValid` is false if the slot was failing or too slow. `ms` is the duration of its last valid proof. */
 const Stored = z.object({ isValid: z.boolean(), ms: z.number() });
 type Stored = z.infer<typeof Stored>;
 
@@ -31,7 +32,7 @@ export class Supervisors {
 	readonly window: readonly SlotSupervisor[];
 	readonly winning: SlotSupervisor | undefined;
 	readonly #ports: SupervisorsPorts;
-	/** The slots that are out of service. An undefined value raises no alarm. */
+	/** The slots without a worker or a usable device, each with the reason for its alarm. Undefined raises no alarm. */
 	readonly #out = new Map<string, SlotOut | undefined>();
 
 	static async load(ports: SupervisorsPorts): Promise<Supervisors> {

@@ -2,7 +2,12 @@ import { AdapterList } from '../../../compat/adapter-list.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 
-/** Call this before the routes for requested proofs are added, so that it sees the requests of ext-provers. */
+/**
+ * Creates the node's list of adapters, which tracks their states and raises `adapter-disconnected`.
+ *
+ * No config names an ext-prover of Damocles, so the list learns of one from its calls to the control API. To let it see
+ * those calls, call this before the routes for requested proofs are added.
+ */
 export function listAdapters({
 	clock,
 	alarms,

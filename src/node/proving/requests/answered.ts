@@ -1,6 +1,7 @@
 /**
- * The requests that this node has answered with a proof. The other members cannot always see that for themselves: a
- * shadow proof answers at once, and any request can end before they have verified its proof.
+ * Tells the mesh which requests of the miner software this node has answered with a proof. Monitoring uses that to tell
+ * whether the software has received its proofs. Other members cannot always see it for themselves: a proof that shadow
+ * mode has already made answers at once, and any request can end before they have verified its proof.
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -13,7 +14,10 @@ import type { SharedValues, ValueType } from '../../base/messaging/shared-values
 const Answered = z.object({ miner, proofType, randomness: hash, sectorCount: count, sectorRoot: hash });
 export type Answered = z.infer<typeof Answered>;
 
-/** The subject is the miner's address. The value has the requests of its latest challenge, and outlasts that deadline. */
+/**
+ * The subject is the miner's address, and the value has the requests of its latest challenge. It outlasts that
+ * deadline, which closes 80 epochs after the challenge.
+ */
 export const ANSWERED: ValueType<Answered[]> = {
 	name: 'answered',
 	schema: z.array(Answered),

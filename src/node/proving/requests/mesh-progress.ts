@@ -1,6 +1,9 @@
 /**
  * Follows the leases of one miner's provers while a caller waits, and tells whether their work leads anywhere. Work on
  * other partitions counts too, because the caller's requests may be queued behind them.
+ *
+ * hand-back.ts uses this to decide when the caller, a lotus-miner, should prove the deadline itself. If attempts keep
+ * failing, new ones are no longer trusted: their progress does not count until some proof has been finished.
  */
 import type { Lease } from '../../../codec/mesh/lease.ts';
 import type { CoreReader, MemberView } from '../../../core/reader.ts';

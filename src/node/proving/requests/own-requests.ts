@@ -1,4 +1,8 @@
-/** Runs the effect `request-proofs`: this node's submitter requests proofs as an outside system would. */
+/**
+ * Runs the effect `request-proofs`. A proof that recovers sectors costs many times the usual gas. If the sender may be
+ * unable to pay that, the submitter wants a fallback proof that skips them (docs/development/adr/0023). It requests
+ * that proof from the mesh in the same way as miner software does.
+ */
 
 import type { EffectOf, RequestedProof } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';

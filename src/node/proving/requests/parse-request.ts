@@ -43,6 +43,7 @@ export function parseRequest(
 		throw invalidRequest(`it has ${sectors.length} sectors, but one proof covers at most ${shape.partitionSectors}`);
 	}
 	const seed = Buffer.from(randomness, 'hex');
+	// Clear the two highest bits, as the chain does, so that the randomness is a field element.
 	seed.writeUInt8(seed.readUInt8(31) & 0x3f, 31);
 	const vanilla =
 		supplied.length > 0 ? new Map(supplied.map(({ sector, proof }) => [sector.number, proof])) : undefined;

@@ -18,6 +18,7 @@ import { SharedCalls } from './shared-calls.ts';
 import { nodeStopped, tooMany, type WindowRequests } from './window-requests.ts';
 
 type Kind = 'window' | 'winning';
+/** Gets a block's vanilla proof from the miner software. Only the Lotus adapter passes one. */
 type Read = Parameters<ProofService['proveWinning']>[2];
 
 export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> {
@@ -105,8 +106,9 @@ export class RequestService implements ProofService {
 	}
 
 	/**
-	 * Refuses further WindowPoSt calls. Blocks go on, because they cannot wait for a restart. So do Curio's calls: it
-	 * spends its five attempts at once, and moves to another node only when the connection closes.
+	 * Refuses further WindowPoSt calls, before the node stops. WinningPoSt is still served, because a block cannot wait
+	 * for a restart. So is Curio: refusals would use up its five attempts at once, and it moves to another node only when
+	 * the connection closes.
 	 */
 	drain(): void {
 		this.#isDraining = true;

@@ -1,9 +1,10 @@
 /**
- * Decides which of the mesh's slots a caller gets. A caller with a prover of its own is offered a slot only while that
- * slot's supervisor allows it. For any other caller, every slot in service keeps trying.
+ * Decides which of the mesh's slots count for a caller, which is miner software that requests proofs. lotus-miner can
+ * prove by itself, so it is offered a slot only while the slot's supervisor finds it healthy (`offer`). Other callers
+ * have no alternative, so every slot in service counts for them (`count`).
  *
- * Provers advertise their slots, because a heartbeat record shows neither the WinningPoSt slot, nor slot filters, nor
- * whether its author is newer than release 0.1.
+ * Provers publish their slots as a shared value, because a heartbeat record shows neither the WinningPoSt slot, nor
+ * slot filters, nor whether its author is newer than release 0.1.
  */
 import { z } from 'zod';
 import type { CoreReader } from '../../../core/reader.ts';
@@ -38,7 +39,7 @@ const SLOTS: ValueType<AdvertisedSlot[]> = {
 	epochs: limits.retentionEpochs,
 	renew: true,
 };
-/** The subject of a node whose caller has a prover of its own. */
+/** The subject of `SLOTS` is normally a `Kind`. A node that serves lotus-miner also publishes this one, as a flag. */
 const WANTED = 'wanted';
 
 export class RequestSlots {
@@ -77,12 +78,13 @@ export class RequestSlots {
 	}
 
 	offer(kind: Kind, proofType: PoStProofType, miner: ActorId): Offer {
+		// For each slot: the epochs of its latest proof, null if it is withdrawn, or undefined if it is untested.
 		const latest = this.#provers(kind, miner)
 			.flatMap(({ slots }) => slots)
 			.flatMap((slot) => {
 				const result = slot.results?.find((one) => one.proofType === proofType);
 				if (result !== undefined) return [result.epochs];
-				// The slot of an earlier release counts as it did there, with an unknown time.
+				// A prover before release 0.9 publishes no results, so its slot is always offered, with an unknown time.
 				return takes(slot, [proofType]) ? [slot.results === undefined ? Infinity : undefined] : [];
 			});
 		const passed = latest.filter((epochs) => typeof epochs === 'number');
@@ -101,7 +103,11 @@ export class RequestSlots {
 		});
 	}
 
-	/** A reserve slot only stands in for the other slots of this node. The core gives it no job that it would finish late. */
+	/**
+	 * A reserve slot only stands in for the other slots of this node. So it is offered only for the types for which none
+	 * of those is, and is counted only if none is in service. It must also be fast enough for a request, because the core
+	 * gives it no job that it would finish late.
+	 */
 	#windowSlots(): readonly AdvertisedSlot[] {
 		const slots = this.#core.slots();
 		const isUncovered = (type: PoStProofType): boolean =>

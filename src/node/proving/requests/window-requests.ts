@@ -1,6 +1,6 @@
 /**
- * This node's open WindowPoSt requests. It lists them in one statement, from which every core schedules them like due
- * partitions, and waits for their outcomes.
+ * This node's open WindowPoSt requests, each for one partition. The node publishes their list to the mesh, and provers
+ * claim them like due partitions. `prove` waits until `check` finds a proof, unreadable sectors or a reason to give up.
  */
 
 import { raceSignal } from 'race-signal';
@@ -45,6 +45,7 @@ export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'>
 interface Caller extends CallerTimes {
 	readonly signal: AbortSignal;
 	readonly onProgress: ((progress: WindowProgress) => void) | undefined;
+	/** The caller has a prover of its own, so hand-back.ts decides when the mesh gives up. */
 	readonly hasFallback?: boolean | undefined;
 }
 
@@ -69,7 +70,9 @@ export class WindowRequests {
 	readonly #pending = new Map<WorkId, Pending>();
 	/** When each recent deadline closes, by miner and randomness. */
 	readonly #closes = new Map<string, number>();
+	/** This node's published list, as the last `check` saw it. */
 	#checkedList: Extension | undefined;
+	/** When the time left was last published. */
 	#timesAt = 0;
 
 	constructor(parts: WindowRequestsParts) {
@@ -147,7 +150,7 @@ export class WindowRequests {
 		}
 		this.#handBackDeadlines(now);
 		if (this.#pending.size > 0 && now - this.#timesAt >= REQUEST_RENEW_MS) this.#publishTimes();
-		// The callers of a previous run are gone.
+		// After a restart, the mesh may still have the list of the previous run. Its callers are gone, so withdraw it.
 		const list = core
 			.extensions(OPEN_REQUESTS_KEY)
 			.find(({ from, body }) => from === core.self && body.key === OPEN_REQUESTS_KEY)?.body;
@@ -210,7 +213,10 @@ export class WindowRequests {
 		}
 	}
 
-	/** A retry or a later batch has the same randomness as the first request, and the same close. */
+	/**
+	 * A request does not say when its deadline closes, so we count the caller's budget from its first request. A retry or
+	 * a later batch is recognized by its randomness, and gets the same close.
+	 */
 	#dueAt({ miner, randomness }: SectorChallenge, { budgetMs }: CallerTimes): number {
 		const now = this.#parts.clock.now();
 		for (const [key, at] of this.#closes) {

@@ -1,4 +1,7 @@
-/** Says how to let a node read a storage path. */
+/**
+ * Words the advice for a storage path that the node may not read. The obstacle is one of four: the systemd unit hides
+ * the path, a FUSE mount admits only its owner, a file server refuses the user, or local permissions do.
+ */
 import { obstacleIn } from '../../../io/native/storage/obstacles.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { SERVICE_USER } from '../../base/home/location.ts';
@@ -21,10 +24,12 @@ export function permissionAdvice(node: string, path: string, failure: string): s
 }
 
 /**
- * The group must be the primary one. With `manage-gids`, which Debian and Ubuntu set, an NFS server replaces a client's
- * other groups with those of its own user list (rpc.mountd(8)). The unit names no group, so systemd takes the user's.
+ * Advises making the files' group the primary group of the node's user. An additional group is not enough: with
+ * `manage-gids`, which Debian and Ubuntu set, an NFS server replaces those with the groups of its own user list
+ * (rpc.mountd(8)). The unit names no group, so systemd takes the user's.
  *
- * The user stays a member of its former primary group. A new unit hides the home directory that the group would open.
+ * The user stays a member of its former primary group. The new group may also give access to a home directory, so the
+ * command installs the unit again, which hides that directory.
  */
 function groupAdvice(node: string, path: string, group: number): string {
 	if (group === 0) return `On the file server of ${path}, let the user of ${node} read the sectors, or every user.`;

@@ -1,4 +1,9 @@
-/** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
+/**
+ * Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms.
+ *
+ * A node's holdings are the sectors whose files it has. They come in pages (pages.ts), and the loops over those yield
+ * to the event loop after each, so that millions of sectors do not stall the node.
+ */
 
 import { raceSignal } from 'race-signal';
 import type { EventOf } from '../../../core/api.ts';

@@ -1,4 +1,10 @@
-/** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
+/**
+ * Answers a storage node's two queries (sector-queries.ts). `inventory` says which path holds which sector, and which
+ * sectors have failed. `check` tests sectors by generating their vanilla proofs.
+ *
+ * A challenge reads only a few places of a sector, so a damaged sector can pass the next one. A failure is therefore
+ * remembered with its challenge, and ends only when that challenge passes or the sector has a new replica.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
@@ -51,13 +57,19 @@ interface Stored {
 
 export class SectorHealth {
 	readonly #ports: LocalPorts;
+	/** A random ID of this process. Revisions start again at a restart, so a client with another ID gets all pages. */
 	readonly #run: string;
 	readonly #miners = new Map<ActorId, Stored>();
 	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
 	readonly #unanswered = new Map<string, Promise<Failure | null>>();
+	/** Grows with each changed page. */
 	#revision = 0;
+	/** Counts the notices that tell chain nodes to ask for the inventory again. */
 	#changes = 0;
-	/** By a scan's problems, which the miners share. Emptied when paths or sectors change. */
+	/**
+	 * Caches the list of paths. Its key is a scan's `problems`, because the scans of all miners usually share that array.
+	 * It is emptied when paths or sectors change.
+	 */
 	#lists = new WeakMap<object, PathList>();
 	/** The paths of the latest scan. They are the same for all miners. */
 	#scannedPaths: Holdings['paths'];
@@ -184,7 +196,10 @@ export class SectorHealth {
 		};
 	}
 
-	/** `known` is undefined for releases up to 0.5, which need the whole list every time. */
+	/**
+	 * `known` is the digest of the list that the client has, so that an unchanged list is not sent again. Releases up to
+	 * 0.5 send no digest, and need the whole list every time.
+	 */
 	#paths(
 		holdings: Holdings,
 		known: string | undefined,
@@ -266,10 +281,13 @@ export class SectorHealth {
 	}
 }
 
-/** All zeros between calls. Allocating it for each of many sparse pages would stall the event loop. */
+/**
+ * Scratch space of `copiesIn`, all zeros between calls. Allocating it for each of many sparse pages would stall the
+ * event loop.
+ */
 const isPlaced = new Uint8Array(PAGE_SECTORS);
 
-/** Sectors whose source names no path get the position after the last path. */
+/** The page's runs, as pages.ts describes them. Sectors without a known path get the position after the last path. */
 function copiesIn({ pages, paths, copies }: Holdings, page: number): Uint16Array {
 	const placed = (paths && copies?.get(page)) ?? new Uint16Array(0);
 	forEachRun(placed, (first, last) => isPlaced.fill(1, first, last + 1));

@@ -1,4 +1,10 @@
-/** Index pages: runs of three u16 values (first offset, last offset, storage path) within 65,536 sector numbers. */
+/**
+ * A storage node's index says which path holds which sector. It is split into pages of 65,536 sector numbers, so that
+ * it can be compared and sent in parts. A page lists runs of consecutive sectors, each as three u16 values: the first
+ * offset in the page, the last offset, and the position of the path in `Holdings.paths`.
+ *
+ * Example: sectors 65,540 to 65,545 on the third path are [4, 9, 2] in page 1.
+ */
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
@@ -29,7 +35,7 @@ export function forEachRun(
 	for (let i = 0; i < runs.length; i += 3) visit(runs[i] as number, runs[i + 1] as number, runs[i + 2] as number);
 }
 
-/** A scan keeps the identity of an unchanged page. */
+/** Caches each page's counts. A scan returns the same array for an unchanged page, so that is not counted again. */
 const counted = new WeakMap<Uint16Array, ReadonlyMap<number, number>>();
 
 /** The number of sectors by position in `paths`, for the paths that have any. */

@@ -1,4 +1,4 @@
-/** Describes the storage paths that are unavailable or slow. */
+/** Builds the alarms `storage-unavailable` and `storage-slow`, which holdings-watch.ts raises after each scan. */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
@@ -71,7 +71,11 @@ function neededPaths({ paths = [], copies }: Holdings, broken: ReadonlySet<strin
 	return paths.filter((_, at) => needed.has(at)).map(({ path }) => path);
 }
 
-/** A long queue raises the latency, and light use lowers the rate. So both must be too poor. */
+/**
+ * Predicts the time of a block's read in two ways: from the path's latency, and from its throughput. Either can look
+ * bad on a good disk, because a long queue raises the latency, and light use lowers the throughput. So we take the
+ * shorter time.
+ */
 function tooSlowForBlocks(scans: ReadonlyMap<ActorId, Holdings>, blockMs: number): Map<string, StorageProblem> {
 	const problems = new Map<string, StorageProblem>();
 	for (const { path, speed } of [...new Set(scans.values().map(({ paths }) => paths ?? []))].flat()) {

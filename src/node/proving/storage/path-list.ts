@@ -8,9 +8,11 @@ import { sectorsByPath } from './pages.ts';
 import type { INVENTORY } from './sector-queries.ts';
 
 export interface PathList {
-	/** Ends with a path without a name, for the sectors that the source does not place. */
+	/** The last entry has the path null. It stands for the sectors whose path is unknown. */
 	readonly paths: ResponseOf<typeof INVENTORY>['paths'];
+	/** Lets a client say that it has this list already. */
 	readonly digest: string;
+	/** True while a path is still being listed, so that it may have sectors that the node does not know yet. */
 	readonly listing: boolean;
 }
 
@@ -37,7 +39,10 @@ export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Ho
 	};
 }
 
-/** Speeds change with every read, so only a path's first one counts. */
+/**
+ * Whether two scans have the same paths and problems. A speed changes with every read, so we compare only whether a
+ * path has one.
+ */
 export function hasSamePaths({ paths: a = [], problems }: Holdings, { paths: b = [], ...other }: Holdings): boolean {
 	const areSame = a.every(
 		({ path, id, speed }, at) => path === b[at]?.path && id === b[at].id && !speed === !b[at].speed,

@@ -10,6 +10,7 @@ export class PathWorker {
 	readonly paths: readonly string[];
 	/** From its latest scan of each miner. */
 	readonly problems = new Map<ActorId, readonly StorageProblem[]>();
+	/** The machine's count of detached mounts when this worker started. */
 	readonly #detachments = detachments;
 	/** The reads and scans in flight. */
 	#calls = 0;

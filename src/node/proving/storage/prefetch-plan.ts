@@ -1,6 +1,9 @@
 /**
- * Tracks which local sectors to prefetch, most urgent partition first. A failed sector is retried in the next epoch,
- * because the core publishes a refusal only after failures in two different epochs.
+ * Once a challenge is known, a storage node generates its vanilla proofs before a prover asks for them. This file tells
+ * vanilla-server.ts which sector to prefetch next, most urgent partition first.
+ *
+ * A failed sector is retried in the next epoch, because the core tells the mesh that it cannot serve a sector only
+ * after failures in two different epochs.
  */
 import { type CommittedSector, type Manifest, manifestIndex } from '../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
@@ -27,6 +30,7 @@ interface Progress extends PrefetchWork {
 	readonly done: Set<SectorNumber>;
 }
 
+/** A key for the challenge, which all partitions of a deadline share. */
 export function challengeGroup({ proofType, miner, randomness }: SectorChallenge): string {
 	return `${proofType}/${miner}/${randomness}`;
 }

@@ -12,8 +12,9 @@ interface Entry {
 
 export class ProofCache {
 	readonly #maxBytes: number;
+	/** The proofs that no prover has fetched yet, by `SectorRead.key`. */
 	readonly #unread = new Map<string, Entry>();
-	/** In the order in which they were first served. */
+	/** The proofs that have been served, in the order in which they first were. */
 	readonly #read = new Map<string, Entry>();
 	#unreadBytes = 0;
 	#readBytes = 0;

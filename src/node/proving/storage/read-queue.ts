@@ -1,6 +1,10 @@
 /**
  * Orders the sector reads of each storage path: WinningPoSt first, then requested sectors in arrival order, then
  * prefetches, then checks. The paths are independent, so a slow or hung one delays only its own sectors.
+ *
+ * One sector may crash the worker, which ends all reads in flight. Those are queued again. A sector that was in flight
+ * at two crashes is a suspect, and only one suspect is read at a time. If the worker crashes then, that sector fails
+ * for the rest of the epoch.
  */
 
 import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
@@ -16,7 +20,7 @@ import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/v
 import type { Needs } from '../../base/node-base.ts';
 import { type Folder, ReadLimiter } from './read-scheduling.ts';
 
-/** Requested sectors that may queue for one storage path: the windows of 32 responses. */
+/** Requested sectors that may queue for one storage path. That allows 32 responses with `limits.vanillaWindow` each. */
 export const VANILLA_ASKED = 1024;
 /** Sectors remembered as being read during a worker crash. They are retried one at a time. */
 const VANILLA_DEATHS = 4096;

@@ -8,8 +8,11 @@ export const VANILLA_READ_JOBS = 192;
 export type Folder = number | undefined;
 
 /**
- * Limits concurrent sector reads per storage path. The busy paths share only what is free, so hung paths never use up
- * the worker's jobs, and a further path can always start.
+ * Limits concurrent sector reads per storage path. A hung path never returns the jobs that it has, so a few of them
+ * must not be able to take all. A path's first read may use any free job. For further reads, `limits.vanillaFirstReads`
+ * of the free jobs are set aside, and a path may have no more than an equal share of the rest.
+ *
+ * Example: one busy path gets its full 32 reads, and ten get 6 or 7 each.
  */
 export class ReadLimiter {
 	readonly #perPath: number;

@@ -17,7 +17,11 @@ export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.n
 /** The `NetworkMount` that a path is on, or null for a local disk. Absent if unknown, as before release 0.11. */
 const mount = z.object({ server: optional }).nullable().exactOptional();
 
-/** A storage node's index, as the changes after revision `since` of the process `run`. */
+/**
+ * Asks which paths hold a miner's sectors, and which sectors have failed. The index is large, so only the changed pages
+ * (pages.ts) are sent. The client passes the `run` and `digest` of its last response, and its `revision` as `since`.
+ * `run` changes when the storage node restarts, and the client then gets all pages.
+ */
 export const INVENTORY = query(
 	'inventory',
 	MINER_NODES,
@@ -25,6 +29,7 @@ export const INVENTORY = query(
 	z.object({
 		run: text,
 		revision: count,
+		/** The response is full, so the client should ask again for further pages. */
 		more: z.boolean(),
 		/** Empty if the request has their `digest`. A path is `inUse` if it has sectors of any miner. */
 		paths: list(
@@ -32,7 +37,10 @@ export const INVENTORY = query(
 			limits.queryItems,
 		),
 		digest: text.exactOptional(),
-		/** Replaces `speed` if the request has a digest. Only for the paths that have sectors of the miner, and empty if declined. */
+		/**
+		 * Speeds change too often to be part of the digest. So a client that sends a digest gets them here instead of in
+		 * `paths`, for the paths that have sectors of the miner. Empty if the request sets `speeds` to false.
+		 */
 		speeds: list(z.object({ position: count, speed }), limits.queryItems).exactOptional(),
 		/** A path may have sectors that the node has not listed yet. */
 		listing: z.boolean().exactOptional(),
@@ -48,7 +56,7 @@ export const INVENTORY = query(
 export const FailedCheck = z.object({ challenge: z.object({ miner, proofType, randomness: hash }), sector, failure });
 export type FailedCheck = z.infer<typeof FailedCheck>;
 
-/** Sectors that the response omits are still being read. */
+/** Tests sectors by generating their vanilla proofs. Those that the response omits are still being read. */
 export const CHECK = query(
 	'check',
 	MINER_NODES,

@@ -1,6 +1,9 @@
 /**
  * Serves vanilla proofs to peers and to the local gatherer, and prefetches those of due partitions into a bounded
  * cache. The worker checks every proof that it generates.
+ *
+ * prefetch-plan.ts says what to prefetch, and proof-cache.ts keeps the results. Every read goes through read-queue.ts.
+ * The core learns from `opened` events which sectors of a due partition could be read.
  */
 
 import { pipe } from 'it-pipe';
@@ -24,7 +27,7 @@ import { type ProofListener, type ReadOutcome, ReadQueue, type SectorRead } from
 import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
 import { RecordWriter } from './record-writer.ts';
 
-/** A response without a finished read for this long ends if it may block others. The prover then asks again. */
+/** A response counts as stalled if none of its reads finishes for this long. See `#shouldGiveWay`. */
 export const VANILLA_STALL_MS = 10_000;
 
 export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
@@ -98,6 +101,10 @@ export class VanillaServer {
 		}
 	}
 
+	/**
+	 * Reads the `missing` sectors, and yields their records as they collect in `ready`. If the response gives way to
+	 * others, it reports the remaining sectors as unavailable, and the prover asks for them again.
+	 */
 	async *#readAll(
 		missing: FolderQueues<SectorRead>,
 		ready: VanillaRecord[],

@@ -22,6 +22,7 @@ export class ObservedSlot {
 		return this.#supervisor.slot.activity;
 	}
 
+	/** winning-prover.ts warms up again whenever this changes. It counts the worker's exits and the calls of `cool`. */
 	get deaths(): number {
 		return (this.#supervisor.slot.deaths ?? 0) + this.#coolings;
 	}
@@ -30,7 +31,7 @@ export class ObservedSlot {
 		return this.#supervisor.hasTrial(proofType);
 	}
 
-	/** Reports the loaded parameters as lost, so that the prover warms up again. */
+	/** Makes the prover warm up again, as if its worker had restarted. The rehearsal calls this. */
 	cool(): void {
 		this.#coolings++;
 	}
@@ -49,7 +50,8 @@ export class ObservedSlot {
 				onPhase,
 				onVerified: (_, error) => keep(error),
 			});
-			// After a fallback, the verification changes the engine, and the next warm-up proof should use the new one.
+			// If a sample has fallen back to another engine, the slot changes its engine only once that proof has verified.
+			// Wait for that, so that the next warm-up proof uses the new one. Only a sample has no `spareMs`.
 			if (made.alarm !== undefined && job.spareMs === undefined) await Promise.allSettled([made.verify()]);
 			return made;
 		} catch (error) {

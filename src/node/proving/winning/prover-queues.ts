@@ -1,7 +1,10 @@
 /**
- * Gives a WinningPoSt to the prover that will finish it first. Requests enter at several nodes at once, so only a prover
- * knows its queue. A request therefore asks for one place after another, in the order of their expected finishing
- * times, until a prover still has that place free.
+ * Gives a WinningPoSt to the prover that will finish it first. Requests enter at several nodes at once, so only a
+ * prover knows its queue. A request therefore asks for one place after another, in the order of their expected
+ * finishing times, until a prover still has that place free.
+ *
+ * Example: A needs 2 s for a proof, and B needs 5 s. We ask to be first at A (done in 2 s), then second at A (4 s),
+ * then first at B (5 s). In case the chosen prover fails, an idle one soon gets the same request. We call that a race.
  */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -11,7 +14,7 @@ import { type Attempt, firstGood } from './first-good.ts';
 
 /** A free prover races for a proof after this long. The other wins of the epoch get the free provers first. */
 export const WINNING_RACE_MS = 250;
-/** Cap on a prover's hedging delay, which is otherwise twice its own estimate. */
+/** We ask the next prover if a proof takes twice its usual time, or at the latest after this long. */
 const WINNING_PATIENCE_MAX_MS = 10_000;
 /** Queued proofs per node. Fewer may queue if their turn would come after `limits.winningMs`. */
 const WINNING_QUEUE = 7;
@@ -23,6 +26,7 @@ export interface Offer {
 
 export interface Place {
 	readonly peer: NodeId;
+	/** The prover refuses the request if more proofs than this are ahead of it. */
 	readonly maxAhead: number;
 	/** Another prover has the request already. */
 	readonly isRace: boolean;
@@ -52,7 +56,8 @@ export async function proveSoonest<T>(
 				});
 			used.add(peer);
 			return prove({ peer, maxAhead, isRace }, until).catch((error: unknown) => {
-				// A prover of release 0.5 fails every race, and still takes the request if the first prover fails.
+				// A busy prover can be asked again for a later place. So can one that failed a race, because a prover of
+				// release 0.5 takes no races. Any other error says more about a lost block, so it is the one to report.
 				if (isBusy(error) || isRace) used.delete(peer);
 				if (failure === undefined || !(isBusy(error) || isRace)) failure = error;
 				throw error;

@@ -1,4 +1,7 @@
-/** Builds the WinningPoSt client and server. */
+/**
+ * Builds the parts of WinningPoSt. `WinningRequests` gets a block's proof from the mesh, `WinningServer` answers such
+ * requests of peers, and `WinningProver` computes the proofs on a prover.
+ */
 import { join } from 'node:path';
 import type { MemberView } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -20,7 +23,10 @@ import { WinningProver } from './winning-prover.ts';
 import { WinningRequests } from './winning-requests.ts';
 import { type LocalSectors, WinningServer } from './winning-server.ts';
 
-/** The window of `per_epoch` while the epoch duration is unknown. Its default then stays within a peer's call quota. */
+/**
+ * `winning.per_epoch` limits the requests in one epoch. This is the epoch that we assume until the real one is known.
+ * It is long enough for the default limit to stay within a peer's quota of calls.
+ */
 export const WINNING_UNKNOWN_EPOCH_MS = 2_500;
 
 export interface WinningSlot {

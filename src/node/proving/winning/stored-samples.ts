@@ -43,7 +43,7 @@ export class StoredSamples {
 		this.#ports = ports;
 	}
 
-	/** A miner's first sector stands for the others. */
+	/** The miners whose sectors are on this machine. Only each miner's first sector is looked at. */
 	miners(): readonly ActorId[] {
 		return this.#ports.miners().filter((miner) => {
 			const [first] = this.#held(miner).bounds;
@@ -66,6 +66,7 @@ export class StoredSamples {
 				if (found === undefined) continue;
 				this.#types.set(miner, found.proofType);
 				if (!this.#mayBeOfSize(miner, proofType)) break;
+				// The last byte is zero, so that the randomness is a field element.
 				const randomness = hex32(`${random.bytes(31).toString('hex')}00`);
 				const sectors = [{ number: found.number, commR: found.commR }];
 				return { statement: { proofType, miner, randomness, sectors }, spool: NO_SPOOL };

@@ -2,7 +2,10 @@
 import type { Clock } from '../../../ports/clock.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 
-/** Longest pause of WindowPoSt. A worker paused by a frame resumes by itself after twice this time. */
+/**
+ * Longest pause of WindowPoSt. If a worker was paused through the worker protocol and is never told to resume, it does
+ * so by itself after twice this time.
+ */
 export const WINNING_PAUSE_MS = 30_000;
 /** Interval of progress reports for paused slots. The core's shortest hang timeout is 10 s. */
 const PAUSED_PROGRESS_MS = 3_000;

@@ -1,6 +1,10 @@
 /**
  * Proves WinningPoSt in a separate worker with resident parameters, so that a block never waits for a WindowPoSt. The
  * WindowPoSt slots are paused meanwhile. One proof runs at a time. Others queue while their turn comes in time.
+ *
+ * A new worker is cold: it has yet to read the parameters. So we give it two samples of each proof type, one to load
+ * them and one to be timed. The type is then warm, and the node offers to prove it. Later samples, called measurements,
+ * check that the prover is still fast enough (block-speed.ts).
  */
 
 import { join } from 'node:path';
@@ -71,12 +75,16 @@ export class WinningProver {
 	readonly #engines = new Map<PoStProofType, ProofOutput['engine']>();
 	/** The time of each type's latest proof by a new process, which includes reading the parameters. */
 	readonly #coldMs = new Map<PoStProofType, number>();
-	/** The types that stay on offer although a block has restarted the worker. */
+	/**
+	 * The types that were warm until a block interrupted a measurement, which restarts the worker. They stay on offer
+	 * while they warm up again.
+	 */
 	readonly #reloading = new Set<PoStProofType>();
 	/** The running proof of a sample. */
 	#sample: { readonly proofType: PoStProofType; readonly startedMs: number; readonly end: AbortController } | undefined;
 	/** Running and queued jobs. */
 	#jobs = 0;
+	/** Numbers the spool files. */
 	#files = 0;
 	#warming: Promise<void> = Promise.resolve();
 
@@ -168,8 +176,9 @@ export class WinningProver {
 	}
 
 	/**
-	 * Cancels a running measurement once waiting for it costs more than a restart of the worker, which cancelling causes.
-	 * Returns a function that withdraws the interruption.
+	 * A block may arrive during a measurement. Cancelling that restarts the worker, which must then read the parameters
+	 * again. So we cancel at once only if the measurement should last longer than a restart. Otherwise we wait for it,
+	 * but no longer than a restart takes. Returns a function that stops this timer.
 	 */
 	#interrupt(proofType: PoStProofType): () => void {
 		const { clock } = this.#ports;

@@ -1,6 +1,10 @@
 /**
- * Gets a WinningPoSt from the mesh: fetches the vanilla proof, queues it at the warm provers, and returns the first proof that
- * verifies. Signing the block is the caller's job.
+ * Gets a WinningPoSt from the mesh, on the node at which the miner software asks for it. Signing the block is the
+ * caller's job.
+ *
+ * While the vanilla proof is fetched, we ask the provers for offers. A prover makes one if it is warm, which means that
+ * it has the parameters in memory, and the offer is its usual proof time. prover-queues.ts then chooses among them, and
+ * the first proof that verifies is returned.
  */
 
 import { join } from 'node:path';
@@ -209,7 +213,10 @@ export class WinningRequests {
 		return decodeVanillaAnswer(await this.#ask(peer, ask, ask, signal), challenge);
 	}
 
-	/** A restarting prover may be warm in time. Only Lotus, which passes `read`, has a prover to fall back on. */
+	/**
+	 * Asks until there is an offer, because a restarting prover may still be warm in time. Lotus gets only one round,
+	 * because it has its own prover to fall back on. It is the only caller that passes `read`.
+	 */
 	async #awaitOffers(challenge: WinningChallenge, rounds: number, signal: AbortSignal): Promise<readonly Offer[]> {
 		for (let round = 1; ; round++) {
 			const offers = await this.#offers(challenge, signal);
@@ -264,7 +271,7 @@ export class WinningRequests {
 		const { self, prover } = this.#parts;
 		if (peer === self && prover !== undefined) return prover.prove(challenge, vanilla, signal, maxAhead);
 		const ask = { kind: 'prove', challenge, vanilla } as const;
-		// A prover of release 0.5 would queue a race ahead of another block.
+		// A prover of release 0.5 does not know `maxAhead`, and would queue a race ahead of another block. So it gets none.
 		return decodeProofAnswer(await this.#ask(peer, { ...ask, maxAhead }, isRace ? undefined : ask, signal));
 	}
 

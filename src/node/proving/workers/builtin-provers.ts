@@ -1,4 +1,9 @@
-/** The worker processes and slots for `[prover] slots`. */
+/**
+ * The worker processes and slots for `[prover] slots`.
+ *
+ * Each entry gets one process. A GPU's process normally serves two slots: the main one, and a spare slot that prepares
+ * the next job on the CPU while the GPU is busy. A reserve slot is different: it is a CPU slot with its own entry.
+ */
 import { availableParallelism } from 'node:os';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import { CardReader, nvidiaSmi } from '../../../io/native/gpu/cards.ts';
@@ -35,6 +40,7 @@ export interface NativeCommands {
 
 export interface OwnProver {
 	readonly config: ProverSlotConfig;
+	/** The main slot. */
 	readonly first: NativeProverSlot;
 	/** The main slot and, for a GPU, the spare slot. */
 	readonly slots: readonly ProverSlot[];
@@ -79,18 +85,24 @@ export function ownProvers(
 	});
 }
 
-/** `init` writes both settings beside a miner. The nice level alone does not say that no deadline needs this prover. */
+/**
+ * Whether this prover should yield to a miner on the same machine. `init` writes both of these settings for such a
+ * node. The nice level alone is not enough, because a prover that deadlines depend on may have it too.
+ */
 function hasLowPriorityProfile({ prover, native }: Config): boolean {
 	return prover?.memoryMode === 'low' && native.nice === RESERVE_NICE;
 }
 
-/** The `prepare` of a GPU's worker. A third-party worker keeps the device's number, which it may parse. */
+/**
+ * Returns the step that runs before each start of a GPU's worker, and gives its environment. Our worker gets the card's
+ * UUID (card-numbers.ts). A third-party worker keeps the device's number, which it may parse.
+ */
 function gpuPreparer(
 	{ device, lockDir, worker }: ProverSlotConfig,
 	{ gpuCommand }: NativeCommands,
 	cards: CardNumbers,
 ): () => Promise<Record<string, string>> {
-	// A folder that vanishes later must not stop the proofs.
+	// `lock_dir` is checked only until it has passed once, because a folder that vanishes later must not stop the proofs.
 	let unchecked = lockDir;
 	return async () => {
 		if (unchecked !== undefined) await checkLockDir(unchecked);

@@ -14,7 +14,10 @@ export const CARDS_FILE = 'gpus.json';
 /** 64 cards take 4 KB. */
 const CARDS_FILE_BYTES = 65_536;
 
-/** `devices` are those of the config. An operator who changes them means the numbers that nvidia-smi shows then. */
+/**
+ * `uuids` is by device number, and `devices` are the numbers that the config had. If the operator changes those, we
+ * discard the record, because the new numbers are the ones that nvidia-smi shows now.
+ */
 const Stored = z.object({ devices: z.array(z.int()), uuids: z.record(z.string(), z.string()) });
 type Uuids = z.infer<typeof Stored>['uuids'];
 
@@ -57,6 +60,7 @@ export class CardNumbers {
 			const remedy = `. GPU ${device} is now another card; to use that one, delete ${CARDS_FILE} in the home and restart the node`;
 			return { error: `the card ${id} is not listed${isShifted ? remedy : ''}` };
 		}
+		// nvidia-smi reported an error, which may concern another card. So ask for this one alone.
 		const [alone] = (await this.#reader.read(id)).cards;
 		return alone === undefined ? { error } : { card: alone };
 	}

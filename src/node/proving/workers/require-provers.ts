@@ -17,6 +17,7 @@ export interface StartedProvers {
 	readonly winning: NativeProverSlot | undefined;
 }
 
+/** For a node's start. Asking a slot for its `gpus` starts its worker, also on a CPU. `needs` is by slot. */
 export async function startProvers(
 	{ own, external, winning }: StartedProvers,
 	needs: ReadonlyMap<string, GpuNeed>,
@@ -31,6 +32,7 @@ export async function startProvers(
 	await Promise.all(starts.map((start) => briefly(start, clock)));
 }
 
+/** For a command that cannot wait for a repair. It also rejects if all slots are GPUs that cannot work. */
 export async function requireProvers(provers: StartedProvers, clock: Clock): Promise<void> {
 	await startProvers(provers, new Map(), clock);
 	const [first, ...others] = await Promise.all(provers.own.map(gpuTrouble));

@@ -2,7 +2,10 @@
 import { slotName } from './builtin-provers.ts';
 import { type Machine, reserveFits, type Workload } from './resources.ts';
 
-/** True without a reserve slot. A node whose only slots are reserve slots needs their memory like that of any slot. */
+/**
+ * Whether the node keeps its reserve slots, if it has any. If they are its only slots, they are not optional. They then
+ * stay, and resources.ts checks their memory like that of any slot.
+ */
 export function hasRoomForReserve(workload: Workload, machine: Machine): boolean {
 	const others = withoutReserve(workload);
 	const { slots = [], external = [] } = others.config.prover ?? {};
@@ -10,7 +13,10 @@ export function hasRoomForReserve(workload: Workload, machine: Machine): boolean
 	return slots.length + external.length === 0 || reserveFits(others, machine);
 }
 
-/** Without a GPU worker the GPU slots prove nothing until a restart, so they must not crowd out the slots that can. */
+/**
+ * Gives the GPU slots no proof types, so that no memory is budgeted for them. This is for a node that has no GPU
+ * worker: those slots prove nothing until a restart, and must not take the memory of the reserve slot, which can.
+ */
 export function withIdleGpus(workload: Workload): Workload {
 	const idle = (workload.config.prover?.slots ?? []).flatMap((slot, index) =>
 		slot.kind === 'gpu' ? { slot: slotName(slot, index), proofTypes: [], miners: null, readsOwnStorage: false } : [],

@@ -1,5 +1,9 @@
 /**
  * Checks memory, cores and the open file limit at start-up, so that a shortage does not first show during a deadline.
+ *
+ * It also chooses the memory mode. Memory grows with the number of constraints of a slot's largest circuit. In `low`
+ * mode, each slot is budgeted for the built-in prover alone. In `streaming` mode, it is budgeted for rust-fil-proofs,
+ * so that it can fall back on that. `resident` mode also keeps the parameters in memory.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -40,8 +44,8 @@ export interface Workload {
 }
 
 /**
- * Excludes the mapped parameters, which the kernel can evict. Measured: 2,090,305 constraints peaked at 2.51 GiB with
- * 0.93 GiB of parameters. That extrapolates to 100 GB for a 32 GiB partition.
+ * The memory of rust-fil-proofs, without the mapped parameters, which the kernel can evict. Measured: 2,090,305
+ * constraints peaked at 2.51 GiB with 0.93 GiB of parameters. That extrapolates to 100 GB for a 32 GiB partition.
  */
 const STOCK_BYTES_PER_CONSTRAINT = 800;
 /**
@@ -155,14 +159,17 @@ export function largestOwnType(workload: Workload): PoStProofType | undefined {
 	return largest(ownSlots(workload).flatMap(({ types }) => types));
 }
 
-/** A spare slot is out of service while the stock engine proves, so that engine's budget may reach into the margin. */
+/**
+ * With the built-in prover, all slots must fit within `OPTIONAL_SHARE`. The larger budget of the chosen mode may use
+ * all the memory, because a spare slot is out of service while rust-fil-proofs proves.
+ */
 function hasRoomForSpareSlots(workload: Workload, machine: Machine): boolean {
 	const physical = physicalBytes(workload, machine);
 	const needed = (mode: MemoryMode): number => neededBytes(workload, mode) + spareSlotBytes(workload);
 	return needed('low') <= OPTIONAL_SHARE * physical && needed(chooseMemoryMode(workload, machine)) <= physical;
 }
 
-/** A witness that waits for its GPU holds the values of A and B. */
+/** A spare slot's job waits for the GPU with two vectors in memory: the A and B values of every constraint. */
 function spareSlotBytes(workload: Workload): number {
 	const spares = ownSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
 	return sum(spares.map(({ types }) => 2 * vectorBytes(largest(types))));

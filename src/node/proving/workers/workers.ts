@@ -68,6 +68,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const verifier = new NativeVerifier(open('verify', verifying, { isReplaceable: true }));
 	const own = ownProvers(components, options, open);
 	const entries = prover?.external ?? [];
+	// `openSource` updates this array in place when the storage paths change, so external provers see the new ones too.
 	const paths = [...(storage?.paths ?? [])];
 	const external = entries.map((entry, index) => externalSlots(entry, index, paths, open, clock));
 	const slots = byWeight(
