@@ -40,13 +40,19 @@ export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'versio
 	readonly core: CoreReader;
 	/** The only way to change the core. */
 	readonly enqueue: (event: Event) => void;
+	/** Passes decisions and alarms to the log, the metrics and `/events`. */
 	readonly hub: EventHub;
 	readonly alarms: NodeAlarms;
 	readonly tasks: Tasks;
+	/** How long each step of a partition took on this node. */
 	readonly times: StepTimes;
+	/** Small values that are replicated to every member. */
 	readonly values: SharedValues;
+	/** Tells the members that the answer to a query has changed. */
 	readonly notices: Notices;
+	/** Requests to one member. */
 	readonly queries: Queries;
+	/** Commands and settings that an operator key has signed. */
 	readonly operator: OperatorCommands;
 	readonly control: ControlServer;
 	/** Disposed in reverse order at shutdown. */

@@ -18,7 +18,7 @@ import { PendingPosts } from '../proving/modes/pending-posts.ts';
 import type { Node } from './open-base.ts';
 
 export interface ChainParts {
-	/** For everything that can wait for a proof. */
+	/** The client for monitoring and commands. Its calls wait for those of the follower and the submitter. */
 	readonly client: Chain;
 	readonly follower: ChainFollower;
 	readonly submitter: Submitter;
@@ -32,6 +32,8 @@ export interface ChainParts {
 export function buildChain(node: Node, modes: MinerModes): ChainParts | undefined {
 	const { settings, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
 	if (chain === undefined || wallet === undefined) return undefined;
+	// The token and permission for each full node. While the mesh borrows a sender, the loan can replace those of the
+	// config.
 	const access = () => node.loanFile.accessOf(settings.current);
 	const tokenFiles = () => access().map(({ tokenFile }) => tokenFile);
 	const lookUpKeys = (): void => {
@@ -45,7 +47,8 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	);
 	const miners = () => servedMiners(roster(), core.self);
 	const signs = (miner: ActorId): boolean => wallet.signs(miner);
-	// Another submitter may have pushed the message, or this one before a restart.
+	// A pending message of the mesh should reach all full nodes, even if this process never pushed it. Another submitter
+	// may have done so, or this one before a restart.
 	chain.mayRelay = ({ from, to }) =>
 		miners().some(
 			({ miner, sender }) =>

@@ -40,7 +40,10 @@ export interface ProvingPath {
 	/** Registers the protocol handlers and starts background work. The loop must be running. */
 	readonly start: () => RequestService;
 	readonly engines: () => readonly EngineRow[];
-	/** Lets samples use the idle time between deadlines, and returns what the checks of this path use. */
+	/**
+	 * Lets the slots compute their test proofs (samples) in the idle time between deadlines. Returns the components that
+	 * the rehearsal checks.
+	 */
 	readonly startIdleWork: (
 		health: HealthMonitor,
 	) => Pick<MeshParts, 'gatherer' | 'winningSlot' | 'winningMiners' | 'slots'>;

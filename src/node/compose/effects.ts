@@ -28,7 +28,7 @@ export interface EffectParts extends Needs<'mesh' | 'log' | 'hub' | 'enqueue'> {
 	readonly prober: Prober;
 	/** Undefined on nodes without the prover role. */
 	readonly gatherer: Gatherer | undefined;
-	/** Undefined on nodes without the submitter role. */
+	/** Asks storage nodes for the sectors that a proof skips. Undefined on nodes without a chain. */
 	readonly questions: HolderQuestions | undefined;
 	readonly proving: Proving;
 	readonly lookupTimer: LookupTimer;

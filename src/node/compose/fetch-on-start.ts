@@ -1,4 +1,7 @@
-/** Fetches missing parameters before the node starts. Its workers need them, so the download has its own connections. */
+/**
+ * Fetches missing parameters for `start`. The node cannot start without them, so a download from other members cannot
+ * use its network. This file opens a temporary one, which only dials.
+ */
 
 import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -106,6 +109,7 @@ async function askMembers(
 	return findMemberSources({ mesh, streams, clock }, members, files, signal);
 }
 
+/** A test file has the name of the published one but other content, so its digest comes from a member's list. */
 function testFile(published: ParameterFile, listed: readonly ListedFile[]): ParameterFile {
 	const { head: _, ...file } = published;
 	const digest = listed.find(({ name }) => name === file.name)?.digest;

@@ -34,7 +34,10 @@ import type { Services } from './services.ts';
 /** The epoch duration of public networks, used as the initial estimate. */
 const EPOCH_SECONDS_GUESS = 30;
 const SECOND_MS = 1000;
-/** An incarnation is a u32 on the wire. */
+/**
+ * An incarnation numbers the runs of a node, and is a u32 on the wire. A node with an empty store starts from the
+ * clock's seconds, so that it does not reuse the number of an earlier run.
+ */
 const MAX_INCARNATION = 2 ** 32 - 1;
 
 /** Everything that this folder has to wire. A feature declares the part that it needs. */
@@ -64,7 +67,8 @@ export async function openBase(
 	const core = new CoreReader(state, () => clock.now());
 	const recorder = openRecorder(options, { ...services, folder: services.recordings }, state);
 	stack.defer(() => recorder.close());
-	// In a large mesh some member always has news, and little of it concerns a storage node or a relay.
+	// Wakes the background tasks after a change. In a large mesh some member always has an update, and few concern a node
+	// that only stores sectors or relays. Such a node therefore pauses between two wakes.
 	const wake = (): void => tasks.changed(core.hasQuietRoles() ? routinePauseMs({ core, roster }) : 0);
 	let decidedAt = core.decidedAt();
 	const settled = (): void => {

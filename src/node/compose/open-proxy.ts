@@ -1,4 +1,7 @@
-/** Adds `storage.proxy` to the local storage. */
+/**
+ * With `storage.proxy`, a node reads the sectors that it does not mount through lotus-miner or Curio. Each server gets
+ * a source that wraps the previous one. The local storage is innermost, and is read first.
+ */
 import { join } from 'node:path';
 import { clusterToken } from '../../compat/auth.ts';
 import type { RpcTarget } from '../../compat/rpc-client.ts';

@@ -30,7 +30,11 @@ export interface OpenedWorkers extends ProofKeys {
 	readonly winningTypes: WinningTypes | undefined;
 }
 
-/** With `isBesideNode`, `doctor` leaves out what would disturb a running node's GPUs, or depends on the limits of its shell. */
+/**
+ * Both a starting node and `doctor` call this. `doctor` sets `isBesideNode` if the node is running. The provers are
+ * then not started, because they would disturb the node's GPUs. The limit of open files is not checked either, because
+ * it would be that of the operator's shell.
+ */
 export async function openWorkers(
 	{
 		home,
@@ -66,6 +70,8 @@ export async function openWorkers(
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
 	const configured = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
 	if (!isBesideNode) await raceSignal(workers.startProvers(gpuNeeds(configured)), signal);
+	// Fit the slots into memory. The node can do without the reserve slot and the spare GPU slots, so it drops those that
+	// do not fit. If the others do not fit either, `checkResources` throws.
 	const working = isPosterError(commands.gpuCommand) ? withIdleGpus(configured) : configured;
 	const dropped = hasRoomForReserve(working, machine) ? [] : reserveSlotNames(config);
 	if (dropped.length > 0) log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');

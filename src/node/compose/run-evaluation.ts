@@ -49,12 +49,13 @@ export async function runEvaluation(options: EvaluationOptions): Promise<void> {
 		await raceSignal(runSteps({ ...node, config, progress, proverError, downloadError }, options.report), node.signal);
 	};
 	await evaluateWith(config.prover).catch((error: unknown) => {
-		// A node refuses to start with a prover that lacks its means. The other steps need none.
+		// A node refuses to start if its prover lacks parameters or memory. The steps that need no prover can still run.
 		if (!isPosterError(error, 'prover-no-params', 'prover-memory')) throw error;
 		return evaluateWith(undefined, error);
 	});
 }
 
+/** Keeps only the sections that reading and proving need. All others get their defaults, or are turned off. */
 function confined({ epochMs, chain, storage, prover, native, proofs }: Config, params: string): Config {
 	const defaults = parseConfig('', '');
 	return {

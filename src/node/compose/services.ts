@@ -107,6 +107,7 @@ async function openNetwork(
 	stack: AsyncDisposableStack,
 ): Promise<OpenedNetwork> {
 	const cloned = Promise.withResolvers<PosterError>();
+	// The network's timeouts stretch while this node is overloaded, so that it does not blame its peers for the delay.
 	const components = { ...telemetry, clock: patientClock(telemetry.clock) };
 	const net = await createLibp2pMesh(components, {
 		privateKey: home.identity.toProtobuf(),

@@ -66,7 +66,9 @@ const CAREFUL_MS = 600_000;
 const CLONE_YIELD_MS = 60_000;
 
 type RunOptions = StartOptions & {
-	/** The start options' `signal` lets open requests finish. This ends that wait. */
+	/**
+	 * After `signal` has aborted, the node still finishes its open requests. This one, a second signal, stops it at once.
+	 */
 	readonly hurry?: AbortSignal;
 	/** Subscribes to the unhandled rejections of the process. */
 	readonly onRejection?: (listener: (error: unknown) => void) => void;
@@ -84,6 +86,12 @@ export async function startNode(options: RunOptions): Promise<RunningNode> {
 	}
 }
 
+/**
+ * Starts the features on services that are already open. The whole-node simulator calls this with its own services.
+ *
+ * A bug in the proving path ends the node through `fatal`. A feature in `tasks.optional` is one that no proof needs: if
+ * a bug keeps it from starting, the node raises an alarm and runs without it.
+ */
 export async function runNode(
 	options: RunOptions,
 	services: Services,
@@ -142,6 +150,7 @@ export async function runNode(
 	shutdown.check();
 	publishAddresses(node);
 	watchClones(node);
+	// Every release after 0.1 publishes a profile.
 	const mayRunFirstRelease = (id: NodeId): boolean => node.values.ofRunning(PROFILE, id) === undefined;
 	followDirectoryPeers(node, net.directory, mayRunFirstRelease);
 	startHolderLookups(node, net.directory, attachedPrograms(node.config).length > 0);

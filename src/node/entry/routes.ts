@@ -1,4 +1,9 @@
-/** The types of the control API, derived from the routes that the features serve. */
+/**
+ * The types of the control API, derived from the routes that the features serve.
+ *
+ * Each function below returns its handlers under keys such as `GET /status` (base/control/routes.ts). The CLI's client
+ * takes its types from them, so the compiler finds a request that does not match its route.
+ */
 
 import type { z } from 'zod';
 import type { Streamed } from '../base/control/routes.ts';

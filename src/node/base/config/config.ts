@@ -1,4 +1,10 @@
-/** Loads config.toml. Sections enable roles, so a misspelled name is always an error. */
+/**
+ * Loads config.toml, for a start, a reload or a command. The file lies on top of the files that it extends, and the
+ * flags lie on top of both (load/layers.ts). The result is checked against the schema, and then against the rules that
+ * span several sections. Last, the token files and the lists of storage paths that it names are read.
+ *
+ * A section enables a role, so a misspelled name is always an error.
+ */
 
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
@@ -60,7 +66,10 @@ export async function loadWithOrigins(file: string, overrides: Table = {}): Prom
 	return resolveLayers(await readLayer(file), file, overrides);
 }
 
-/** Like `loadConfig`, but opens none of the files that the settings name. So `storage.paths` lacks the listed paths. */
+/**
+ * Like `loadConfig`, but opens none of the files that the settings name. So `storage.paths` lacks the paths that the
+ * files of Lotus and Damocles would add.
+ */
 export async function loadWrittenConfig(file: string): Promise<Config> {
 	return validate((await withBases(await readLayer(file), file)).table, file, file);
 }
@@ -142,7 +151,8 @@ export async function storagePaths({
 	];
 	const listed = await Promise.all(lists.map((list) => list.catch(noneIfEmpty)));
 	const all = [...new Set([...paths, ...listed.flat()])];
-	// An empty list is an error only if no path is left. One miner's list must not stop the node of all miners.
+	// One miner's empty list must not stop the node of all miners. But if no path is left at all, awaiting the lists
+	// again throws the error of the empty one.
 	if (all.length === 0) await Promise.all(lists);
 	if (all.length <= limits.storagePaths) return all;
 	throw new PosterError(
@@ -165,6 +175,7 @@ export function parseConfig(text: string, file: string): Config {
 	return validate(parseLayer(text, file), file, file);
 }
 
+/** `origin` names the config in an error, as in "a.toml on top of shared.toml". */
 function validate(table: Table, file: string, origin: string): Config {
 	const folder = dirname(resolve(file));
 	const result = configSchema.safeParse(withoutDisabled(table), { error: defaultMessage });
@@ -184,7 +195,10 @@ function validate(table: Table, file: string, origin: string): Config {
 	return config;
 }
 
-/** Only downloads use the variable, so a wrong value fails there and does not stop the node. */
+/**
+ * Replaces the public gateways with the operator's IPFS_GATEWAY, if that is set. Its value is not checked here: only
+ * downloads use it, so a wrong one must not stop the node.
+ */
 function withOwnGateway(sources: readonly string[]): string[] {
 	const own = fromEnv(process.env, 'IPFS_GATEWAY', String);
 	const current = sources.flatMap((source) => (source === RETIRED_GATEWAY ? PUBLIC_GATEWAYS : source));

@@ -33,7 +33,10 @@ export function walletsOf(config: WalletConfig | undefined, id?: ActorId): reado
 	return [...new Set(config.miners.filter(({ miner }) => miner === (id ?? miner)).map(({ wallet }) => wallet))];
 }
 
-/** Without `wanted`, returns the roster's only miner. Throws `unknown-miner` or `which-miner`, after `prefix`. */
+/**
+ * The miner that a command is about. Without `wanted`, it is the roster's only miner. Throws `unknown-miner` or
+ * `which-miner`, with `prefix` before the code, as in `compute-which-miner`.
+ */
 export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefined, prefix = ''): ActorId {
 	const names = known.map(minerAddress).join(', ');
 	if (wanted !== undefined) {

@@ -52,10 +52,11 @@ export interface HomePaths {
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
-	/** Decoded parameters and self-test results of the own engine. */
+	/** Where the worker of an earlier release keeps its self-test results. The current worker does not use it. */
 	readonly decoded: string;
 	/** Segments of the flight recorder. */
 	readonly recorder: string;
+	/** The URL and token of the running node's control API. */
 	readonly control: string;
 	readonly lock: string;
 }
@@ -122,7 +123,10 @@ export function homePaths(folder: string): HomePaths {
 	};
 }
 
-/** A home that was not set up with weak tokens may take one from its own machine for a rescue. */
+/**
+ * A rescue, in which the mesh sends proofs in place of the miner software, may need a stronger token than the node has.
+ * The node may search its machine for one, unless the home was set up with weak tokens.
+ */
 export function searchesForTokens({ weakTokens }: HomePaths): boolean {
 	return !existsSync(weakTokens);
 }

@@ -1,4 +1,9 @@
-/** Where the home is when a command has no --home, and how a printed command reaches it. */
+/**
+ * Where the home is when a command has no --home, and how a printed command reaches it.
+ *
+ * A command that root starts on another user's home drops its privileges, and continues as that user. This file calls
+ * such a command "separated", after privilege separation (docs/development/sudo.md).
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir, type UserInfo, userInfo } from 'node:os';
@@ -22,7 +27,7 @@ export function isSeparated(): boolean {
 	return separated !== undefined;
 }
 
-/** What such a command says of a path that it may not use. */
+/** The advice for a separated command that is denied access to `path`. Undefined for any other command. */
 export function separatedAdvice(path: string): string | undefined {
 	const { USER } = process.env;
 	if (separated === undefined) return undefined;

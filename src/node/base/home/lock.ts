@@ -1,4 +1,7 @@
-/** A pid lock file for a home or another directory. */
+/**
+ * A pid lock file for a home or another directory. It is written under a temporary name and then hard-linked into
+ * place. The link fails if a lock exists, and no process ever reads a half-written one.
+ */
 import { link, readFile, rename, rm } from 'node:fs/promises';
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -6,7 +9,7 @@ import { hasCode, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { fileError, readSmallFile, unlessMissing, writeTempFile } from './files.ts';
 
-/** A lock that can be neither taken nor read this often is a dangling link. */
+/** A dangling symbolic link at the lock's path can be neither taken nor read. After this many tries, it is replaced. */
 const PLACE_TRIES = 16;
 
 const LockContent = z.object({ pid: z.int().positive(), started: z.string() });

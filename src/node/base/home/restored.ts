@@ -1,4 +1,7 @@
-/** A restored home has this mark until its node has synced with a member. */
+/**
+ * `restore` leaves an empty file named `restored` in the home, because the roster of a backup may be outdated. The node
+ * removes the file once it has synced with a member (operations/backup/start.ts).
+ */
 import { join } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -19,6 +19,8 @@ export function followDirectoryPeers(
 		const peers = running.flatMap(({ id, incarnation }): RunningPeer[] =>
 			incarnation === null ? [] : [{ id, incarnation }],
 		);
+		// A prover of release 0.1 looks up storage nodes by blocks of 1,024 sector numbers. The DHT publishes the keys of
+		// those blocks only while such a prover may be running.
 		const areBlocksRead = running.some(({ id, roles }) => roles.includes('prover') && mayRunFirstRelease(id));
 		if (isDeepStrictEqual(applied, [peers, areBlocksRead])) return;
 		applied = [peers, areBlocksRead];

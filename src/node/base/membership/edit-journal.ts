@@ -1,4 +1,8 @@
-/** Remembers the roster edits that were signed on this machine, and raises an alarm for each one that is lost. */
+/**
+ * Two machines can edit the same version of the roster. Only one of the two rosters wins, and the other edit is lost,
+ * although its command reported success. So each machine keeps a journal of the edits that were signed on it. When a
+ * roster arrives that lacks one of them (lost-edits.ts), the node raises `roster-edit-lost`.
+ */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -29,7 +33,10 @@ const Content = z.object({ edits: z.array(Edit), losses: z.array(Loss) });
 export interface EditJournal {
 	/** A loss ends when its entry is edited again, or after `limits.alarmMs`. */
 	losses(nowWallMs: number): readonly z.infer<typeof Loss>[];
-	/** Call it before `after` is saved, so that a crash cannot hide a loss. Rejects `file-io`. */
+	/**
+	 * Records that `after` replaces `before`. `isOwn` is true if `after` was signed on this machine. Call it before
+	 * `after` is saved, so that a crash cannot hide a loss. Rejects `file-io`.
+	 */
 	replace(before: SignedRoster, after: SignedRoster, isOwn: boolean, nowWallMs: number): Promise<void>;
 }
 
@@ -44,7 +51,8 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 		losses,
 		async replace(before, after, isOwn, wallMs) {
 			if (!isOwn && content.edits.length + content.losses.length === 0) return;
-			// The rosters alone do not show that an edit of many entries, such as an import, was made from `before`.
+			// This machine's own next version builds on `before`, so it loses nothing. `lostEdits` could take it for a
+			// concurrent roster if it changes many entries, as an import does.
 			const isNext = isOwn && after.roster.version === before.roster.version + 1;
 			const own = isOwn ? editsOf(before, after) : [];
 			const lost = (isNext ? [] : lostEdits(content.edits, before, after)).map((loss) => ({
@@ -52,6 +60,7 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 				version: after.roster.version,
 				wallMs,
 			}));
+			// The entries whose earlier loss is outdated, because they have been edited or lost again.
 			const ended = [...editedEntries(before, after), ...(isNext ? own : lost).map(({ entry }) => entry)];
 			const kept = content.edits.filter(({ entry }) => !lost.some((loss) => loss.entry === entry));
 			content = {

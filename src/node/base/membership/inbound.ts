@@ -1,6 +1,10 @@
 /**
  * Validates statements from peers before they reach the core: encoding, network, membership, quota and signature. Cheap
  * checks run first. Failures are counted by reason.
+ *
+ * A statement is a member's signed message to the mesh. Its author signed it, and its relay is the peer that delivered
+ * it, who may be the author. The kinds that matter here are a proof's result (`res`), a storage node's refusal of
+ * sectors (`ref`), a member's heartbeat record (`rec`), and a list of the sectors that a node holds (`hold`).
  */
 
 import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/mesh/envelope.ts';

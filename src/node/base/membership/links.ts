@@ -1,4 +1,10 @@
-/** Tells the network who the members are, which of them are neighbours, and where the others can be dialled. */
+/**
+ * Tells the network who the members are, which of them are neighbours, and where the others can be dialled.
+ *
+ * In a small mesh, all members stay connected to each other. In a large one, a node stays connected only to its
+ * neighbours (domain/neighbours.ts), and dials another member when it has a request. That fails for a member behind a
+ * firewall, so each node tests whether it can be dialled. `MeshMember.link` describes the kinds of link.
+ */
 import { z } from 'zod';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -49,7 +55,8 @@ export function followMembers(
 		const published = new Map(values.list(ADDRESSES).map(({ author, value }) => [author, value]));
 		const neighbours = neighboursOf(core.self, peers);
 		const linkOf = (id: NodeId): NonNullable<MeshMember['link']> => {
-			// A release before 0.7 asks only connected members for a block.
+			// A release before 0.7 sends its WinningPoSt requests only to connected members, so it needs a lasting
+			// connection. So does every member if this node cannot be dialled.
 			if (neighbours.has(id) || isBefore07(id) || published.get(core.self)?.length === 0) return 'neighbour';
 			return values.ofRunning(ADDRESSES, id)?.length ? 'on-demand' : 'kept';
 		};
@@ -74,6 +81,7 @@ export function publishAddresses({
 	values,
 }: Parts & Needs<'clock' | 'queries'>): void {
 	const askAtMs = new Map<NodeId, number>();
+	// The members that could not dial this node. While there is one, this node publishes no addresses.
 	const failed = new Set<NodeId>();
 	queries.handle(DIAL_BACK, (addresses, id) => mesh.canDial({ id, addresses }));
 	tasks.onChange('addresses', limits.operationsPollMs, async (signal) => {
@@ -81,6 +89,7 @@ export function publishAddresses({
 		if (!isLargeMesh(roster().peers) || !core.hasSynced(false)) return;
 		const addresses = mesh.addresses().slice(0, limits.peerAddresses);
 		values.publish(ADDRESSES, '', failed.size > 0 ? [] : addresses);
+		// A member that publishes its own addresses also answers `DIAL_BACK`.
 		const able = core.members().filter(({ id, self, isUp }) => !self && isUp && values.ofRunning(ADDRESSES, id));
 		const neighbours = neighboursOf(core.self, roster().peers);
 		const near = able.filter(({ id }) => neighbours.has(id) || failed.has(id));

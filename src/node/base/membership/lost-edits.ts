@@ -1,4 +1,11 @@
-/** Finds the edits that a concurrent roster has undone, and the commands that repeat or undo an edit. */
+/**
+ * Finds the edits that a concurrent roster has undone, and the commands that repeat or undo an edit.
+ *
+ * Two rosters are concurrent if neither was made from the other. For example, one machine turns version 7 into version
+ * 8 by adding a member, and another machine does so by adding a miner. Every node keeps the same one of them
+ * (`supersedes` in roster-file.ts), so the other addition is lost. The `roster` commands and edit-journal.ts report
+ * that.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { shortRosterHash } from '../../../codec/mesh/roster.ts';
 import { assert } from '../../../domain/errors.ts';
@@ -10,9 +17,11 @@ import type { SignedRoster } from './roster-file.ts';
 
 /** A change to one entry of the roster: a member, a miner, an operator key, the network or the mesh key. */
 export interface RosterEdit {
+	/** The version and hash of the roster that the edit produced. */
 	readonly version: number;
 	readonly hash: Hex32;
 	readonly entry: string;
+	/** The names of the changed fields. `entry` is a key of `entriesOf`, such as `miner/f01000`. */
 	readonly fields: readonly string[];
 }
 
@@ -52,7 +61,8 @@ export function lostEdits(
 	const missing = edits.filter((edit) => !(hasAncestor(next, edit) ?? mayDescend(current, next, changed.size)));
 	return [...Map.groupBy(missing, ({ entry }) => entry)].flatMap(([entry, group]) => {
 		const fields = changed.get(entry)?.filter((field) => group.some((edit) => edit.fields.includes(field))) ?? [];
-		// No edit takes a sender away, so a first sender undoes nothing.
+		// A miner without a sender has its own address in that field. If `next` differs only in that it gives the miner a
+		// first sender, it has undone nothing.
 		const { id, sender } = ours.get(entry)?.fields ?? {};
 		if (fields.length === 0 || (fields.join() === 'sender' && sender === id)) return [];
 		return { entry, ...describe(ours.get(entry), theirs.get(entry), fields) };
@@ -69,7 +79,7 @@ export function undoCommands(before: SignedRoster, after: SignedRoster): readonl
 		if (was === undefined) return remove ? [remove] : [];
 		if (entry === 'mesh-key' || entry.startsWith('operator/')) return [];
 		if (remove === undefined || was.set === undefined) return [was.add];
-		// No command takes a sender away.
+		// No command takes a sender away, so a miner that had none is removed and added again.
 		return was.fields['sender'] === was.fields['id'] ? [remove, was.add] : [was.set(pick(was, fields))];
 	});
 }
@@ -94,7 +104,10 @@ function hasAncestor(
 	return signed.hash === hash || signed.ancestors.includes(shortRosterHash(hash));
 }
 
-/** Format 1 names no ancestors. But most edits change one entry, so a descendant differs in at most one per version. */
+/**
+ * Guesses whether `next` was made from `current`, when its list of ancestors does not tell. A roster in file format 1
+ * has no such list. Most edits change one entry, so a descendant differs in at most one entry per version.
+ */
 function mayDescend(current: SignedRoster, next: SignedRoster, changedEntries: number): boolean {
 	return changedEntries <= next.roster.version - current.roster.version;
 }

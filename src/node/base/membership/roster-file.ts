@@ -64,8 +64,9 @@ export function signRoster(roster: Roster, operator: Identity, previous?: Signed
 }
 
 /**
- * Decides between two rosters, in the same way on every node. A roster never yields to one that a key signed after its
- * removal. Otherwise the edit that is more costly to lose wins, and the lower hash breaks a tie.
+ * Whether `candidate` replaces `current`. Two machines can edit the roster at once, and every node must choose the same
+ * result. If one roster has removed an operator key that signed the other, it wins. Otherwise the first number of
+ * `rank` in which they differ decides, and the lower hash breaks a tie.
  */
 export function supersedes(candidate: SignedRoster, current: SignedRoster): boolean {
 	if (removesSignerOf(current, candidate)) return false;
@@ -76,7 +77,11 @@ export function supersedes(candidate: SignedRoster, current: SignedRoster): bool
 	return lead === undefined ? candidate.hash < current.hash : lead > 0;
 }
 
-/** No edit lowers any of these numbers, so a roster always supersedes its ancestors. */
+/**
+ * Counts the edits by kind, with those first that are most costly to lose: removals of operator keys, rotations of the
+ * mesh key, all changes of operator keys, and all edits. No edit lowers a count, so a roster always supersedes its
+ * ancestors.
+ */
 function rank({ keyChanges = [], meshKey, version }: Roster): readonly number[] {
 	const removals = keyChanges.filter(({ action }) => action === 'remove');
 	return [removals.length, meshKey?.generation ?? 0, keyChanges.length, version];
@@ -93,7 +98,7 @@ export function removesSignerOf(one: SignedRoster, other: SignedRoster): boolean
 /** The roster in the home. Rejects `roster-missing`, `roster-bad`, `roster-signature`. */
 export async function loadRoster(home: Home): Promise<SignedRoster> {
 	const bytes = await readSmallFile(home.paths.roster, limits.rosterBytes);
-	// The mark keeps an edit from building on the backup's older roster.
+	// The advice also copies the file `restored`, which keeps an edit from building on the backup's older roster.
 	const advice = sharedFileAdvice(home.paths.roster, basename(restoredFile(home.paths)));
 	if (bytes === undefined) {
 		throw new PosterError('roster-missing', `${home.paths.roster} does not exist`, {

@@ -1,6 +1,7 @@
 /**
- * A fleet asks a peer the same query for every miner, and a stream costs far more than such an answer. So the requests
- * that closely follow another one share a call.
+ * A node with many miners sends a peer the same query for each of them, and opening a stream costs far more than such
+ * an answer. So `Queries` sends the first request at once, and collects those that closely follow it into one batch. If
+ * the batch brings no answer to a request, `Queries` sends that request again by itself.
  */
 import { addAbortListener } from 'node:events';
 import { z } from 'zod';
@@ -9,11 +10,11 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { bytes, list } from './bounds.ts';
 
-/**
- * Queries in one `batch`, the time in which they are collected, and the time after which slow ones are asked singly.
- */
+/** The most requests in one batch. */
 const BATCH_QUERIES = 48;
+/** How long the caller collects requests after the first one. */
 const BATCH_COLLECT_MS = 25;
+/** How long the peer waits for a slow answer before it returns the batch without it. */
 const BATCH_ANSWER_MS = 1_000;
 /** Answers that are encoded or decoded in one turn of the event loop. Each can list hundreds of paths. */
 const ANSWERS_PER_TURN = 2;
@@ -73,7 +74,8 @@ async function settle(clock: Clock, batch: readonly Waiting[], send: Send): Prom
 			resolve(answers[index] ?? null);
 		}
 	} catch (error) {
-		// The other errors are those of the connection, which each request would meet too.
+		// These errors concern only the batch, so its requests may still succeed one by one. Any other error comes from the
+		// connection, and each request would meet it too.
 		const isOfBatch = isPosterError(error, 'query-unknown', 'query-too-long', 'batch-refused');
 		for (const { resolve, reject } of batch) {
 			if (isOfBatch) resolve(null);

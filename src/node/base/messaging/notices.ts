@@ -63,8 +63,11 @@ export class Notices {
 	}
 
 	/**
-	 * Changes with each notice of the peer, and every `refreshEpochs` for the details that a notice omits. `turnOf` spreads
-	 * those refreshes over the epochs. Undefined if the peer must be polled, as releases before 0.7 must.
+	 * Returns a text that changes whenever the caller should query the peer again: with each notice on the topic, and
+	 * also every `refreshEpochs`, for the details that cause no notice. Undefined if the peer must be polled, as releases
+	 * before 0.7 must.
+	 *
+	 * The periodic refreshes must not all fall into one epoch, so they are shifted by a small hash of the id `turnOf`.
 	 */
 	versionOf(peer: NodeId, topic: Topic, refreshEpochs: number, turnOf: NodeId = peer): string | undefined {
 		const version = peer === this.#core.self ? undefined : this.#values.ofRunning(NOTICES, peer)?.[topic];

@@ -1,4 +1,14 @@
-/** Commands that an operator key signs and that every member verifies and applies. */
+/**
+ * Commands that an operator key signs and that every member verifies and applies.
+ *
+ * The CLI signs a command and posts it to its node, whose `submit` applies it and sends it to the other members. A
+ * durable command, such as a miner's mode, is called a setting. It is also published as a shared value, from which a
+ * member that was down learns it later. Each node saves the settings in its store, and in a file that outlives a lost
+ * store.
+ *
+ * Every command has a version, usually the time of its signing. Of two settings with the same name and subject, the
+ * higher version wins.
+ */
 import { z } from 'zod';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import type { CoreReader } from '../../../core/reader.ts';
@@ -108,14 +118,16 @@ function open(
 }
 
 /**
- * A setting whose key was removed stays in force on a node that has it, until a setting of a current key replaces it.
- * It does not spread, and its version does not count.
+ * The operator may remove the key that signed a setting. A node that has the setting keeps it in force, but no longer
+ * passes it on. Any setting that a current key has signed replaces it, whatever its version.
  */
 export class OperatorCommands {
 	readonly #parts: Parts;
 	/** A handler returns false if it cannot read the value. */
 	readonly #handlers = new Map<string, (command: Verified) => boolean>();
+	/** The settings in force, by `name/subject`. */
 	readonly #settings = new Map<string, Verified>();
+	/** Caches the signature checks. Null marks an invalid command. */
 	#verified = new WeakMap<Uint8Array, Verified | null>();
 	/** The key changes for which `#verified` holds. */
 	#verifiedWith: Roster['keyChanges'];
@@ -222,7 +234,8 @@ export class OperatorCommands {
 		if (durable) this.#settings.set(key, command);
 		else this.#lastVersion = version;
 		this.#parts.tasks.changed();
-		// Apply before storing, so that a full disk cannot keep an old setting in force.
+		// Apply before storing, so that a full disk cannot keep an old setting in force. A setting without a handler is no
+		// error, because `handle` applies the stored ones later.
 		const isApplied = this.#handlers.get(name)?.(command) ?? durable;
 		const entry = durable
 			? { key: STORE_PREFIX + key, value: bytes }

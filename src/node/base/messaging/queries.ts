@@ -1,6 +1,10 @@
 /**
  * Typed requests between members, on one protocol. A request is [name, value]. A response is [value], or
  * [code, message, advice] for an error.
+ *
+ * A feature declares a `Query`, answers it with `handle`, and sends it with `ask`. Some queries are open only to the
+ * members that have a role for the miner. The operator's machine may have no such role, so it adds a grant to the
+ * request: its own peer id, signed with an operator key.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -71,6 +75,7 @@ export class Queries {
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, Uint8Array>>();
 	readonly #batched = new Set<string>();
+	/** Limits the concurrent calls, by `peer/query name`. */
 	readonly #turns = new Map<string, Semaphore>();
 	readonly #batches: Batches;
 
@@ -94,8 +99,8 @@ export class Queries {
 	}
 
 	/**
-	 * `bulkOf` returns the large part of an immutable response. The last response with that same object is kept in encoded
-	 * form, because each member may ask for it.
+	 * Registers the handler of a query. Every member may ask for the same large response, and `bulkOf` avoids encoding it
+	 * each time. It returns the response's large part, which must be immutable and serves as the key of a cache.
 	 */
 	handle<Request, Response>(
 		query: Query<Request, Response>,

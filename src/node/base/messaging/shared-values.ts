@@ -1,4 +1,10 @@
-/** Typed values that a node replicates to every member. Each one is an extension statement that holds CBOR. */
+/**
+ * Typed values that a node replicates to every member. Each member has its own value for a type and a subject: for
+ * example, each submitter publishes its `funds` for `f01000`.
+ *
+ * A value travels as CBOR in an extension statement, which is a signed key and value that the core stores, gossips and
+ * syncs until it expires. So a feature can share data without a change to the core.
+ */
 import type { z } from 'zod';
 import { decodeAnyCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
 import type { Extension } from '../../../codec/mesh/extension.ts';
@@ -98,7 +104,10 @@ export class SharedValues {
 		return { data, epochs, publishedAt };
 	}
 
-	/** This also resends values that were published before the epoch was known, which peers took as expired. */
+	/**
+	 * Sends each value again after half of its lifetime. This also covers a value that was published before this node
+	 * knew the epoch, and that peers therefore took as expired.
+	 */
 	#renew(): void {
 		const now = this.#core.epoch();
 		for (const [key, { data, epochs, publishedAt }] of this.#renewed) {

@@ -1,6 +1,9 @@
 /**
  * The flight recorder keeps the core's events of the last hour, so that every decision can be replayed. It writes in
  * the background. If the disk fails or is slow, recording pauses and later resumes from a new snapshot.
+ *
+ * A recording is a series of files, called segments. Each has a snapshot of the core's state and the steps after it
+ * (format.ts). The loop calls `rest` before each batch of events, and runs every step through `watch`.
  */
 import type { Event, Step } from '../../../core/api.ts';
 import { nameOf } from '../../../core/membership/index.ts';

@@ -91,11 +91,14 @@ async function* replaySteps(reader: SegmentReader): AsyncGenerator<ReplayedStep>
 	for await (const recorded of reader.steps()) {
 		const { event, now, outcome } = recorded;
 		const made = makeStep(state, recorded, digest);
+		// If the very first step crashes now but did not then, the other core version has laid out its state differently.
 		if (number === header.step && made.failure !== null && outcome !== null && header.core !== coreVersion()) {
 			throw new PosterError('recording-core', `this program cannot read the state that core ${header.core} recorded`, {
 				advice: `Run the build of poster-node ${header.program} that recorded it.`,
 			});
 		}
+		// `mark` is a checksum of all writes and effects so far, and `said` lists the step's decisions and alarms. A
+		// checksum cannot show what differs, so the replay goes on until the decisions differ too.
 		if (!isDeepStrictEqual(made.outcome?.mark, outcome?.mark)) since ??= { since: number, sinceEvent: event.type };
 		const differs = since !== null && !isDeepStrictEqual(made.outcome?.said, outcome?.said);
 		yield {

@@ -10,6 +10,7 @@ import { encodeFrame, encodeHeader, MAGIC, type SegmentHeader } from './format.t
 export class SegmentWriter {
 	readonly #packer = new Packer();
 	readonly #digest = new RunningDigest();
+	/** The time of the previous event. Each event records only the time since then. */
 	#before: number;
 	/** Frames that `take` has not returned yet. */
 	#frames: Uint8Array[];

@@ -44,7 +44,10 @@ export class NodeAlarms {
 		this.#listener.alarmCleared(code, subject);
 	}
 
-	/** Raises `code` for the given subjects and clears it for all others. Beyond the limit, the miners take turns. */
+	/**
+	 * Raises `code` for the given subjects and clears it for all others. If they exceed the limit, it keeps the first
+	 * alarm of each miner, then the second of each, and so on, so that one miner cannot crowd out the others.
+	 */
 	replace<C extends Code>(code: C, bySubject: ReadonlyMap<string, Facts<C>>): void {
 		const kept =
 			bySubject.size <= limits.alarms

@@ -1,4 +1,7 @@
-/** Times the `find` step, from a claim to the first request to a holder. */
+/**
+ * Times the `find` step of a partition: from this node's claim until it first asks a storage node for vanilla proofs.
+ * compose/effects.ts reports both moments.
+ */
 import type { Decision } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { MonoMs, WorkId } from '../../../domain/ids.ts';

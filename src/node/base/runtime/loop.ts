@@ -2,6 +2,9 @@
  * Drives the core and enforces "persist before announcing". The loop steps a batch of queued events, stores the
  * resulting writes in one synced batch, and only then runs the effects. While the store fails, nothing is claimed,
  * renewed, announced, signed or pushed.
+ *
+ * If the core throws, the loop names the suspects for quarantine.ts. They are the inputs, which are the events with
+ * data from a peer or the chain, since the last tick.
  */
 import type { Effect, Event, Step } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
@@ -63,7 +66,7 @@ export class Loop {
 	#tickQueued = false;
 	/** When the first attempt of the pending write started. */
 	#writingSince: MonoMs | undefined;
-	/** Inputs since the last successful tick. */
+	/** The inputs since the last successful tick. Two are enough, because the quarantine blames only a sole suspect. */
 	#suspects: readonly Event[] = [];
 
 	constructor(ports: LoopPorts, options: LoopOptions) {

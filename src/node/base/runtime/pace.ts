@@ -1,6 +1,9 @@
 /**
- * The pace of routine work: reports, verdicts, rehearsals, and a quiet member's reading of the mesh's news. It depends on
- * the size of the mesh and on this node's load. An open alarm does not change it.
+ * The pace of routine work, such as reports, verdicts and rehearsals. It depends on the size of the mesh and on this
+ * node's load. An open alarm does not change it.
+ *
+ * A quiet member is one that only stores sectors or relays, in a large mesh. It also reacts to the other members'
+ * updates at this pace (compose/open-base.ts).
  */
 import type { CoreReader } from '../../../core/reader.ts';
 import type { Roster } from '../../../domain/roster.ts';
@@ -13,13 +16,19 @@ interface Paced {
 	readonly roster: () => Pick<Roster, 'miners' | 'peers'>;
 }
 
-/** A round takes time for every miner and member, so the pause between two rounds grows with both. */
+/**
+ * A round of routine work takes time for every miner and member, so the pause between two rounds grows with both, up to
+ * half an epoch. For example, 5 miners and 20 members give 5 s.
+ */
 export function routinePauseMs({ core, roster }: Paced): number {
 	const { miners, peers } = roster();
 	return Math.min(core.shortEpochMs() / 2, miners.length * MS_PER_MINER + peers.length * MS_PER_MEMBER);
 }
 
-/** An overloaded quiet member adds up to two epochs to the pauses of its reports and verdicts. */
+/**
+ * What an overloaded quiet member adds to the pauses of its reports and verdicts. `overload` runs from 0 to 8, so this
+ * is at most four routine pauses, or two epochs.
+ */
 export function overloadPauseMs(
 	node: Paced & { readonly core: Pick<CoreReader, 'hasQuietRoles' | 'overload'> },
 ): number {

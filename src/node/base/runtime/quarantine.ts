@@ -33,6 +33,7 @@ const STATEMENT = 'statement/';
 
 export class Quarantine {
 	readonly #path: string;
+	/** How many crashes each input has caused, by its `inputName`. */
 	readonly #failures: Map<string, number>;
 	#crashes: number;
 	#unexplained: number;

@@ -13,6 +13,15 @@ const TIMES_ANSWER_MS = 2_000;
 export const TIMES_PROTOCOL = '/poster/times/1';
 const ANSWER_BYTES = 256;
 
+/**
+ * The steps, in order. Each of the first four ends at this moment:
+ * - `find`: the prover, which has claimed the partition, sends its first request to a storage node.
+ * - `open`: the first vanilla proof arrives.
+ * - `transfer`: the last one arrives.
+ * - `check`: all of them are checked.
+ *
+ * `prove` computes the SNARK, and `verify` verifies it.
+ */
 export const COMPUTE_STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify'] as const;
 export type ComputeStep = (typeof COMPUTE_STEPS)[number];
 

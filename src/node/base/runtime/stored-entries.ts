@@ -118,6 +118,7 @@ function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) =>
 		const found = trial(kept);
 		if (found === undefined) return { kept, aside, failure };
 		failure = found;
+		// The core runs with the first `runs` entries, and crashes with the first `fails`.
 		let runs = 0;
 		let fails = kept.length;
 		while (fails - runs > 1) {
@@ -153,6 +154,7 @@ async function setAside(store: Store, entries: readonly Entry[]): Promise<void> 
 	]);
 }
 
+/** A statement of this node is stored without its signed bytes, so its `raw` is null. */
 function isOwnWork([key, value]: Entry): boolean {
 	return OWN_WORK.some((prefix) => key.startsWith(prefix)) && statementOf(value)?.raw === null;
 }

@@ -2,7 +2,12 @@
 import { duration } from '../../../text/format.ts';
 import type { BlockRow, Cause } from './row.ts';
 
-/** Lotus and Curio ask two thirds of an epoch before a block is due. A late answer that took less than half was asked late. */
+/**
+ * Lotus and Curio request the proof two thirds of an epoch before the block is due, which is 20 s on mainnet. If the
+ * answer came too late or the caller gave up, the mesh is to blame if it had used more than half an epoch. Otherwise
+ * the caller is. If the time at which the block was due is unknown (`marginMs` is null), the request is taken as
+ * punctual.
+ */
 export function causeOf({ error, totalMs, marginMs }: BlockRow, epochMs: number): Cause {
 	const isSlow = totalMs > epochMs / 2;
 	if (error?.code === 'winning-timeout') return 'slow';
@@ -41,13 +46,14 @@ export function adviceFor(row: BlockRow): string {
 	return `If \`poster-node blocks\` shows several wins at that time, add another prover with [winning]. Otherwise, run ${doctor}.`;
 }
 
+/** True if reading the sector took more than half of the time, or never finished. */
 function isReadSlowest({ sector, fetchMs, readMs, totalMs, error }: BlockRow): boolean {
 	const ms = fetchMs ?? readMs;
 	if (ms !== null) return ms > totalMs / 2;
 	return sector !== null && ['winning-timeout', 'winning-no-holder', 'cancelled'].includes(error?.code ?? '');
 }
 
-/** Also true for a check that failed. */
+/** True if the vanilla proof arrived, and its check took more than half of the time or did not succeed. */
 function isCheckSlowest({ fetchMs, readMs, totalMs }: BlockRow): boolean {
 	return typeof fetchMs === 'number' && (readMs === null || readMs - fetchMs > totalMs / 2);
 }

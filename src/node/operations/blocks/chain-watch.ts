@@ -1,4 +1,8 @@
-/** The part of a chain node: it checks each request, reads each miner's chance, and counts the blocks on chain. */
+/**
+ * What a chain node does for the history of blocks. At each head, it finds out whether the recent WinningPoSt requests
+ * led to a block (inclusion.ts), and reads the miners' chances of winning one (chances.ts). Then it counts their blocks
+ * in the epochs that have just been confirmed (gaps.ts).
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -19,7 +23,10 @@ export interface FollowedChain {
 	readonly follower: Pick<ChainFollower, 'head' | 'status'>;
 }
 
-/** Older epochs stay uncounted after a pause. The outage that hid them may have stopped the mining too. */
+/**
+ * After an outage, the count goes back at most this far. The same outage may have stopped the mining, so the older
+ * epochs stay uncounted.
+ */
 const CATCH_UP_EPOCHS = 10;
 
 /** Returns a task that works once for each head. Its calls run one after another, and an error leaves a row unknown. */
@@ -30,6 +37,7 @@ export function watchChain(
 ): (signal: AbortSignal) => Promise<void> {
 	const { clock, log, roster, core, values } = node;
 	const inclusion = new InclusionCheck(client);
+	// The epoch at which each miner's chance is read again.
 	const nextChance = new Map<ActorId, number>();
 	let done = follower.head;
 	let epochMs = 0;
@@ -37,6 +45,7 @@ export function watchChain(
 		log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
 	};
 	const chances = new Map<string, number>();
+	// The last epoch whose blocks were counted.
 	let counted = 0;
 	const countBlocks = async (head: TipSet, miners: readonly string[], signal: AbortSignal): Promise<void> => {
 		const confirmed = head.height - limits.blockConfirmEpochs;
@@ -84,7 +93,8 @@ export function watchChain(
 			values.publish(CHANCES, minerAddress(miner), chance);
 			chances.set(minerAddress(miner), expectedBlocks(chance, epochMs));
 		}
-		// After a start, the count waits until every miner has had its turn.
+		// `extendGaps` leaves out a miner whose chance is unknown. So after a start, the count waits until the read of
+		// every miner's chance has been tried.
 		if (miners.every((miner) => nextChance.has(miner))) await countBlocks(head, addresses, signal).catch(failed);
 	};
 }

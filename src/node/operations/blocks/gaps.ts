@@ -1,6 +1,10 @@
 /**
- * The gaps between a miner's blocks on chain, whoever proved them. Chain nodes extend each miner's open gap epoch by
- * epoch, in a replicated table. An epoch that none of them watched adds neither a block nor an expectation.
+ * Notices that a miner has stopped winning blocks, whoever proves them. A gap is the time from one of its blocks on
+ * chain to the next, and the open gap is the one since its last block. `blocks-missing` is raised when the open gap is
+ * too long for bad luck. A miner that expects 10 blocks a day gets the alarm after about 30 hours.
+ *
+ * Chain nodes extend the open gaps epoch by epoch, in a replicated table. An epoch that none of them watched does not
+ * count.
  */
 import { z } from 'zod';
 import type { Facts } from '../../../domain/alarms.ts';
@@ -26,9 +30,12 @@ export const Gap = z.object({
 	epoch: u53,
 	wallMs: BlockRow.shape.wallMs,
 	hasBlock: z.boolean(),
-	/** Blocks, in billionths. */
+	/** The blocks that the miner's power should have won during the gap, in billionths. */
 	expected: u53,
-	/** The part of the time to the alarm that has passed, in billionths. */
+	/**
+	 * Progress towards the alarm, which is raised at `BILLION`. Each epoch adds a share that depends on the miner's
+	 * chance then.
+	 */
 	overdue: u53,
 	/** Set while the alarm lasts: the epoch of the first alarm among the miners that stopped together. */
 	alarmEpoch: u53.nullable(),
@@ -39,9 +46,13 @@ export const GAPS: TableKind<Gap> = {
 	prefix: 'history/block-gaps/',
 	schema: Gap,
 	key: ({ miner, after }) => `${miner}/${after}`,
-	/** The earliest block ends a gap. Otherwise the node that has watched more of it is right. */
+	/**
+	 * Two chain nodes can report the same gap differently. The version that ends with the earliest block wins. If that
+	 * does not decide, the one wins that has counted more expected blocks, and then the one that reaches the later epoch.
+	 */
 	merge: (known, other) => {
 		const lead = (of: (gap: Gap) => number): number => of(other) - of(known);
+		// `lead` is positive if `other` has the larger value, and 1 / epoch is larger for an earlier block.
 		const byBlock = lead(({ hasBlock, epoch }) => (hasBlock ? 1 / epoch : 0));
 		return (byBlock || lead((gap) => gap.expected) || lead((gap) => gap.epoch)) > 0 ? other : known;
 	},
@@ -97,9 +108,11 @@ export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chanc
 		const next = { ...gap, epoch, wallMs, hasBlock, expected: gap.expected + Math.round(chance * BILLION) };
 		if (hasBlock || chance === 0) return { ...next, overdue: 0, alarmEpoch: null };
 		if (gap.alarmEpoch !== null) return next;
-		// One stopped producer explains every miner that has had no block since the first alarm.
+		// One block producer can mine for several miners. When it stops, the large miners get their alarms first. A miner
+		// that has had no block since such an alarm counts as part of the same outage.
 		const together = stopped.filter(({ alarmEpoch }) => gap.after < (alarmEpoch ?? 0));
-		// The wait begins again when that producer mines again, or else its repair could be followed by an alarm.
+		// If one of those miners wins again, the producer is back. This miner's wait then starts over, or else it could get
+		// an alarm after the repair.
 		if (together.some(({ miner }) => winners.includes(miner))) return { ...next, overdue: 0 };
 		const overdue = gap.overdue + Math.round(BILLION / alarmEpochs(chance));
 		return { ...next, overdue, alarmEpoch: overdue < BILLION ? null : (together[0]?.alarmEpoch ?? epoch) };

@@ -26,14 +26,16 @@ export class InclusionCheck {
 	async check(row: BlockRow, head: TipSet, epochMs: number): Promise<BlockRow | undefined> {
 		const miner = actorId(Number(row.miner.slice(2)));
 		const headMs = head.timestamp * 1000;
-		// The known epoch is stale while the full node is down, and the clock is no help on a chain that runs behind it.
+		// There are two estimates of the epoch in which the request arrived, and both are tried. `seenEpoch` is stale if
+		// the full node was down. The wall clock is wrong on a chain that runs behind it.
 		const byClock =
 			Math.abs(row.wallMs - headMs) < limits.blockCheckMs
 				? head.height + Math.floor((row.wallMs - headMs) / epochMs)
 				: null;
 		const arrivals = [byClock, row.seenEpoch].filter((height) => height !== null);
 		const confirmed = head.height - limits.blockConfirmEpochs;
-		// Waiting for the likely epoch saves the calls for the unlikely ones. The known epoch can be one behind the clock.
+		// The block most likely belongs to the epoch after the arrival. Waiting until that one is confirmed saves the calls
+		// for the unlikely ones. `seenEpoch` can be one behind the clock, which the second test covers.
 		if (Math.min(...arrivals) >= confirmed || byClock === confirmed) return undefined;
 		const heights = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset)).filter(
 			(height) => height > 0,
@@ -47,6 +49,8 @@ export class InclusionCheck {
 				continue;
 			}
 			const dueMs = headMs - (head.height - height) * epochMs;
+			// The margin compares the wall clock with the block's timestamp, so it is known only if the two clocks roughly
+			// agree.
 			const isComparable = byClock !== null && OFFSETS.includes(height - byClock);
 			const won = { ...row, epoch: height, marginMs: isComparable ? dueMs - row.wallMs - row.totalMs : null };
 			const isIncluded = (await this.#chain.blockMiners(epoch(height), head.key)).includes(miner);

@@ -6,7 +6,10 @@ import { type BlockRow, perChallenge } from './row.ts';
 /** How long `block-lost` stays listed. */
 const BLOCK_ALARM_MS = 1_800_000;
 
-/** By subject. Every miner has an orphan now and then, so a block that the mesh served in time counts only after another loss. */
+/**
+ * The alarms by subject. A block that was lost through the mesh's fault always raises one. But every miner has an
+ * orphan now and then, so any other loss raises a warning only if the miner's previous block was lost too.
+ */
 export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyMap<string, Facts<'block-lost'>> {
 	const alarms = new Map<string, Facts<'block-lost'>>();
 	const previous = new Map<string, BlockRow>();

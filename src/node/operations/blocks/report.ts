@@ -1,4 +1,7 @@
-/** The report of `GET /blocks`. */
+/**
+ * The report of `GET /blocks`. It joins two records. The rows (row.ts) are the WinningPoSt requests that the mesh got.
+ * The gaps (gaps.ts) tell which blocks are on chain, whoever proved them, and how many were to be expected.
+ */
 
 import { limits } from '../../../domain/limits.ts';
 import type { HistoryFilter } from '../../monitoring/observations/history/row.ts';
@@ -12,8 +15,12 @@ const BAD_LUCK = 0.001;
 /** The counts are by challenge, so a repeated request counts once. */
 export interface MinerBlocks extends Readonly<Record<BlockRow['outcome'], number>> {
 	readonly miner: string;
-	/** Its blocks in the epochs that a chain node watched, whoever proved them, and those included before. Null if none has counted them. */
+	/**
+	 * The miner's blocks in the epochs that a chain node watched, plus its included requests from before the watch began.
+	 * Null if no chain node has counted its blocks.
+	 */
 	readonly onChain: number | null;
+	/** True if bad luck hardly explains so few blocks. Null if `onChain` is. */
 	readonly tooFew: boolean | null;
 	/** The blocks that its power led one to expect in those epochs. Null without a chain node. */
 	readonly expected: number | null;
@@ -105,7 +112,10 @@ function expectedBy({ sinceWallMs, wallMs, expected }: Gap, byWallMs: number): n
 	return (Math.min(1, Math.max(0, share)) * expected) / BILLION;
 }
 
-/** Uses the Chernoff bound on the lower tail of a Poisson distribution. */
+/**
+ * The number of blocks follows a Poisson distribution. By the Chernoff bound, the chance of at most `count` is no more
+ * than e^(count - mean) * (mean / count)^count. This compares its logarithm with that of `BAD_LUCK`.
+ */
 function isTooFew(count: number, mean: number): boolean {
 	return count < mean && count - mean + count * Math.log(mean / Math.max(1, count)) < Math.log(BAD_LUCK);
 }

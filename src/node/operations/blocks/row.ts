@@ -8,7 +8,10 @@ import type { TableKind } from '../../monitoring/observations/history/table.ts';
  */
 const OUTCOMES = ['unknown', 'test', 'lost', 'included'] as const;
 
-/** `slow` and `error` are the mesh's fault. `caller`: it asked late or gave up. */
+/**
+ * Why a block was lost. `slow` and `error` are the mesh's fault. `caller`: the miner software asked late or gave up.
+ * `after-answer`: it had its proof in time.
+ */
 export type Cause = 'slow' | 'error' | 'caller' | 'after-answer';
 
 const TEXT_CHARS = 256;
@@ -20,7 +23,7 @@ const count = z.int().min(0);
 export const BlockRow = z.object({
 	/** `f01000` */
 	miner: z.string().regex(/^f0\d{1,15}$/),
-	/** Byte 31 masked. The requests for one block share it. */
+	/** The challenge, with the top two bits of its last byte cleared. The requests for one block share it. */
 	randomness: z.hex().length(64),
 	/** When the request arrived, and the latest epoch that its node knew then. */
 	wallMs: count.max(MAX_WALL_MS),
@@ -43,6 +46,7 @@ export const BlockRow = z.object({
 	/** Null if the caller got its proof. */
 	error: z.object({ code: text, message: text }).nullable(),
 	outcome: z.enum(OUTCOMES),
+	/** The epoch of the block. Null until a chain node has found it, and for a test. */
 	epoch: count.nullable(),
 	/** From the answer to the block's timestamp. Negative if the answer came later. */
 	marginMs: z.int().nullable(),
@@ -61,8 +65,9 @@ export const BLOCKS: TableKind<BlockRow> = {
 };
 
 /**
- * One row for each challenge, because a caller may repeat a request. It is the first that was answered, or else the
- * first of all. A repeat that came too late does not hide the failure before it.
+ * A caller may repeat a request, so this picks one row for each challenge. The outcome with the highest precedence
+ * wins. Among equal outcomes, it is the first row that was answered, or else the first of all. A repeat that was asked
+ * too late does not count as answered, because it would hide the failure before it.
  */
 export function perChallenge(rows: readonly BlockRow[]): readonly BlockRow[] {
 	const rank = ({ outcome, error, cause }: BlockRow): number =>

@@ -1,4 +1,10 @@
-/** Records every WinningPoSt request in a table of the history, and reports what became of the blocks. */
+/**
+ * Records every WinningPoSt request in a table of the history, and reports what became of the blocks.
+ *
+ * The member that takes a request adds its row, and a chain node later fills in the outcome (chain-watch.ts). A few
+ * members, the sources (`historySources`), collect the rows of all others. Every other member copies the rows from
+ * them.
+ */
 import { z } from 'zod';
 import { actorIdOfAddress, minerAddress } from '../../../codec/chain/address.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -80,6 +86,8 @@ export function startBlocks(
 	};
 	let isSource = false;
 	let ownRequests = 0;
+	// A notice makes other members fetch from this node. A source or a chain node announces every change of its tables.
+	// Any other node announces only its own requests, because the rest of its rows came from the sources.
 	const announce = (): void =>
 		node.notices.announce(
 			'blocks',
@@ -120,6 +128,8 @@ export function startBlocks(
 	every('report', limits.historyPollMs, () => {
 		announce();
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
+		// Without a chain node, nobody finds a row's outcome. The member that took the request then raises the alarm
+		// itself.
 		const isUnchecked = ({ miner, node: taker }: BlockRow): boolean =>
 			taker === core.nameOf(core.self) && core.members('chain', actorIdOfAddress(miner)).length === 0;
 		const failed = failedRequests(lastDay.rows.filter(isUnchecked), clock.wallMs(), core.longEpochMs());

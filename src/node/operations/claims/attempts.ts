@@ -1,4 +1,7 @@
-/** Each prover remembers its own attempts, and `claims --detail` collects them. */
+/**
+ * An attempt is one prover's work on one partition, from its claim until the proof or the release of the lease. Each
+ * prover builds the log of its own attempts from the node's events, in memory. `claims --detail` collects the logs.
+ */
 import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -23,6 +26,7 @@ type Holder = z.infer<typeof Holder>;
 /** Carries ages instead of dates, because the members' clocks may differ. */
 const Reported = z.object({
 	work: text,
+	/** The number of the lease, which rises when the partition is claimed again. */
 	term: u53,
 	ageMs: u53,
 	elapsedMs: u53,
@@ -120,7 +124,7 @@ export class AttemptLog {
 			.filter(({ startedAt }) => now - startedAt <= maxAgeMs)
 			.map(({ startedAt, endedAt, ...attempt }) => ({
 				...attempt,
-				// A finished proof causes no event if a peer's result is better.
+				// If a peer's result is better, this node's finished proof causes no event. Such an attempt shows as `lost`.
 				state: endedAt === null && !this.#isRunning(attempt.work) ? 'lost' : attempt.state,
 				ageMs: now - startedAt,
 				elapsedMs: (endedAt ?? now) - startedAt,

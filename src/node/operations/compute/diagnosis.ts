@@ -1,4 +1,8 @@
-/** The sector checks of one `compute` run. */
+/**
+ * The sector checks of one `compute` run. `before` finds the bad sectors, so that the dry run is announced to the
+ * provers without them. If a prover still skips a sector, `after` checks it to find the cause. The report shows both
+ * kinds as skipped.
+ */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { sectorsToProve } from '../../../domain/chain.ts';
 import type { Challenge } from '../../../domain/work.ts';
@@ -9,6 +13,7 @@ import type { ComputeRequest } from './wire.ts';
 export type CheckDeadline = (check: DeadlineCheck) => Promise<CheckReport>;
 
 export class Diagnosis {
+	/** The progress of `before`, in sectors, and the time that it took. */
 	readonly check = { checked: 0, total: 0, ms: 0 };
 	/** Sectors with a bad or missing copy. */
 	badSectors: readonly CheckedSector[] = [];

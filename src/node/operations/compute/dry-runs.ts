@@ -1,7 +1,9 @@
 /**
- * Starts dry runs through a chain node, which may be this one. `compute` checks a deadline's sectors first, and then
- * proves only the good ones. The mesh would otherwise wait for a missing sector until its latest start time. Leaving a
- * sector out gives the same statement as skipping it.
+ * Starts dry runs through a chain node, which may be this one. A dry run proves a deadline's partitions and sends
+ * nothing.
+ *
+ * A prover waits for a missing sector for as long as its deadline allows. So `compute` first plans the run and checks
+ * its sectors, and then announces only the good ones. What is proven is the same as if the others were skipped.
  */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';

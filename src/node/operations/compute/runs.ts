@@ -57,6 +57,7 @@ interface Run {
 	state: ComputeState['state'];
 	error: string | null;
 	partitions: readonly ComputePartition[];
+	/** How long the run has taken so far. Unlike `startedWallMs`, it is a duration. */
 	wallMs: number;
 	/** The value of `wallMs` when a proving slot was last available or busy with this run. */
 	offeredMs: number;
@@ -125,6 +126,7 @@ export class ComputeRuns {
 		const { deadline, partition = null, includeFaulty = false } = request;
 		const wanted = { nonce: nonce(), miner, deadline, partition, includeFaulty };
 		const planned = await dryRuns.plan(wanted);
+		// No chain node can plan the run. One of release 0.1 may still announce it, without the check of the sectors.
 		if (planned === undefined) {
 			const announced = await dryRuns.announceUnchecked(wanted);
 			return this.#add(request, miner, (run) => this.#followAnnounced(run, announced));
@@ -204,6 +206,7 @@ export class ComputeRuns {
 		return run.id;
 	}
 
+	/** Polls the core for the partitions of this challenge, until the run is complete, fails or is cancelled. */
 	async #follow(run: Run, key: ChallengeKey): Promise<void> {
 		const announcedMs = run.wallMs;
 		run.offeredMs = announcedMs;

@@ -1,3 +1,7 @@
+/**
+ * The types of the control API's answers to `status`, `claims` and `compute`. The CLI may talk to a running node of an
+ * earlier release, so a key that was added later is optional.
+ */
 import type { View } from '../../../core/api.ts';
 import type { Alarm, Diagnosis } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -71,7 +75,10 @@ export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections>
 	readonly counters: View['counters'];
 }
 
-/** These reasons describe one prover, and do not explain why the other provers leave the partition. */
+/**
+ * The values of `ClaimRow.why` which mean that this node cannot prove the partition at all. They do not explain why no
+ * other prover has claimed it.
+ */
 export const UNSUITED: readonly string[] = [
 	'no-prover-role',
 	'not-my-miner',
@@ -184,11 +191,13 @@ export interface ComputeState {
 	readonly proofType: number | null;
 	readonly submit: boolean;
 	readonly startedWallMs: number;
+	/** How long the run has taken so far. */
 	readonly wallMs: number;
 	readonly partitions: readonly ComputePartition[];
 	/** The sector check that precedes a dry run. A release 0.1 node omits this and the following keys. */
 	readonly check?: CheckProgress & { readonly ms: number };
 	/** Sectors with a bad or missing copy. */
 	readonly badSectors?: readonly CheckedSector[];
+	/** The number of faulty sectors that the run neither checks nor proves. */
 	readonly faultyOmitted?: number;
 }

@@ -47,6 +47,7 @@ export function startClaims(
 	const { clock, core, enqueue, queries, operator } = node;
 	const { self } = core;
 	const attempts = new AttemptLog(self, clock, (work) => core.load().jobs.includes(work as WorkId));
+	// The dry runs that the operator has removed. The core may still hold them, so the report hides them.
 	const removed = new Map<string, true>();
 	node.stack.defer(node.hub.subscribe(node.tasks.guard('claims/events', (event) => attempts.onEvent(event))));
 	queries.handle(ATTEMPTS, (maxAgeMs) => attempts.report(maxAgeMs));
@@ -67,7 +68,8 @@ export function startClaims(
 		const view = nodeView(core, node.alarms, shows);
 		const report = claimsReport(view, core.nameOf(self));
 		const settled = (row: ClaimRow): ClaimRow => {
-			// Before the close, a submitter's own view also reflects a deep reorg.
+			// The outcome usually comes from the history. But until the close, a submitter's own view is better, because it
+			// also shows that a deep reorg has removed a landed proof.
 			if (row.epochsLeft > 0 && core.hasRole('submitter', actorIdOfAddress(row.miner))) return row;
 			return withOutcome(row, history.get(rowKey({ ...row, close: view.epoch + row.epochsLeft })));
 		};

@@ -23,7 +23,10 @@ export function exportFunds(metrics: NodeMetrics, funds: readonly MinerFunds[]):
 	}
 }
 
-/** The history also has the rows of removed miners, which are not among `miners`. */
+/**
+ * A margin is how long before the close a proof landed, or 0 after a miss. This exports the smallest one of each
+ * miner's latest deadline. The history also has the rows of removed miners, which are not among `miners`.
+ */
 export function exportMargins(metrics: NodeMetrics, miners: readonly string[], rows: readonly HistoryRow[]): void {
 	const last = new Map(miners.map((miner) => [miner, { close: -Infinity, ms: 0 }]));
 	for (const { kind, miner, close, outcome, marginMs } of rows) {

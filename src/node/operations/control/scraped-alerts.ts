@@ -1,6 +1,6 @@
 /**
- * Lets Prometheus page when a receiver in `[alerts]` would. The node runs its usual notifier for a receiver that only
- * remembers what is firing, and exports that. Each node keeps its own receipts, because any node may be scraped alone.
+ * Exports `poster_incident`, so that Prometheus pages exactly when a receiver in `[alerts]` would. To that end, the
+ * node runs its usual notifier with a receiver that sends nothing, and only remembers what is firing.
  */
 import type { NodeMetrics } from '../../../io/observe/metrics.ts';
 import type { LabelsOf } from '../../../ports/metric-catalogue.ts';
@@ -11,6 +11,10 @@ import type { Notification } from '../../monitoring/notifications/notification.t
 import { Notifier } from '../../monitoring/notifications/notifier.ts';
 import { Receipts } from '../../monitoring/notifications/receipts.ts';
 
+/**
+ * Members usually share receipts of what they have sent, so that only one of them notifies. But any node may be the
+ * only one that is scraped, so these receipts are not shared.
+ */
 const UNSHARED = { publish: (): void => undefined, retract: (): void => undefined, list: (): never[] => [] };
 
 export class ScrapedAlerts {
@@ -35,7 +39,7 @@ export class ScrapedAlerts {
 	async update(mesh: MeshStatus | undefined): Promise<void> {
 		this.#isKnown = mesh !== undefined;
 		if (mesh === undefined) return;
-		// A tick sends at most one notification.
+		// A tick sends at most one notification, so tick until one sends nothing.
 		for (let before = -1; before !== this.#requests; ) {
 			before = this.#requests;
 			await this.#notifier.tick(mesh);

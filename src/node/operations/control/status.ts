@@ -158,6 +158,10 @@ export async function startStatus(
 	});
 }
 
+/**
+ * True if the mesh has signed a proof for the open deadline, and some partitions are not on chain yet. Miner software
+ * that sends several partitions in one message may then have that whole message refused.
+ */
 function isPartlySent(core: CoreReader, health: StatusParts['health'], miner: ActorId): boolean {
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
 	const open = summary?.deadlines[summary.currentDeadline];

@@ -1,4 +1,11 @@
-/** Serves `stop` and `stop --drain`, and finishes the open requests after a signal. */
+/**
+ * The three ways to stop a node. A caller is miner software that has requested a proof through an adapter.
+ *
+ * - `stop` stops it at once.
+ * - A signal lets the callers' open requests finish, for up to `limits.requestStopMs`.
+ * - `stop --drain` also waits for those requests first, because they may need this node's slots. Then the core stops
+ *   claiming and finishes its proofs. The node stops once a peer has stored them, or has had time to.
+ */
 import { limits } from '../../../domain/limits.ts';
 import { accepted, serve } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
@@ -12,20 +19,20 @@ const REQUEST_DELIVER_MS = 2_000;
 
 type StopParts = Needs<'clock' | 'log' | 'core' | 'enqueue' | 'tasks' | 'control'>;
 
-/**
- * A draining node first finishes its callers' requests, which may need its slots. It stops once its last proof has ended
- * and a peer has stored it, or had time to. Returns the handler of a signal, which waits only for the requests.
- */
+/** Returns the handler of a signal. */
 export function startStop(
 	{ clock, log, core, enqueue, tasks, control }: StopParts,
 	service: Pick<RequestService, 'drain' | 'openCalls'>,
 	stop: () => void,
 ): () => void {
 	let isChecking = false;
+	// When the drain was requested.
 	let drainedAt: number | undefined;
 	let signalledAt: number | undefined;
+	// When a request was last seen open.
 	let calledAt = Number.NEGATIVE_INFINITY;
 	let idleSince: number | undefined;
+	// When the wait for a peer to store the last proofs ended.
 	let handedOverAt: number | undefined;
 	const hasCallers = (): boolean => {
 		if (service.openCalls() > 0) calledAt = clock.now();

@@ -10,8 +10,9 @@ export interface Banner {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
 	readonly title: string;
 	readonly reason: string;
-	/** The total and the least among the miners with the worst verdict, where they are known. */
+	/** The total power at stake of the miners with the worst verdict, if it is known. */
 	readonly powerBytes?: number;
+	/** The least time that one of them has left for a repair. */
 	readonly leftMs?: number;
 }
 
@@ -29,11 +30,16 @@ const REQUESTS = {
 	ok: 'The mesh is ready for requests',
 };
 
+/**
+ * Shows the first that applies: miners at risk, miners whose verdict is unknown, a critical alarm that does not
+ * threaten the next deadline, warnings, or that all is well.
+ */
 export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]): Banner {
 	// A miner without sectors has no power that could be in doubt.
 	const verdicts = all.filter(({ cause }) => cause !== 'no-sectors');
 	const atRisk = verdicts.filter(({ state }) => state === 'at-risk');
 	const worst = atRisk.length > 0 ? atRisk : verdicts.filter(({ state }) => state === 'unknown');
+	// Whether the title can speak only of being ready for requests, and not of power.
 	const isReady = all.some((one) => one.requestsOnly || (one.awaitsRequest && worst.length === 0));
 	const titles = isReady ? REQUESTS : POWER;
 	const banner = (level: Banner['level'], reason: string): Banner => ({ level, title: titles[level], reason });

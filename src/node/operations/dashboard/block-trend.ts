@@ -21,10 +21,12 @@ const HOUR_MS = 3_600_000;
 
 export function blockTrendOf({ sinceWallMs, untilWallMs, miners, requests, rows, blocks }: BlocksReport): BlockTrend {
 	const periodMs = Math.max(1, untilWallMs - sinceWallMs);
+	// The shortest of 5 minutes, 1 hour and 6 hours that divides the period into at most 48 bars, or else a day.
 	const barMs = [HOUR_MS / 12, HOUR_MS, 6 * HOUR_MS].find((ms) => periodMs / ms <= 48) ?? 24 * HOUR_MS;
 	const wins = perChallenge(rows).filter(({ outcome }) => outcome !== 'test');
 	const byBar = Map.groupBy(wins, ({ wallMs }) => Math.floor(wallMs / barMs));
 	const onChain = Map.groupBy(blocks, ({ wallMs }) => Math.floor(wallMs / barMs));
+	// A block that the mesh proved is both a request and a block on chain, and must count once.
 	const isCounted = new Set(blocks.map(({ miner, epoch }) => `${miner}/${epoch}`));
 	const known = miners.flatMap(({ expected }) => expected ?? []);
 	const perMs = known.length === 0 ? null : known.reduce((a, b) => a + b) / periodMs;

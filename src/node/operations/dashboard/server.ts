@@ -25,7 +25,10 @@ import { blockTrendOf } from './block-trend.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 
-/** A large response is reused for longer, by this much per partition or history row. That bounds the CPU share. */
+/**
+ * Every open page polls, and a large response takes long to build. So a response is cached for this long per partition
+ * or history row in it, which bounds the dashboard's share of the CPU.
+ */
 const DASHBOARD_MS_PER_PARTITION = 6;
 const DASHBOARD_MS_PER_ROW = 0.5;
 

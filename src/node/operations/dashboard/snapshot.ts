@@ -1,4 +1,7 @@
-/** The data behind the dashboard. */
+/**
+ * Builds the answer of `api/snapshot` from the node's reports. It has all that the page shows at first, except the
+ * plots.
+ */
 
 import { limits } from '../../../domain/limits.ts';
 import { isLossEvent } from '../../monitoring/alarms/faults.ts';
@@ -37,14 +40,16 @@ export interface PartitionBar
 	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
 	/** The member that works on the partition, or that proved it. */
 	readonly node: string | null;
+	/** A second prover that works on it too, in case the first is late. */
 	readonly backup: string | null;
 	readonly takenFrom: string | null;
+	/** There is no proof yet, and its prover has been silent for longer than a lease lasts. */
 	readonly isSilent: boolean;
 	readonly permille: number;
 	readonly skipped: number;
 }
 
-/** A cause, with the title, the severity and the fix of its whole group. */
+/** One row of the alarm list. It stands for a group of incidents: a cause and the consequences that it explains. */
 export interface Fault extends Incident {
 	readonly title: string;
 	readonly consequences: number;
@@ -127,7 +132,8 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 
 function faultOf(group: Group): Fault {
 	const lead = leadOf(group);
-	// A shared title already names the members.
+	// `lead` stands for the group. If several members are down together, its title names them all, so they are not listed
+	// again as consequences.
 	const listed = group.consequences.filter(
 		(one) => lead.title === undefined || one.code !== lead.code || isLossEvent(one),
 	);

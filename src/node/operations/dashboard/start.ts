@@ -27,7 +27,8 @@ export async function startDashboard(
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
 	const { members, health, history, alerts, modes } = monitors;
-	// A lease names the holder that it replaces only while it lasts.
+	// After a takeover, only the new lease names the prover that it replaced. The page still shows that name when the
+	// lease has ended, so it is kept here.
 	const takeovers = new Map<WorkId, string>();
 	node.tasks.onChange('dashboard', limits.dashboardSnapshotMs, () => {
 		for (const { work, replaces, backup } of core.members().flatMap(({ record }) => record?.leases ?? [])) {

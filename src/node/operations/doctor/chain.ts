@@ -97,7 +97,7 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	async *tokens(): Findings {
-		// The sender check covers the key in a single full node.
+		// With several full nodes, each must have the senders' keys. With only one, `senders` already checks that.
 		const senders = this.#reachable.length > 1 ? await this.#sendersInFullNode() : [];
 		const checks = this.#reachable.flatMap(({ chain, access }) =>
 			[...chain.checks(access.permission, senders).values()].map((check) => ({ ...access, chain, check })),
@@ -142,7 +142,7 @@ export class ChainChecks implements AsyncDisposable {
 
 	async *senders(): Findings {
 		const { submitter } = this.#node.config;
-		// During a loan, only some full nodes may be able to sign.
+		// While the mesh borrows a sender of the miner software, only some full nodes may be able to sign.
 		const first = this.#reachable.find(({ access }) => access.permission === 'sign') ?? this.#reachable[0];
 		if (submitter === undefined) return;
 		if (first === undefined) return yield skip('needs a working full node');
@@ -179,7 +179,10 @@ export class ChainChecks implements AsyncDisposable {
 		return { ...finding, alarm: this.#alarm(meta['methods'] === undefined ? 'chain-lost' : undefined, url) };
 	}
 
-	/** The fault of a member's only full node may have an alarm about the member. Otherwise the alarm names the full node. */
+	/**
+	 * The alarm that a running node raises for the same fault. If the member has only this full node, a lost or stalled
+	 * one raises `ofMember`, whose subject is the member. Any other fault raises `full-node-unusable` for the URL.
+	 */
 	#alarm(ofMember: 'chain-lost' | 'chain-stalled' | undefined, url: string): Pick<Alarm, 'code' | 'subject'> {
 		const { config, home } = this.#node;
 		return ofMember !== undefined && config.chain?.fallback.length === 0

@@ -34,6 +34,7 @@ export async function* checkSettings(
 	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
 	yield* run('memory', checkMemory(node.config, started));
 	yield* run('gpu', checkGpuDrivers(started.workers, node.isStopped));
+	// `openWorkers` fails if this limit is too low, so nothing is left to check here.
 	yield* run('open-files', [ok('the limit is high enough')]);
 }
 

@@ -9,7 +9,10 @@ import { type ExaminedNode, type Finding, type Findings, fail, ok } from './find
 
 const MOUNT_FIX = 'Mount the disk, or correct the path. A path contains sealed/ and cache/.';
 
-/** A running node samples its files anyway, so most of its paths only have to show their sealed/ directory. */
+/**
+ * For a stopped node, this opens files on every path. A running node samples its files anyway. So beyond its first
+ * `limits.doctorOpenedPaths` paths, one passes if its sealed/ directory exists.
+ */
 export async function* checkPaths({ config, isStopped }: ExaminedNode): Findings {
 	const paths = config.storage?.paths ?? [];
 	const others = isStopped ? [] : paths.slice(limits.doctorOpenedPaths);

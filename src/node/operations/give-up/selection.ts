@@ -1,4 +1,8 @@
-/** Turns the sector numbers, deadline, node or path of a request into sectors. */
+/**
+ * Finds the sectors that a `sectors give-up` request means. It starts from the named sectors, or else from all
+ * unreadable ones. An undo starts from those that are given up. The request's deadline, node and path then narrow them
+ * down.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -36,6 +40,7 @@ export async function select(parts: SelectionParts, miner: ActorId, request: Giv
 	if (!undo) requireLive(miner, located);
 	const isThere = (copy: SectorLocation['holders'][number]): boolean =>
 		(node ?? copy.node) === copy.node && (path === undefined || trimmed(path) === trimmed(copy.path ?? ''));
+	// No proof waits for a sector that is already faulty, so there is nothing to give up.
 	const due = located.filter(({ state }) => undo || state !== 'faulty');
 	const chosen = due
 		.filter((sector) => (deadline ?? sector.deadline) === sector.deadline)

@@ -1,4 +1,10 @@
-/** Serves `sectors give-up`, and reports the proofs that are held. */
+/**
+ * Serves `sectors give-up`, and reports the proofs that are held.
+ *
+ * The mesh holds back a proof that skips unreadable sectors until shortly before the close, in case they return. An
+ * operator who knows that they will not can give them up, and the mesh then no longer waits for them. The decision is
+ * replicated to all members, and a later one can undo it.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeGiveUp, type GiveUp } from '../../../codec/mesh/give-up.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -82,7 +88,10 @@ async function lastCloseOf({ core }: Node, health: HealthMonitor, miner: ActorId
 	return Math.max(core.epoch(), summary.epoch) + summary.provingPeriod;
 }
 
-/** Resolves once the core has the decision. A clock that is behind must not make it older than an earlier one. */
+/**
+ * Resolves once the core has the decision. A long list of sectors takes several statements. Their versions start at the
+ * wall time, but always above the known ones, so that the decision also wins if this clock is behind.
+ */
 async function publish({ core, clock, enqueue, log }: Node, decision: Omit<GiveUp, 'version'>): Promise<void> {
 	const { miner, undo, sectors } = decision;
 	let version = Math.max(clock.wallMs(), ...core.giveUps(miner).map((known) => known.version));

@@ -1,4 +1,8 @@
-/** Checks the faulty sectors of deadlines that near their cutoff. Every submitter does, so any of them can declare. */
+/**
+ * A faulty sector regains its power only if it is declared recovered before its deadline's fault cutoff, and then
+ * proven. So as a cutoff nears, this checks the deadline's faulty sectors, and the core declares the good ones. Every
+ * submitter runs the checks, so that any of them can declare.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { isPosterError } from '../../../domain/errors.ts';
@@ -32,7 +36,8 @@ export class AutomaticRecovery {
 			for (const deadline of near) {
 				const key = `${miner}/${deadline.index}`;
 				if (epoch < (this.#nextCheck.get(key) ?? epoch) || !(await this.#check(miner, deadline, signal))) continue;
-				// Bad sectors are checked more often towards the cutoff, so that a late repair still counts.
+				// Bad sectors are checked again after a third of a challenge window (20 epochs on mainnet). Near the cutoff, it
+				// is a third of the time left, so that a late repair still counts.
 				this.#nextCheck.set(key, epoch + Math.min(challengeWindow, deadline.faultCutoff - epoch) / 3);
 			}
 			this.#checkError.succeeded(miner);

@@ -15,7 +15,10 @@ export interface RecoveryPorts extends Needs<'clock' | 'log' | 'core' | 'enqueue
 	readonly health: Pick<Health, 'state' | 'summaries' | 'check'>;
 }
 
-/** Only an `active` miner's sectors are declared. They may be checked before the mode is known, because the core waits. */
+/**
+ * The mesh declares recoveries only in active mode. A mode that is not known yet counts as active here, so that the
+ * checks can begin. That is safe, because the core declares nothing until it knows the mode.
+ */
 export function modeOf({ core }: RecoveryPorts, miner: ActorId): string {
 	const mode = core.chainView(miner)?.mode?.mode ?? 'unknown';
 	return mode === 'unknown' ? 'active' : mode;

@@ -1,4 +1,12 @@
-/** Publishes how long each sender's balance lasts. Raises `low-balance` and `low-fee-limit`. */
+/**
+ * Publishes how long each sender's balance lasts. Raises `low-balance` and `low-fee-limit`.
+ *
+ * A submitter calls `update` at each head. It estimates the gas of every proof in the coming proving period. Their sum
+ * tells how long the balance lasts, and the most expensive one must fit the fee limit.
+ *
+ * A plain proof is one that neither skips nor recovers sectors. Any other costs more, and how much depends on the
+ * partition's expiry days: the number of different days on which its sectors expire (domain/gas.ts).
+ */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ChainView } from '../../../core/api.ts';
@@ -35,9 +43,10 @@ export type Funds = z.infer<typeof Funds>;
 /** Each submitter's figures. The subject is the miner's address. */
 export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: FUNDS_EPOCHS, renew: false };
 
+/** `low-fee-limit` clears only when the limit has this much room. The base fee can move by an eighth in one epoch. */
 const LOW_LIMIT_CLEARS_AT = 1.125;
 
-/** No partition has more expiry days than sectors. */
+/** The worst case, in which every sector expires on a day of its own. */
 const WORST_DAYS = Number.POSITIVE_INFINITY;
 
 /** A partition's next proof, if its faulty sectors recover and its unreadable ones are skipped. */
@@ -141,7 +150,11 @@ export class FundsWatch {
 		return proofs.sort((a, b) => b.gas - a.gas);
 	}
 
-	/** Reads the expiry days of one partition per head, and only while they could decide an alarm. */
+	/**
+	 * Learning a partition's expiry days means listing all its sectors, which is costly. So this first assumes the worst
+	 * case for the partitions that were not read. Only if the funds would then fall short does it read one: the most
+	 * expensive that skips or recovers sectors.
+	 */
 	async #readShape(view: ChainView, head: TipSet): Promise<void> {
 		const { miner, sender } = view;
 		const proofs = this.#nextProofs(miner, WORST_DAYS);
@@ -154,7 +167,10 @@ export class FundsWatch {
 		await this.#shapes.read(miner, dearest.partition, head).catch(expected);
 	}
 
-	/** The base fee changes in every epoch, which alone is not worth a statement. */
+	/**
+	 * Publishes when the balance has changed, or to renew the value. The other figures change with the base fee in every
+	 * epoch, which is not worth a message to all members.
+	 */
 	#publish({ miner, epoch }: ChainView, funds: Funds): void {
 		const last = this.#published.get(miner);
 		if (last?.balanceFil === funds.balanceFil && epoch - last.epoch < FUNDS_EPOCHS / 2) return;
@@ -197,6 +213,7 @@ export class FundsWatch {
 		return findShortfall({ ...dearest, gas }, view, { address, maxFee }) ? this.#lowLimits.get(miner) : undefined;
 	}
 
+	/** Prices a plain proof by the submitter's last gas estimate, if it has one. */
 	#periodCost({ miner, baseFee }: ChainView, proofs: readonly NextProof[]): PeriodCost {
 		const { limit, premium = limits.postPremium } = this.#lastEstimate(miner) ?? {};
 		const cost = (gasOf: (proof: NextProof) => number): bigint =>

@@ -1,4 +1,8 @@
-/** Remembers the shapes of partitions, for pricing their proofs before they are due. Reading one lists all its sectors. */
+/**
+ * A partition's shape is what the gas of its proof depends on: its size, and the number of days on which its sectors
+ * expire. funds-watch.ts needs it to price a proof before it is due. Reading a shape lists all sectors of the
+ * partition, so this file caches it.
+ */
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { PartitionState, TipSet } from '../../../domain/chain.ts';
 import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
@@ -6,7 +10,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
 
-/** An extension changes the expiry days and not the sectors, so a shape is read again after a day. */
+/** Extending sectors changes their expiry days but not the cache key, so a shape is read again after a day. */
 const VALID_EPOCHS = 2_880;
 
 export class PartitionShapes {

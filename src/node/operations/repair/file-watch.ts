@@ -1,6 +1,9 @@
 /**
  * Without a chain node, nothing lists the sectors that a miner must prove. A storage node then watches the files that it
  * has held: it samples them for damage, and notices when they vanish.
+ *
+ * `scanned` gets each scan of the storage paths. The rehearsal runs the step from `steps` in each of its rounds, and
+ * turns the problems into `storage-unavailable` alarms.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -55,7 +58,10 @@ interface Loss extends Omit<Vanished, 'sinceWallMs'> {
 export class FileWatch {
 	readonly #ports: FileWatchPorts;
 	readonly #scans = new Map<ActorId, Holdings>();
-	/** Each is read again in every round, until it passes or is no longer listed. */
+	/**
+	 * By miner and sector: why the read failed. Each is read again in every round, until it passes or is no longer
+	 * listed.
+	 */
 	readonly #damaged = new Map<ActorId, ReadonlyMap<number, string>>();
 	#changes = 0;
 
@@ -138,7 +144,15 @@ export class FileWatch {
 			: [{ code: 'storage-unavailable', subject: `sectors on ${node}`, facts, miners: harmed }];
 	}
 
-	/** A few sectors may end, any number may move, and the operator may remove a path. */
+	/**
+	 * Decides whether the sectors that left a path are lost. They are not if they have moved to another path or node, or
+	 * if the operator has removed the path from the config. The others may simply have expired, which only the chain
+	 * could tell. They count as lost in two cases:
+	 * - Many have left: `VANISHED_SECTORS`, or, from two on, as many as the node still holds of the miner.
+	 * - Only the replica or only the cache is gone. A sector that is removed on purpose loses both.
+	 *
+	 * Otherwise they are forgotten after `VANISHED_EPOCHS`.
+	 */
 	async #judge({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
 		const { clock, core, vanished, replicas, caches } = this.#ports;
 		// A scan or `forget` may have changed the entry since the round began.
@@ -155,7 +169,7 @@ export class FileWatch {
 			const loss = { miner, path, sectors, cause: 'the replica or the cache is gone', forbidden };
 			return [await this.#explain(loss, signal)];
 		}
-		// A sector that ends loses both its replica and its cache.
+		// The sectors whose replica is still there. Undefined if the path cannot be listed, and then nothing is forgotten.
 		const cacheless = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
 		if (cacheless?.size)
 			return [await this.#explain({ miner, path, sectors: cacheless, cause: 'the cache is gone' }, signal)];
@@ -166,7 +180,9 @@ export class FileWatch {
 		return [];
 	}
 
-	/** The worker also stops listing a sector whose cache it may not read. */
+	/**
+	 * A sector also drops out of the scan if the node may not read its cache. Reading one of them tells that case apart.
+	 */
 	async #explain(loss: Loss, signal: AbortSignal): Promise<Loss> {
 		const read = await this.#ports.own?.read(loss.miner, loss.sectors.bounds[0] as number, signal).catch(expected);
 		return read && 'damage' in read && isDenied(read.damage)

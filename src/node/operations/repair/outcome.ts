@@ -76,7 +76,10 @@ function notLive({ miner }: RepairPlan, { state }: PlannedSector): RepairFault {
 	return { code: 'unknown-sector', reason: `${miner} has no such sector on chain`, path: null };
 }
 
-/** A path that was left out may have what is missing. */
+/**
+ * If the worker found no file while a storage path could not be searched, the file may be on that path. The operator is
+ * then told to restore the mount, and not the sector.
+ */
 function orOutage(fault: RepairFault, { unsearched }: RepairRun): RepairFault {
 	const [first] = unsearched;
 	if (first === undefined || fault.path !== null) return fault;

@@ -1,4 +1,11 @@
-/** Reads this node's sectors without a commitment from the chain or a caller. It takes each one from the sector's own files. */
+/**
+ * Reads this node's sectors when neither the chain nor a caller supplies their commitment (CommR), as in a mesh without
+ * a chain node.
+ *
+ * A vanilla proof needs the commitment, so a read takes two steps. It first asks the worker with a wrong one. The
+ * worker refuses, and names the commitment that the sector's files have. The second request uses that one. A success
+ * shows that the files agree with each other, but not that they match the chain.
+ */
 import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, actorId, type Hex32, hex32, sectorNumber } from '../../../domain/ids.ts';
@@ -30,7 +37,7 @@ export type Reading =
 export class OwnSectors {
 	readonly #source: Pick<VanillaSource, 'generate'>;
 	readonly #random: Random;
-	/** A vanilla proof shows a miner's type. Until then, every type is tried. */
+	/** Each miner's proof type, once a read has succeeded. Until then, every type is tried. */
 	readonly #types = new Map<ActorId, PoStProofType>();
 
 	constructor(source: Pick<VanillaSource, 'generate'>, random: Random) {
@@ -74,14 +81,17 @@ function damageIn(results: readonly VanillaResult[]): Reading {
 	const isInconclusive = ({ failure, detail, arriving }: ReadFailure): boolean =>
 		(failure === 'unavailable' && !isIoError(detail)) || failure === 'mismatch' || arriving !== undefined;
 	if (failures.some(isInconclusive)) return undefined;
-	// Every wrong type finds a replica of the wrong length.
+	// A try with the wrong sector size always fails as `short`, so any other failure says more.
 	const worst = failures.find(({ failure }) => failure !== 'short') ?? failures[0];
 	return worst && { damage: worst.detail };
 }
 
 /**
- * A prover's vanilla proof of an offered sector replaces the saved `p_aux`. A sector is therefore offered only if its
- * file equals that copy, so that only a commitment from the chain or a caller can change a copy.
+ * Offers a few random sectors with their commitments, which a prover then fetches in its rehearsal.
+ *
+ * Each vanilla proof that is fetched overwrites the node's saved copy of `p_aux` (p-aux-keeper.ts). But these
+ * commitments come from the files themselves, so a wrong file could replace a good copy. A sector is therefore not
+ * offered if its `p_aux` differs from the copy.
  */
 export function serveStoredSectors(
 	{ random, core, queries }: Needs<'random' | 'core' | 'queries'>,

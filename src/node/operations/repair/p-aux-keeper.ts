@@ -1,4 +1,10 @@
-/** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
+/**
+ * Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs.
+ *
+ * `p_aux` is a file of 64 bytes in a sector's cache. `sectors repair` can rebuild the rest of the cache from the
+ * replica, but a lost `p_aux` would mean sealing the sector again. So a storage node keeps copies in its home. The
+ * tasks in start.ts call `copyNext` and `saveProven`. They work by page, which is a fixed range of sector numbers.
+ */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
@@ -30,7 +36,10 @@ export class PAuxKeeper {
 	readonly #failed = new Map<string, Bitfield>();
 	/** Paths on which a read hung. Their scans may still work. */
 	readonly #hung = new Set<string>();
-	/** Pages of holdings that need no reads. A scan keeps the identity of an unchanged page. */
+	/**
+	 * The pages with nothing left to copy. A scan returns the same object for an unchanged page, so only a changed one is
+	 * examined again.
+	 */
 	#settled = new WeakSet<Bitfield>();
 
 	constructor(ports: KeeperPorts) {
@@ -95,7 +104,7 @@ export class PAuxKeeper {
 		return undefined;
 	}
 
-	/** Each path of a batch costs a process. */
+	/** Reading from a path starts a worker process, so a batch takes its sectors from only a few paths. */
 	#newestOnFewPaths(miner: ActorId, sectors: Bitfield): number[] {
 		const folders = new Set<number | undefined>();
 		const chosen = [...sectors]

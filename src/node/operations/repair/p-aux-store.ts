@@ -1,6 +1,7 @@
 /**
- * The node's copies of `p_aux`. The file `<miner>/<page>` has one slot of 64 bytes per sector, and zeros mean no copy.
- * A slot never crosses a disk block, so a crash leaves it either old or new.
+ * The node's copies of `p_aux`, without which a sector's cache cannot be rebuilt. A page is a range of `PAGE_SECTORS`
+ * sector numbers. The file `<miner>/<page>` has one slot of 64 bytes for each of them, and zeros mean no copy. A slot
+ * never crosses a disk block, so a crash leaves it either old or new.
  */
 import { constants, type FileHandle, open, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,8 @@
-/** Tells `sectors repair` which sectors are bad and what it needs to rebuild them. The node itself never writes to storage. */
+/**
+ * The node's part of `sectors repair`. `findSuspects` lists the sectors that may need a repair, and `planSectors`
+ * returns what is needed to rebuild their caches. The command then runs the worker itself (outcome.ts), because the
+ * node never writes to storage.
+ */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
@@ -21,6 +25,7 @@ export const REPAIR_LISTINGS = 64;
 export interface Suspects {
 	/** Live sectors on this node that failed a check, have no cache, or are faulty on chain. */
 	readonly sectors: readonly number[];
+	/** The storage paths that could not be listed. They may have more bad sectors. */
 	readonly unsearched: readonly { readonly path: string; readonly reason: string }[];
 }
 
@@ -63,7 +68,7 @@ export async function findSuspects(
 	const { failed } = await queries.ask(members.self, INVENTORY, { miner, run: '', since: 0 }, { signal });
 	const bad = failed.map(({ sectors }) => sectors);
 	const unsearched: Suspects['unsearched'][number][] = [];
-	// The index omits a replica that has no cache.
+	// A scan omits a sector that has no cache. So list the replicas: those that are not in `held` have lost their cache.
 	const list = async (storage: readonly string[]): Promise<void> => {
 		const replicas = await listReplicas({ worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs }, signal);
 		if (replicas instanceof Bitfield) return void bad.push(replicas.subtract(held));
@@ -127,7 +132,8 @@ async function damagedHere(
 		commitments,
 		{ signal },
 	);
-	// A sector without a cache is also `unavailable` while any other path hangs.
+	// A sector that the scan lists and that is `unavailable` is on a path that does not answer, and needs no repair. But
+	// while any path hangs, a sector without a cache is `unavailable` too. The scan does not list that one.
 	const listed = own[0]?.listed?.intersect(Bitfield.of(problems.map(({ sector }) => sector)));
 	const damaged = problems.filter(({ sector, cause }) => cause !== 'unavailable' || !listed?.has(sector));
 	return Bitfield.of(damaged.map(({ sector }) => sector));

@@ -1,4 +1,9 @@
-/** Remembers the sectors that have left this node's storage, by miner and path, also across a restart. */
+/**
+ * Remembers the sectors that have left this node's storage, by miner and path, also across a restart.
+ *
+ * file-watch.ts passes each scan to `compare`, and decides which of the vanished sectors are lost. A scan lists the
+ * sectors by page, which is a range of sector numbers, and its `copies` tell on which path each is (see `Holdings`).
+ */
 import { z } from 'zod';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
@@ -11,6 +16,7 @@ import type { Holdings } from '../../../ports/vanilla.ts';
 import { forEachRun } from '../../proving/storage/pages.ts';
 
 const KEY = 'vanished';
+/** One row for each `Vanished`: the miner, the path, the bounds of its sectors, and `sinceWallMs`. */
 const Stored = z.array(z.tuple([z.int(), z.string().nullable(), z.array(z.int()), z.number()]));
 /** Followed by the miner. The value has the paths, and each page with its sectors and copies. */
 const SCAN_PREFIX = 'scan/';
@@ -79,7 +85,10 @@ export class VanishedSectors {
 		else this.#entries.delete(key);
 	}
 
-	/** Drops the miner's scan, which would be outdated when the comparisons resume. */
+	/**
+	 * Call this while a chain node follows the miner, because its scans are not compared then. It drops the last scan,
+	 * which would be outdated when the comparisons resume.
+	 */
 	async suspend(miner: ActorId): Promise<void> {
 		if (!this.#scans.delete(miner)) return;
 		this.#unsavedScans.add(miner);

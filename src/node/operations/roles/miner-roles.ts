@@ -63,6 +63,7 @@ async function roleRows(parts: Parts, members: readonly Member[], miner: ActorId
 		entry.miner === miner ? requiredRoles(entry, isWatched, proves) : [],
 	);
 	const answers = new Map<NodeId, RoleCheck | Error>();
+	// The miner may have been added a moment ago, so wait briefly for the members that still have an older roster.
 	const behind = (): readonly NodeId[] =>
 		parts.core
 			.members()
@@ -124,6 +125,8 @@ function faultOf(member: Member, role: Role, miner: ActorId, answer?: RoleCheck 
 	if (profile !== null && !isBeforeRoleChecks(profile.version)) {
 		return { reason: `it did not answer: ${answer.message}`, advice: 'Run `poster-node doctor` on it.' };
 	}
+	// A release before 0.5 cannot answer the query. It counts as ready, unless its profile shows that it does not sign
+	// for the miner.
 	if (role !== 'submitter' || (profile?.submits.includes(miner) ?? true)) return undefined;
 	return {
 		reason: `it runs release ${profile?.version}, and its submitter.miners does not list ${minerAddress(miner)}`,

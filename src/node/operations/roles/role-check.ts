@@ -37,8 +37,9 @@ export const ROLE_CHECK = query('role-check', MINER_NODES, Request, Response);
 
 export interface RoleCheckParts extends Needs<'clock' | 'roster' | 'core' | 'queries'> {
 	readonly chain: Pick<Chain, 'head' | 'minerInfo'> | undefined;
-	/** Runs the node's checks once, and returns the roles that their problems stop. */
+	/** Tells which programs the member uses, so that the advice shows their commands. */
 	readonly setupOf?: SetupOf;
+	/** Runs the node's checks once, and returns the roles that their problems stop. */
 	readonly checkRoles: (miner: ActorId, signal: AbortSignal) => Promise<RoleCheck['faults']>;
 	readonly wallet: Wallets | undefined;
 	readonly workers: { readonly verifier: Pick<Verifier, 'keys'> };

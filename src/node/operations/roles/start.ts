@@ -29,7 +29,10 @@ export function startRoleChecks(
 	serveMinerRoles(node, members);
 }
 
-/** The roles that the model of the path would deny this member once the problems became alarms. */
+/**
+ * The roles that these problems keep the member from doing. Each problem is judged as the alarm that it would become,
+ * so that `roster miner` and the monitoring agree.
+ */
 export function roleFaults(reports: readonly CheckReport[], node: string, setupOf?: SetupOf): RoleCheck['faults'] {
 	const problems = reports.flatMap((report) => report.problems);
 	return incidentsOf(problems, node, String, 0, setupOf).flatMap((incident) =>

@@ -13,6 +13,7 @@ function explain(issue: Issue): string[] {
 	const known = knownKeys(issue.path);
 	return issue.keys.map((key) => {
 		const near = nearest(key, known);
+		// The sections that have an option of this name. The operator may have left out the section's header.
 		const homes = knownKeys([]).filter((section) => knownKeys([section]).includes(key));
 		let hint = `expected one of ${known.join(', ')}`;
 		if (near !== undefined) hint = `did you mean "${near}"?`;
@@ -65,7 +66,10 @@ function knownKeys(path: readonly PropertyKey[]): string[] {
 	return inner instanceof z.ZodObject ? Object.keys(inner.shape) : [];
 }
 
-/** Strips defaults, optionals and transforms. Of a union, returns the array option, unless `value` is a number. */
+/**
+ * Strips defaults, optionals and transforms from a schema. Of a union, it returns the array option, or else the table
+ * option if `value` is a table. `prover.slots` is a count or an array, so a numeric `value` selects the number option.
+ */
 export function unwrap(schema: unknown, value?: unknown): unknown {
 	if (schema instanceof z.ZodUnion) {
 		const list = schema.options.find((option) => option instanceof z.ZodArray);

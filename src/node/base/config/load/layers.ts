@@ -112,7 +112,10 @@ function syntaxAdvice(lines: string[]): string {
 	return 'Text, paths and values with a unit need quotes, as in "32 GiB". Each section and key can appear only once.';
 }
 
-/** As in FULLNODE_API_INFO, `chain.url` can list several full nodes. A fallback needs no table. */
+/**
+ * As in FULLNODE_API_INFO, `chain.url` can list several full nodes. This keeps the first there, and moves the others to
+ * the front of `chain.fallback`. It also turns a fallback that is a plain string into `{ url }`.
+ */
 function splitFullNodes(layer: Table): Table {
 	const { chain } = layer;
 	if (!isTable(chain)) return layer;

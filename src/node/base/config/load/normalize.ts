@@ -24,7 +24,8 @@ export function normalize(schema: unknown, value: unknown, folder: string): unkn
 		return items.map((item) => normalize(inner.element, item, folder));
 	}
 	if (typeof value !== 'string') return value;
-	// A command with spaces could be one path or several words.
+	// A tuple is a command with its arguments. A string with spaces could be one path or several words, so it is left for
+	// the schema to refuse.
 	if (inner instanceof z.ZodTuple) return /\s/.test(value) ? value : [value];
 	return isFilePath(inner, value) ? absolute(value, folder) : normalizeWord(inner, value);
 }

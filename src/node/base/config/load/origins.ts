@@ -11,11 +11,11 @@ export interface Origin {
 	readonly source: 'file' | 'variable' | 'flag';
 	/** The file, the variable or the flag. */
 	readonly origin: string;
-	/** The file whose different value has no effect. */
+	/** Set if a flag replaces a different value in a config file: the path of that file. */
 	readonly overrides: string | null;
 }
 
-/** The keys that the machine flags set. */
+/** The command-line flag that can set each key. */
 const FLAGS: Readonly<Record<string, string>> = {
 	extends: '--conf-dir',
 	epoch_ms: '--epoch',

@@ -1,4 +1,10 @@
-/** The config in force. A reload replaces the options that a feature follows, either all of them or none. */
+/**
+ * The config in force. When a feature starts, it calls `follow` with the options that it can change while the node
+ * runs. A change of any other option needs a restart.
+ *
+ * A reload has two phases, so that it applies all of its changes or none. First every feature prepares for the new
+ * config, and may refuse it. Only then does each one commit.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Config } from '../config.ts';
 import { isTable, type Table } from '../load/normalize.ts';
@@ -63,6 +69,7 @@ export class LiveConfig {
 		return covers(this.#keys, key) && (reloadCondition(key)?.holds(this.#current, wanted, key) ?? true);
 	}
 
+	/** `next` has the wanted value of each option that a reload can apply, and the current value of all others. */
 	#merge(wanted: Config): { readonly next: Config; readonly changes: Changes } {
 		const applied: string[] = [];
 		const needsRestart: string[] = [];

@@ -1,4 +1,7 @@
-/** The servers of the adapters, whose tokens a reload renews. */
+/**
+ * A target is the URL and token of a server of the miner software. The adapters create their clients once, at the
+ * start, so a reload writes a new token into the target that a client already holds.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { RpcTarget } from '../../../../compat/rpc-client.ts';
@@ -40,7 +43,10 @@ export function lotusWorkerMiners(settings: LiveConfig): readonly RpcTarget[] {
 	return liveTargets(settings, key, ({ lotusWorker }) => minerTargets(key, lotusWorker?.apiInfo ?? []));
 }
 
-/** Returns the secret in force, or undefined if the node uses none. Rejects like `readClusterSecret`. */
+/**
+ * Returns a function that gives Curio's current StorageRPCSecret, or undefined if the node uses none. Rejects like
+ * `readClusterSecret`.
+ */
 export async function followClusterSecret(settings: LiveConfig): Promise<(() => Uint8Array) | undefined> {
 	const key = 'storage.curio_secret_file';
 	const read = async ({ storage, remoteVanilla }: Config): Promise<Uint8Array | undefined> =>

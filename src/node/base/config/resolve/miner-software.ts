@@ -1,4 +1,8 @@
-/** Turns a config into the records of the miner software, so that no other code has to ask which adapter is on. */
+/**
+ * Lists the miner software that a config describes, with one record for each installation. A record comes from an entry
+ * of [[miner_software]], or is implied by an adapter's section: a node with [curio] serves a Curio cluster. Other code
+ * reads the records, and need not ask which adapter is on.
+ */
 
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';

@@ -25,7 +25,9 @@ export function tokenPower({ label, program, granted }: TokenFacts): string | un
 	return undefined;
 }
 
-/** The token's power, and how to give up what the node does not need. */
+/**
+ * The sentence of `tokenPower`. If the token has more than the `needed` permission, it adds how to get a weaker one.
+ */
 export function signingPower(facts: TokenFacts, needed: Permission): string | undefined {
 	const power = tokenPower(facts);
 	if (power === undefined || !facts.granted.some((held) => isStronger(held, needed))) return power;
@@ -45,7 +47,7 @@ export function weakTokenSource(program: FullNodeProgram | undefined, needed: Pe
 	return `\`${tokenCommand(program, needed)}\` prints one.${expiry}`;
 }
 
-/** Undefined unless an option needs the admin token of the miner software. */
+/** Warns that the node holds an admin token of the miner software. Undefined if no option needs one. */
 export function minerPower({ lotusWorker, storage }: Config): string | undefined {
 	const options = Object.entries({
 		'lotus_worker.api_info': lotusWorker,

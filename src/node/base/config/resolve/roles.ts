@@ -1,4 +1,9 @@
-/** A role is effective on a node only if the node's config enables it and the roster grants it. */
+/**
+ * A role is effective on a node only if the node's config enables it and the roster grants it.
+ *
+ * This file also decides which roles a miner needs, and words the fix if no member has one of them. The `role-missing`
+ * alarm, `doctor` and `roster miner` share these rules.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
@@ -61,8 +66,10 @@ export interface Enabled {
 export type RoleFault = Diagnosis;
 
 /**
- * In watch mode or without a sender, the miner software submits, and may also read the sectors. It needs a prover only if
- * it requests its proofs from the mesh (see `takesRequests`).
+ * The roles that some member must have for this miner. If the mesh may send its proofs, it needs all four. In watch
+ * mode or without a sender, the miner software submits, and may also read the sectors. The miner then needs a prover
+ * only if that software requests proofs from the mesh (`isRequested`, see `takesRequests`). Watch mode also needs a
+ * chain node.
  */
 export function requiredRoles(entry: RosterMiner, isWatched: boolean, isRequested = true): readonly Role[] {
 	if (!isWatched && hasSender(entry)) return REQUIRED_ROLES;
@@ -71,8 +78,10 @@ export function requiredRoles(entry: RosterMiner, isWatched: boolean, isRequeste
 }
 
 /**
- * True if a member has an adapter for the miner. A mesh without a chain node has no other use. Adapters that take only
- * blocks need no WindowPoSt slot, so they do not count once any member has the prover role.
+ * Whether the mesh needs a WindowPoSt prover for the requests of this miner's software:
+ * - With an adapter that takes WindowPoSt requests, it does.
+ * - Adapters that take only WinningPoSt need no WindowPoSt slot. They count only while the miner has no prover at all.
+ * - If no adapter is known, it does only without a chain node, because such a mesh has no use but to serve requests.
  */
 export function takesRequests<Peer extends RosterPeer>(
 	peers: readonly Peer[],
@@ -96,7 +105,10 @@ export function grantedPeers<Peer extends RosterPeer>(
 	return peers.filter((peer) => isGranted(peer, role, miner) && (role !== 'prover' || peer.slots > 0));
 }
 
-/** The `role-missing` alarms, by subject (`f01000/submitter`). A member whose config is unknown is assumed to match the roster. */
+/**
+ * The `role-missing` alarms, by subject (`f01000/submitter`). `running` has what the members report of their configs. A
+ * member that is not in it is assumed to match the roster. `watched` lists the miners in watch mode.
+ */
 export function missingRoles(
 	config: Config,
 	roster: Roster,
@@ -118,6 +130,10 @@ export function missingRoles(
 			};
 			const granted = grantedPeers(roster.peers, role, miner);
 			if (granted.some((peer) => enables(peer) !== false)) continue;
+			// The role is missing. The advice depends on which members come close to having it:
+			// - `keyless`: submitters by roster and config, which cannot sign for this miner.
+			// - `demoted`: a member whose config enables the role, but to which the roster does not grant it.
+			// - `configurable`: members to which the roster grants the role, but whose config lacks it.
 			const keyless = granted.filter(({ id }) => role === 'submitter' && enabled.get(id)?.roles.includes(role));
 			const demoted = roster.peers.find((peer) => enables(peer) && isAssigned(peer, miner));
 			const configurable = granted.filter(

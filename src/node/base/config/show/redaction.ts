@@ -1,4 +1,9 @@
-/** Removes secrets from settings and reports that leave the machine. It hides more than `safeLines` does in the log. */
+/**
+ * Removes secrets from settings and reports that leave the machine. It hides more than `safeLines` does in the log.
+ *
+ * Pass the config through `option` first, which hides its secrets and remembers them. `json` then removes the same
+ * texts wherever a report quotes them.
+ */
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../../text/safe-text.ts';
 import { redact } from '../load/issues.ts';
@@ -8,7 +13,10 @@ import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/compat.ts';
 const URLS = /\b[a-z][a-z\d+.-]{0,15}:\/\/[^\s"'`<>]*[^\s"'`<>.,:;)]/gi;
 const STANDARD_PATH = /^(\/rpc\/v\d|\/ipfs)?\/?$/;
 const URL_OPTIONS = ['webhook', 'alertmanager', 'heartbeat', 'sources'];
-/** A part of a URL or an argument that could be a secret. Hiding "services" or "--flag" would garble other text. */
+/**
+ * A part of a URL or an argument counts as a possible secret from 8 characters if it has a digit, and otherwise from
+ * 16. Hiding plain words such as "services" would garble other text.
+ */
 const KEY_LIKE = /^(?=.*\d).{8,}$|^.{16,}$/;
 const SHORTEST_PASSWORD = 4;
 
@@ -30,6 +38,7 @@ export class Redaction {
 		const parts = `${url.pathname}${url.search}${url.hash}`.split(/[/?#&=]/).filter((part) => KEY_LIKE.test(part));
 		for (const part of [url.password || url.username, ...parts]) {
 			this.add(part);
+			// The same part with its percent escapes decoded.
 			this.add(new URLSearchParams(`part=${part.replaceAll('+', '%2B')}`).get('part') ?? '');
 		}
 	}

@@ -17,6 +17,10 @@ export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Sna
 	</section>`;
 }
 
+/**
+ * Three figures. The first two are usually the power and the next proof, or describe the adapters in a mesh that only
+ * serves requests. During a problem, the power at stake and the time left replace them.
+ */
 function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
 	const [next] = miners
 		.flatMap(({ miner, next }) => (next === null ? [] : { miner, ...next }))

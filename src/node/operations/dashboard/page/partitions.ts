@@ -7,7 +7,7 @@ import { card, empty, tag, useFirst } from './parts.ts';
 
 const STAGES = ['Read', 'Prove', 'Submit', 'Confirm'];
 
-/** `stages` is how much of the bar is full. */
+/** `stages` is how many of the four `STAGES` of the bar are filled. `tone` is a color class of base.css. */
 type Phase = readonly [label: string, stages: number, tone: string];
 /** The labels are those of `phaseText`. */
 export const PHASES: Readonly<Record<string, Phase>> = {
@@ -33,6 +33,7 @@ function phaseOf({ kind, phase, permille }: PartitionBar): Phase {
 	return [label, phase === 'prove' ? stages + permille / 1000 : stages, tone];
 }
 
+/** Lowest first: missed or silent, taken over, being read or proven, waiting or being sent, and finished. */
 function priority(bar: PartitionBar): number {
 	const [, stages, tone] = phaseOf(bar);
 	if (tone === 'critical' || bar.isSilent) return 0;
