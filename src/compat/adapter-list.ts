@@ -1,4 +1,7 @@
-/** The adapters of one node, as its profile lists them, and their alarms. */
+/**
+ * The adapters of one node, through which miner software requests proofs. Each adapter adds itself here and reports its
+ * problems, which become `adapter-disconnected` alarms. The other members see the list in this node's profile.
+ */
 import { minerAddress } from '../codec/chain/address.ts';
 import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
@@ -14,6 +17,7 @@ export interface Adapter {
 	readonly name: string;
 	/** Null means any miner that the roster assigns to the node. */
 	miners: ActorId[] | null;
+	/** Whether it serves WindowPoSt, and whether it serves WinningPoSt. */
 	readonly window: boolean;
 	readonly winning: boolean;
 	lastRequestWallMs: number | null;
@@ -26,6 +30,7 @@ type SetAlarm = (name: string, facts?: Facts<'adapter-disconnected'>) => void;
 
 type Problem = Omit<Facts<'adapter-disconnected'>, 'component'>;
 
+/** `choosesWorker`: the program chooses among its registered workers and its own prover, as lotus-miner does. */
 type Programs = Readonly<Record<ProgramKind, { readonly name: string; readonly choosesWorker: boolean }>>;
 
 export class AdapterList {
@@ -59,21 +64,29 @@ export class AdapterList {
 		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= ADAPTER_REQUEST_MS) adapter.lastRequestWallMs = now;
 	}
 
-	/** A lotus-miner that cannot reach its daemon counts as one that is down. Its adapters' next reports show that. */
+	/**
+	 * Monitoring passes in the miners whose lotus-miner cannot reach its Lotus daemon. That is as bad as a lotus-miner
+	 * that is down, so the next `report` of each such adapter raises the alarm.
+	 */
 	setDaemonFaults(byMiner: ReadonlyMap<ActorId, Problem>): void {
 		this.#daemonFaults = byMiner;
 	}
 
 	/**
-	 * Without a worker, lotus-miner may use its own prover, and the verdict knows whether it can. Curio and Damocles cannot.
-	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
+	 * Raises the adapter's alarm for the problem that it `found`, or for a fault of the daemon. Without either, it clears
+	 * the alarm.
 	 */
 	report({ caller, name, miners, window }: Adapter, found?: Problem): void {
 		const daemonFault = this.#daemonFaults.get(miners?.[0]);
+		// `graceEpochs` is set if the program itself does not answer. Only that comes before a fault of its daemon.
 		const problem = found?.graceEpochs ? found : (daemonFault ?? found);
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
+		// The alarm names the broken component. If the mesh has no prover, that is not the adapter. An adapter that serves
+		// only WinningPoSt has separate components, because no deadline depends on it.
 		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
 		const component = problem?.code === 'request-no-prover' ? provers : own;
+		// Without the adapter, Curio and Damocles get no proof. lotus-miner may still use its own prover, so it gets only a
+		// warning here. The miner's verdict judges whether that prover works.
 		const severity = this.#programs[caller].choosesWorker ? 'warning' : 'critical';
 		this.#setAlarm(name, problem && { ...problem, ...miner, component, severity });
 	}

@@ -1,4 +1,4 @@
-/** What the adapters need from a node. */
+/** What the adapters need from a node, and the loop of those that poll their miner software. */
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
@@ -29,7 +29,10 @@ export function errorText(error: unknown): string {
 	return safeText(`${error.code}: ${error.message}${error.advice === undefined ? '' : `. ${error.advice}`}`);
 }
 
-/** Repeats `step` until the signal aborts, and keeps the adapter's alarm raised while it fails. `effect` ends its reason. */
+/**
+ * The loop of the adapters for lotus-miner and Damocles. It repeats `step` until the signal aborts, and keeps the
+ * adapter's alarm raised while the step fails. `effect` gives a last sentence for the alarm, about the consequences.
+ */
 export function poll(
 	{ clock, tasks, adapters }: CompatPorts,
 	adapter: Adapter,
@@ -50,9 +53,12 @@ export function poll(
 		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
+		// A program that does not answer may only be restarting, so its alarm gets a grace period. With `isAnswering`, the
+		// error comes from reading sectors through the program, and gets none.
 		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
 		const what = isSilent ? `${adapters.programName(adapter)} does not answer` : 'The adapter takes no requests';
-		// A first proof takes minutes, and the caller proves by itself meanwhile.
+		// The slots have yet to make their first proof, which takes minutes. The miner software proves by itself meanwhile,
+		// so this raises no alarm.
 		const isUntested = lacksProver && error.meta['isUntested'] === true;
 		if (isUntested) adapters.report(adapter);
 		else if (!lacksProver || clock.now() - startedMs >= COMPAT_START_MS)

@@ -9,7 +9,7 @@
 import { setBounded } from '../domain/bounded-map.ts';
 import type { Log } from './log.ts';
 
-/** A cause that was forgotten is only logged once more. */
+/** Bounds the memory. If a forgotten cause occurs again, it only costs a repeated warning. */
 const CAUSES_KEPT = 256;
 
 export class LastingError {

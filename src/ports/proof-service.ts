@@ -8,9 +8,12 @@ export type ProofRequest = {
 	readonly source: string;
 	readonly proofType: PoStProofType;
 	readonly miner: ActorId;
-	/** The service masks byte 31. */
+	/** As the caller sent it. The service clears the two highest bits of the last byte, to make it a field element. */
 	readonly randomness: Hex32;
-	/** The caller has another prover. So a WindowPoSt call fails if the mesh stalls, keeps failing or cannot finish. */
+	/**
+	 * True if the caller can turn to another prover. A WindowPoSt call then fails as soon as the mesh stalls, keeps
+	 * failing or cannot finish, so that the caller still has time for that.
+	 */
 	readonly hasFallback?: boolean;
 } & (
 	| {
@@ -37,8 +40,11 @@ export interface WindowProof {
 export type WindowProgress = 'gathered' | 'stalled';
 
 /**
- * What the mesh has for a caller with a fallback. `offered`: some slot's latest proof verified in time, and the slowest
- * of those took `proofEpochs`. Otherwise the slots in service have failed, have not proved yet, or do not exist.
+ * Whether a caller that has another prover should rely on the mesh.
+ * - `offered`: the latest proof of at least one slot verified in time. The slowest of those took `proofEpochs`.
+ * - `withdrawn`: the slots in service have failed.
+ * - `untested`: they have not made a proof yet.
+ * - `absent`: no slot is in service.
  */
 export type Offer =
 	| { readonly state: 'offered'; readonly proofEpochs: number }

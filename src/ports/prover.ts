@@ -1,3 +1,9 @@
+/**
+ * The port through which a node computes SNARKs (docs/development/slots.md).
+ *
+ * A slot runs one job at a time in a worker process. The worker has two engines: `own` is this project's prover, and
+ * `stock` is rust-fil-proofs. A sample is a job with synthetic sectors, with which the node times or tests a slot.
+ */
 import type { PosterError } from '../domain/errors.ts';
 import type { Spool } from './vanilla.ts';
 import type { PostStatement } from './verifier.ts';
@@ -23,7 +29,7 @@ export interface ProofJob {
 	readonly spool: Spool;
 	/** Forces the rust-fil-proofs engine, because this job has crashed workers before. */
 	readonly stock?: boolean;
-	/** Forces blst's arithmetic on the own engine of a CPU slot. */
+	/** Makes the own engine of a CPU slot use the blst library instead of its vector arithmetic. */
 	readonly blst?: boolean;
 	/** Lets the own engine prove a partly filled partition in less time than a full one. */
 	readonly mergePadding?: boolean;
@@ -35,7 +41,7 @@ export interface ProofJob {
 	readonly spareMs?: number;
 	/** How long this proof may take before it, or one that waits behind it, is too late. Absent for a sample. */
 	readonly leftMs?: number;
-	/** A sample for the engine whose trial is due. */
+	/** Marks a sample that tests whether an engine that has failed works again. */
 	readonly isTrial?: boolean;
 	/** Waits for a shared GPU instead of interrupting a sealing job. */
 	readonly background?: boolean;
@@ -72,7 +78,10 @@ export const GPU_LOCKED = 'gpu-locked';
 export interface GpuNeed {
 	readonly circuit: string;
 	readonly bytes: number;
-	/** How much of it must be free before a proof. A sealer that shares the slot's lock gives up the rest. */
+	/**
+	 * How much memory must be free before a proof. This is less than `bytes` if the slot shares a GPU lock with a sealer,
+	 * because the sealer then gives up its memory for the proof.
+	 */
 	readonly freeBytes: number;
 }
 

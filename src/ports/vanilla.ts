@@ -1,3 +1,7 @@
+/**
+ * The ports for vanilla proofs, which are the Merkle paths from which a SNARK is computed. A storage node reads them
+ * from a `VanillaSource`. A prover checks each one with a `VanillaChecker`, and keeps it in a `Spool`.
+ */
 import type { SectorFailure, VanillaRequest } from '../codec/mesh/vanilla.ts';
 import type { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../domain/ids.ts';
@@ -18,7 +22,7 @@ export interface StorageProblem {
 	/** `slow` or `unavailable`. An unknown kind counts as `unavailable`. */
 	readonly kind: string;
 	readonly reason: string;
-	/** `listing`: a listing outlasts the scan. */
+	/** `denied`: the node has no permission. `listing`: a directory takes longer to list than a scan may take. */
 	readonly cause?: 'denied' | 'listing';
 }
 
@@ -31,13 +35,16 @@ export interface PathSpeed {
 }
 
 export interface Holdings {
-	/** The sectors, split by number range so that callers can work in short steps. A higher key has higher sectors. */
+	/** The sectors, by page. Page n covers 65,536 sector numbers from n * 65,536, so callers can work in short steps. */
 	readonly pages: ReadonlyMap<number, Bitfield>;
 	/** A storage path with a problem keeps its last known sectors. */
 	readonly problems: readonly StorageProblem[];
 	/** The storage paths with their sectorstore.json ids, if the source reports them. `speed` needs an earlier read. */
 	readonly paths?: readonly { readonly path: string; readonly id: string | null; readonly speed?: PathSpeed }[];
-	/** By page, three values per run: first offset, last offset, position in `paths`. The runs of copies overlap. */
+	/**
+	 * Which storage path has which sectors, by page. Each run of consecutive sectors takes three values: its first and
+	 * last offset in the page, and a position in `paths`. A sector with several copies is in several runs.
+	 */
 	readonly copies?: ReadonlyMap<number, Uint16Array>;
 }
 
@@ -49,12 +56,15 @@ export interface VanillaSource {
 	holdings(miner: ActorId): Promise<Holdings>;
 	/** The index of the storage path in which `holdings` last found the sector. */
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined;
-	/** Like `folderOf`, but a path keeps its number when the paths change. Otherwise it could inherit hung reads. */
+	/**
+	 * The number of the read queue for the sector's storage path. Unlike its index, a path keeps this number when the
+	 * list of paths changes. Otherwise a healthy path could get the queue of another one, whose reads hang.
+	 */
 	queueOf?(miner: ActorId, sector: SectorNumber): number | undefined;
 	close(): Promise<void>;
 }
 
-/** A file of fixed slots, one for each sector of the manifest, that holds only checked vanilla proofs. */
+/** A file of checked vanilla proofs. It has one fixed place, called a slot, for each sector of the manifest. */
 export interface Spool {
 	readonly path: string;
 	/** Returns the sector's position in the manifest, or -1 if it is absent. */

@@ -120,7 +120,7 @@ export function partitionsFromJson(value: unknown, path = 'partitions'): readonl
 		const field = (name: string): Bitfield => fieldFromJson(json[name], `${path}[${i}].${name}`);
 		const live = field('LiveSectors');
 		const faulty = field('FaultySectors');
-		// A proof needs neither all sectors nor the active ones.
+		// A proof needs neither `AllSectors` nor `ActiveSectors`, so we approximate them if a full node omits them.
 		return {
 			all: 'AllSectors' in json ? field('AllSectors') : live,
 			faulty,
@@ -146,7 +146,8 @@ export function sectorsFromJson(value: unknown, path = 'sectors'): readonly Sect
 		const json = readObject(sector, `${path}[${i}]`);
 		const { SectorNumber, SealedCID, SectorKeyCID, Expiration } = json;
 		const updated = SectorKeyCID !== null && SectorKeyCID !== undefined;
-		// An update sets PowerBaseEpoch (builtin-actors `update_existing_sector_info`), and so does an extension.
+		// The field that says since when the replica exists. A snap update sets PowerBaseEpoch (builtin-actors
+		// `update_existing_sector_info`). So does an extension, after which the replica looks newer than it is.
 		const since = updated ? 'PowerBaseEpoch' : 'Activation';
 		const sealedCid = cidFromJson(SealedCID, `${path}[${i}].SealedCID`);
 		return {

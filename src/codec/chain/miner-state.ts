@@ -1,8 +1,12 @@
-/** Finds the parts of a miner actor's state in its raw blocks (builtin-actors miner `state.rs`, `deadline_state.rs`). */
+/**
+ * Finds the parts of a miner actor's state in its raw blocks (builtin-actors miner `state.rs`, `deadline_state.rs`).
+ * io/chain/state-cache.ts compares them from head to head, and reads again only the parts that have changed.
+ */
 import { CID } from 'multiformats/cid';
 import { limits } from '../../domain/limits.ts';
 import { badCbor, cborList, cborTuple, decodeCbor } from '../cbor.ts';
 
+/** The state is a CBOR tuple of this length. `FIELD` has the positions of the fields that we use. */
 const STATE_FIELDS = 15;
 const FIELD = { info: 0, periodStart: 10, currentDeadline: 11, deadlines: 12 } as const;
 const MAX_DEADLINES = 1024;

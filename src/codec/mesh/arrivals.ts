@@ -1,4 +1,10 @@
-/** The extensions `new-sectors/<miner id>/<close>` and `arriving/<miner id>/<close>` (docs/development/protocol.md). */
+/**
+ * A sector can be due while its files are still being moved into storage. Two extensions let the mesh tell such a
+ * sector from a lost one (docs/development/protocol.md#arrivals):
+ * - In `new-sectors/<miner id>/<close>`, a chain node lists the due sectors that were activated or updated in the day
+ *   before the deadline.
+ * - In `arriving/<miner id>/<close>`, a storage node lists the sectors whose files may still be on their way.
+ */
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

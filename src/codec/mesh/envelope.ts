@@ -1,6 +1,7 @@
 /**
- * An envelope is [payload, signature], signed with a domain separation prefix. This module only encodes and decodes.
- * The receiver must check the network, membership, quota and signature.
+ * Members share their state as signed statements, such as a heartbeat or a finished proof. Each travels in an envelope:
+ * [payload, signature], signed with a domain separation prefix. This module only encodes and decodes. The receiver must
+ * check the network, membership, quota and signature.
  */
 import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { limits } from '../../domain/limits.ts';
@@ -83,7 +84,10 @@ export interface DecodedEnvelope {
 	readonly signature: Uint8Array;
 }
 
-/** For the core's store. It checks nothing, because an error in a step stops the node. */
+/**
+ * Encodes a statement for the core's store. Unlike `sealEnvelope`, it does not validate the fields, because an error
+ * that is thrown inside the core stops the node.
+ */
 export function encodePayload(envelope: Envelope): Uint8Array {
 	return encodeCbor(ENVELOPE.write(envelope));
 }

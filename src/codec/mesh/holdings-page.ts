@@ -18,6 +18,7 @@ export function encodePages({ bounds }: Bitfield, maxPages: number): Map<number,
 		if (count > 0) pages.set(base / PAGE_SECTORS, encodePage(offsets.subarray(0, count)));
 		count = 0;
 	};
+	// `bounds` has two entries for each run of sectors: its start and its exclusive end.
 	for (let i = 0; i < bounds.length; i += 2) {
 		for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
 			if (sector - base >= PAGE_SECTORS) {

@@ -5,6 +5,7 @@
 import type { NodeId } from '../../domain/ids.ts';
 import * as wire from './wire.ts';
 
+/** The prover fetches the vanilla proofs, waits for a slot, computes the SNARK, and verifies it. */
 export const LEASE_PHASES = ['gather', 'ready', 'prove', 'verify'] as const;
 export type LeasePhase = (typeof LEASE_PHASES)[number];
 
@@ -24,11 +25,21 @@ export const LEASE = wire.tuple({
 	replaces: wire.nullable(wire.node),
 });
 
-/** A reserve slot's lease is a backup that replaces its own holder. Releases before 0.5 see an ordinary backup. */
+/**
+ * A reserve slot proves only what the other slots cannot finish in time. The format has no field for that, so its lease
+ * is marked as a backup that replaces its own holder. Releases before 0.5 see an ordinary backup.
+ */
 export function isReserveLease(holder: NodeId, { backup, replaces }: Lease): boolean {
 	return backup && replaces === holder;
 }
 
 export const RELEASE_REASONS = ['lost', 'incomplete', 'failed', 'withdrawn', 'unverified', 'shutdown'] as const;
-/** Why a lease ended without a result. */
+/**
+ * Why a lease ended without a result.
+ * - `lost`: another prover won, or the proof is no longer needed.
+ * - `incomplete`: sectors were missing.
+ * - `failed`, `unverified`: the attempt failed, or its proof was invalid.
+ * - `withdrawn`: the prover gave the partition back, for example because other work came first.
+ * - `shutdown`: the node is stopping.
+ */
 export type ReleaseReason = (typeof RELEASE_REASONS)[number];

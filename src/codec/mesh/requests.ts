@@ -1,4 +1,8 @@
-/** The extension statements of proofs that outside systems request. Each lists all of its author's entries. */
+/**
+ * The extension statements about proofs that miner software requests through an adapter. The node that got the calls
+ * publishes its open requests, and the time that their callers have left. A prover publishes the sectors that it cannot
+ * get. Each statement is a complete list, and replaces its author's previous one.
+ */
 import { deadlineIndex, epoch, partitionIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { WorkItem } from '../../domain/work.ts';
@@ -51,7 +55,13 @@ export function encodeUnreadable(reports: readonly Unreadable[]): Extension {
 	return REPORTS.encode(fitting);
 }
 
-/** The id covers only what to prove, so equal requests to any nodes are one item. The nonce gives each its own key. */
+/**
+ * Turns a request into a work item, which provers lease like a partition. A request names no deadline, so all epochs
+ * are 0. The id covers only what to prove, so equal requests to different nodes share one proof.
+ *
+ * The requests for the partitions of one deadline differ only in their sectors, which the challenge key does not cover.
+ * So we take the nonce from the hash of the sectors, which gives each request its own key.
+ */
 export function requestItem(network: string, request: Omit<OpenRequest, 'supplied'>): WorkItem {
 	const { miner, proofType, randomness, sectorCount, sectorRoot } = request;
 	const nonce = Number.parseInt(sectorRoot.slice(0, NONCE_DIGITS), 16);
@@ -72,7 +82,7 @@ interface Listing<T> {
 
 function listing<T>(key: string, entry: wire.Format<T>): Listing<T> {
 	const { encode, decode } = extensionData(key, wire.list(entry, limits.openRequests));
-	/** The rules read every statement in each run. */
+	/** The core reads these statements each time that its rules run, so each is decoded only once. */
 	const decoded = new WeakMap<Extension, readonly T[]>();
 	return {
 		encode: (entries) => ({ key, expires: NEVER, data: encode(entries) }),

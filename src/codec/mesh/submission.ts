@@ -49,8 +49,11 @@ export function isMisencoded({ signed, call }: Submission): boolean {
 }
 
 /**
- * Returns the extension that carries a proof's message instead of a SUB, or null if a SUB will do. Releases 0.1 and 0.2
- * ban the sender of a SUB whose skipped sectors are not in the mesh form.
+ * Returns the extension that carries a proof's message instead of a SUB, or null if a SUB will do.
+ *
+ * Releases 0.1 and 0.2 expect the skipped sectors in the mesh form (rle-plus.ts), and ban a peer whose SUB has another.
+ * A valid message has the chain's form. The two differ only if the mesh form ends in a zero byte, so only then does the
+ * message need an extension.
  */
 export function submissionExtension(submission: Submission, close: Epoch): Extension | null {
 	const { work, call } = submission;

@@ -8,7 +8,7 @@ export type SectorChallenge = wire.Values<typeof CHALLENGE_FIELDS>;
 export const CHALLENGE_FIELDS = {
 	proofType: wire.windowProofType,
 	miner: wire.miner,
-	/** Byte 31 masked. */
+	/** A field element: the two highest bits of its last byte are clear. */
 	randomness: wire.randomness,
 };
 

@@ -1,6 +1,7 @@
 /**
- * `/poster/winning/2` carries WinningPoSt requests between members. Version 1 has neither the storage path nor the
- * number of proofs ahead.
+ * `/poster/winning/2` carries WinningPoSt requests between members. The node that needs a proof asks storage nodes to
+ * read the sector (`open`), asks provers how fast they are (`offer`), and sends a prover the vanilla proof (`prove`).
+ * Version 1 has neither the storage path in a response nor `maxAhead`.
  */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -15,6 +16,7 @@ const CODE_CHARS = 64;
 const PATH_CHARS = 256;
 const AHEAD_MAX = 255;
 
+/** Filecoin has one WinningPoSt proof type for each of its five sector sizes. */
 const WINNING_PROOF_TYPE = wire.integer(0, 4);
 const USUAL_MS = wire.integer(0, 3_600_000);
 
@@ -23,7 +25,7 @@ export type WinningChallenge = wire.Value<typeof CHALLENGE>;
 const CHALLENGE = wire.inline({
 	proofType: WINNING_PROOF_TYPE,
 	miner: wire.miner,
-	/** Byte 31 masked. */
+	/** A field element: the two highest bits of its last byte are clear. */
 	randomness: wire.randomness,
 	/** The sector that the block's randomness chose. */
 	sector: wire.inline(SECTOR_FIELDS),

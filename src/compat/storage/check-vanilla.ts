@@ -1,4 +1,7 @@
-/** Checks single vanilla proofs with the check worker, which needs a spool file for each. */
+/**
+ * Checks the vanilla proofs that this node fetches from Lotus or Curio machines. The check worker always writes to a
+ * spool file, so each proof gets a temporary one.
+ */
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +15,7 @@ import type { CheckVanilla } from './remote-reader.ts';
 export async function vanillaCheck(checker: VanillaChecker, folder: string): Promise<CheckVanilla> {
 	await rm(folder, { recursive: true, force: true });
 	await mkdir(folder, { recursive: true });
-	// Leaves most of the worker's jobs to the prover.
+	// The worker takes a limited number of jobs, and this node's prover needs them too.
 	const permits = new Semaphore(limits.remoteReads);
 	return async ({ proofType, miner, randomness }, sector, proof) => {
 		await using stack = new AsyncDisposableStack();

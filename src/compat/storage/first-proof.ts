@@ -8,7 +8,10 @@ import type { VanillaResult } from '../../ports/vanilla.ts';
 /** Proxy storage also asks the next copy of a WindowPoSt sector after this long without an answer. */
 export const PROXY_PATIENCE_MS = 5_000;
 
-/** Prefers a proof, then the failure that ranks highest. `unavailable` does, because that copy may be good. */
+/**
+ * Chooses between the results for two copies of a sector. A proof wins. Of two failures, the later one in
+ * `SECTOR_FAILURES` wins. That favours `unavailable`, because a copy that did not answer may still be good.
+ */
 export function better(a: VanillaResult, b: VanillaResult): VanillaResult {
 	if ('proof' in a || 'proof' in b) return 'proof' in a ? a : b;
 	return SECTOR_FAILURES.indexOf(a.failure) > SECTOR_FAILURES.indexOf(b.failure) ? a : b;

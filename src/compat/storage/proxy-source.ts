@@ -1,4 +1,10 @@
-/** Proxy storage: adds the sectors in a Lotus or Curio index to those of an inner source, which is read first. */
+/**
+ * Proxy storage serves sectors that this machine has not mounted. It lists them from the index of a lotus-miner or a
+ * Curio cluster, and asks that program's storage machines for their vanilla proofs.
+ *
+ * Each server in `storage.proxy` gets one `ProxySource`. It wraps an inner source, which is the local storage or the
+ * previous server's `ProxySource`. The inner source is read first.
+ */
 import type { CommittedSector } from '../../codec/mesh/manifest.ts';
 import type { VanillaRequest } from '../../codec/mesh/vanilla.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
@@ -14,7 +20,7 @@ import { type CheckVanilla, RemoteReader } from './remote-reader.ts';
 
 /** Interval between `StorageList` calls. Lotus locks its whole index to answer one. */
 export const PROXY_LIST_MS = 60_000;
-/** Local storage paths are numbered below this. */
+/** `folderOf` adds this to the number of a remote storage path, so that it differs from every local one. */
 const FIRST_REMOTE_PATH = 2 ** 16;
 
 export class ProxySource implements VanillaSource {
@@ -86,7 +92,10 @@ export class ProxySource implements VanillaSource {
 		}
 	}
 
-	/** A sector has two replicas around a snap deal, and only comm_r tells which one is on chain. */
+	/**
+	 * Around a snap deal, a sector has both a sealed and an updated replica. The request gives only comm_r, and not which
+	 * of them is on chain. So we read the one that the index suggests, and then the other.
+	 */
 	async #read(request: VanillaRequest, sector: CommittedSector, signal: AbortSignal): Promise<VanillaResult> {
 		const updated = this.#index.find(request.miner, sector.number)?.updated ?? false;
 		try {

@@ -1,4 +1,11 @@
-/** A copy of the sector index of a lotus-miner or Curio cluster, from `StorageList`. */
+/**
+ * A copy of the sector index of a lotus-miner or Curio cluster. `StorageList` returns it by store, which is their word
+ * for a storage path:
+ *
+ *     {"<store id>": [{"Miner": 1000, "Number": 7, "SectorFileType": 6}, …], …}
+ *
+ * `SectorFileType` has a bit for each kind of file. A sector's replica and cache can be in different stores.
+ */
 
 import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
@@ -9,6 +16,7 @@ import { limits } from '../../domain/limits.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import { SEALED_FILES, UPDATE_FILES } from './remote-reader.ts';
 
+/** The bits of `SectorFileType` that are in `PROVING_FILES` all lie within this width. */
 const FILE_BITS = 5;
 const PROVING_FILES = SEALED_FILES | UPDATE_FILES;
 const ENTRIES_PER_TURN = 4096;
@@ -16,7 +24,10 @@ const ENTRY = z.object({ Miner: z.int().min(0), Number: z.int().min(0), SectorFi
 /** The id that starts a storage path's list, or one entry. `JSON.parse` would block the event loop on a large index. */
 const TOKEN = /"([^"]*)"\s*:\s*\[|\{\s*"(?:Miner|Number|SectorFileType)"[^{}]*\}/g;
 
-/** By page and sector number: the file types in the low bits, and the storage path above them. */
+/**
+ * By page (holdings-page.ts) and then by sector number. An entry has the file types from all stores in its lowest
+ * `FILE_BITS` bits. Above them is the position, counted from 1, of the first store that lists the sector.
+ */
 type Pages = Map<number, Map<number, number>>;
 
 interface Store {
@@ -33,7 +44,7 @@ export async function isOnlyForSealing(rpc: RpcClient, id: string, signal: Abort
 }
 
 export class RemoteIndex {
-	/** By the id of a storage path: the sectors of which it has a file. Only for the miners that `refresh` names. */
+	/** By store id: the sectors of which the store has a file. It covers only the miners in `storesOf` of `refresh`. */
 	stores: ReadonlyMap<string, Bitfield> = new Map();
 	#miners = new Map<number, Pages>();
 	#holdings = new Map<number, Map<number, Bitfield>>();
@@ -72,7 +83,7 @@ export class RemoteIndex {
 	): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
 		const { miners, stores } = await parseEntries(text, this.#ignored, nextTurn, storesOf);
-		// A response without entries may be an error.
+		// `parseEntries` takes an error response for an empty index. A full decode tells them apart, and throws the error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
 		const holdings = new Map<number, Map<number, Bitfield>>();
 		for (const [miner, pages] of miners) {

@@ -82,7 +82,8 @@ export class RemoteReader {
 			setBounded(this.#down, url, { reason, atMs: this.#clock.now(), failures }, PROXY_MACHINES);
 			return failed('unavailable', reason);
 		};
-		// Otherwise a machine that is switched off costs a timeout for each of its sectors.
+		// A machine that is switched off would cost a timeout for each of its sectors. So after a whole batch of reads has
+		// failed in a row, further reads fail at once for a while.
 		const down = this.#down.get(url);
 		if (down && down.failures >= limits.remoteReads && this.#clock.now() - down.atMs < limits.compatCallMs) {
 			return failed('unavailable', down.reason);

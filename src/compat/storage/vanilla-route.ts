@@ -21,6 +21,7 @@ export interface VanillaRouteOptions {
 }
 
 const PARAMS = z.object({ Miner: minerField, Sector: challengedSector, ProofType: z.int() });
+/** The caller names the challenged leaves itself, so the worker does not derive them from randomness. */
 const UNUSED_RANDOMNESS = hex32('0'.repeat(64));
 /** Lotus's texts. It says "write" although it requires admin. */
 const UNAUTHORIZED: Reply = { status: 401, json: { Error: 'unauthorized: missing write permission' } };

@@ -51,19 +51,21 @@ export class Broadcast {
 			else if (isPosterError(error, 'chain-rpc', 'chain-outbid')) refused.resolve();
 		});
 		const over = new AbortController();
+		// Once one full node has refused the message, we wait only briefly for the others, because they may hang.
 		const grace = refused.promise.then(() => this.#ports.clock.sleep(limits.chainOthersMs, over.signal));
 		const isAccepted = (await Promise.race([accepted.promise, grace, Promise.all(sends)])) === true;
 		over.abort();
-		// Acceptance elsewhere must not hide a rival message: the network may have it, and only a higher premium helps.
+		// The followed node has another message at this nonce. We report that even if another full node accepted ours: the
+		// network may have the other message, and then only a higher premium helps.
 		if (isPosterError(offers.get(current), 'chain-outbid')) throw offers.get(current);
 		if (isAccepted) return cid;
 		throw mostInformative(usable.flatMap((endpoint) => errors.get(endpoint) ?? []));
 	}
 
 	/**
-	 * Offers pending messages in the background to the full nodes that refused them or were added since. The core does not
-	 * push a message again while the followed node's mpool shows it. A message that this process never pushed is offered
-	 * only if `mayRelay` allows it.
+	 * Runs after each read of the followed node's mpool. The core does not push a message again while that mpool shows
+	 * it, but another full node may have refused it, or may have been added since. So we offer it to those in the
+	 * background. A message that this process never pushed is offered only if `mayRelay` allows it.
 	 */
 	repeat(pending: readonly SignedMessage[], mayRelay: (message: Message) => boolean): void {
 		const { endpoints, current } = this.#failover;

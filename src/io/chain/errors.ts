@@ -37,7 +37,7 @@ export function isMissingMethod(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === METHOD_NOT_FOUND;
 }
 
-/** The step that goes with the error's advice, if it has one. */
+/** The error's advice in machine-readable form, if it has one. For example, `import` with a sender as its target. */
 export function stepOf({ meta: { step, target } }: PosterError): Step {
 	return { ...(step && { step }), ...(target && { target }) } as Step;
 }

@@ -1,10 +1,10 @@
 /**
- * Fails over between full nodes. Calls go to the node that delivers heads, or else to the last one that responded. Any
- * failure moves a call to the next node, including an RPC error: one node's state may be damaged or pruned, and a
- * hosted node may lack a method.
+ * Fails over between full nodes. Calls go to the current one: the node that delivers heads, or else the last one that
+ * responded. Any failure moves a call to the next node, including an RPC error: one node's state may be damaged or
+ * pruned, and a hosted node may lack a method.
  *
- * A node must be admitted before its first use and after each outage, because the address may now serve another
- * network.
+ * A full node is admitted when it has shown that it serves our network (network-check.ts). This is checked before its
+ * first use and after each outage, because another server may then have the address.
  */
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -152,6 +152,7 @@ export class Failover {
 				for (const slow of usable.filter((_, i) => isPosterError(errors[i], 'chain-timeout'))) {
 					this.#timedOutAt.set(slow, this.#clock.now());
 				}
+				// An RPC error moves only this call. After an outage or a refused token, later calls start here too.
 				if (errors.some(mayFailOver) && this.current !== endpoint) {
 					this.prefer(endpoint);
 					this.#log.warn({ url: endpoint.url, error: errors[0] }, 'failing over to another full node');

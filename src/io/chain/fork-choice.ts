@@ -18,6 +18,7 @@ export const HEAD_COMPARE_WAIT_MS = 5_000;
 /** Two full nodes are on different forks if their chains differ this far below the lower head. */
 const HEAD_FORK_EPOCHS = 3;
 
+/** A tipset, with the full node that reported it. */
 interface Tip extends TipSet {
 	readonly endpoint: RpcEndpoint;
 	readonly parentWeight: bigint;
@@ -35,9 +36,13 @@ export class ForkChoice {
 		this.#clock = clock;
 	}
 
-	/** Prefers the first candidate near the heaviest head. The returned signal aborts when `check` rejects that choice. */
+	/**
+	 * heads.ts calls this before each subscription. It makes the first candidate that is on the heaviest chain and does
+	 * not lag the current full node. The returned signal aborts when the subscription must move to another one.
+	 */
 	async choose(candidates: readonly RpcEndpoint[], signal: AbortSignal): Promise<AbortSignal> {
 		const { endpoints } = this.#failover;
+		// A reload may have replaced the full nodes since the caller put them in order.
 		const isCurrent = candidates.length === endpoints.length && candidates.every((one) => endpoints.includes(one));
 		const { good } = await this.#compare(isCurrent ? candidates : endpoints, signal);
 		if (good !== undefined) this.#failover.prefer(good);
@@ -81,7 +86,10 @@ export class ForkChoice {
 		return { good: tips.find(({ endpoint }) => !bad.includes(endpoint))?.endpoint, bad };
 	}
 
-	/** Healthy nodes differ in their newest tipsets, so this compares older ones. Without an answer, nothing changes. */
+	/**
+	 * Records whether `tip` is on another fork than `best`, the heaviest head. Healthy nodes often differ in their newest
+	 * tipsets, so we compare an ancestor of each. If that cannot be decided, the earlier finding stays.
+	 */
 	async #judge(tip: Tip, best: Tip, signal: AbortSignal): Promise<void> {
 		const height = Math.max(0, Math.min(tip.height, best.height) - HEAD_FORK_EPOCHS);
 		const ancestor = (of: Tip) =>
@@ -89,7 +97,8 @@ export class ForkChoice {
 		const [own, other] =
 			tip.key.join() === best.key.join() ? [tip, best] : await Promise.all([tip, best].map(ancestor));
 		if (other === undefined) return;
-		// A chain is never lighter than a tipset that it contains.
+		// Weight only grows along a chain. So if `tip` is lighter than the ancestor of `best`, it cannot descend from it.
+		// That shows a fork even if the full node did not deliver its own ancestor.
 		const differs = tip.parentWeight < other.parentWeight || (own && own.key.join() !== other.key.join());
 		if (differs === true) this.#failover.forks.set(tip.endpoint, best.endpoint);
 		if (differs === false) this.#failover.forks.delete(tip.endpoint);

@@ -70,7 +70,7 @@ export async function* followHeads(
 			await raceSignal(failover.admit(endpoint), AbortSignal.any([signal, replaced]));
 			for await (const changes of subscription(components, endpoint, polled, AbortSignal.any([signal, replaced]))) {
 				received++;
-				// Some servers send one head and disconnect every time.
+				// Some servers send one head and disconnect every time, so only a second one shows that the error has ended.
 				if (received > 1) lost.succeeded();
 				yield changes;
 			}
@@ -108,8 +108,10 @@ async function* subscription(
 	const silenceEpochs = isAlone ? HEAD_SILENCE_EPOCHS : HEAD_STALL_EPOCHS;
 	const silenceMs = Math.max(HEAD_SILENCE_MIN_MS, silenceEpochs * epochMs);
 	try {
+		// With several full nodes, the subscription ends regularly, so that we return to the preferred one.
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
 		for await (const changes of subscribeHeads(clock, endpoint, silenceMs, signal)) {
+			// Calls have timed out on this node and moved to another one. Its next head must not move them back.
 			if (failover.isSlow(endpoint) && failover.current !== endpoint) break;
 			// Read state from the node that sent the tipset. Another node may not have it yet.
 			failover.prefer(endpoint);

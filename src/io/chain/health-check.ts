@@ -68,7 +68,10 @@ export class HealthCheck {
 		}
 	}
 
-	/** Keys that were found take turns, longest ago first. A missing one is looked for in every check. */
+	/**
+	 * Checks that the wallet has each sender's key. A key that has not been found is looked up in every check. To save
+	 * calls, only `KEYS_PER_CHECK` of the others are: those that were confirmed longest ago, which come first in the set.
+	 */
 	async #checkKeys(endpoint: RpcEndpoint, senders: readonly string[]): Promise<void> {
 		const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
 		this.#foundKeys.set(endpoint, found);

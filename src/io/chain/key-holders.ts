@@ -1,8 +1,9 @@
 /**
- * Finds the full node whose wallet has a key. A borrowed key may be in only some of the wallets, those of its lenders.
+ * Finds the full node whose wallet has a key. Normally all of them have it. But with `--borrow`, the mesh sends from an
+ * address of the miner software, and only some wallets may have that key. We call those full nodes its lenders.
  *
- * Each full node counts nonces by itself. So a message whose nonce the full node assigns goes to the first configured
- * one that answers and has the key, even while another is followed.
+ * Each full node counts nonces by itself, so two of them could assign the same one. A message whose nonce the full node
+ * assigns therefore goes to the first configured one that answers and has the key, even while another is followed.
  */
 import { readBoolean } from '../../codec/json-read.ts';
 import { expected, type PosterError } from '../../domain/errors.ts';

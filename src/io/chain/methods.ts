@@ -90,7 +90,10 @@ export class MethodCheck {
 	}
 }
 
-/** The first step of every deadline. It is cheap, and needs the full node's own copy of the chain. Returns an RPC error. */
+/**
+ * Draws challenge randomness, which is the first step of every deadline. The call is cheap, but needs the full node's
+ * own copy of the chain. Returns the full node's error if it fails there, and rejects if there is no answer.
+ */
 async function drawChallenge(endpoint: RpcEndpoint, signal: AbortSignal): Promise<Error | undefined> {
 	const { height, key } = await endpoint.call({ method: 'ChainHead', params: [], read: tipSetFromJson }, signal);
 	const params = [WINDOWED_POST_CHALLENGE_SEED, height, null, tipSetKeyToJson(key)];

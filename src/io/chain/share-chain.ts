@@ -1,4 +1,7 @@
-/** Shares one full node connection between proving and monitoring. Features see only the chain port. */
+/**
+ * Gives three parts of a node their own chain port over one client. The ports differ in whose calls go first
+ * (call-priority.ts), and in whether they read a miner's state through the cache (state-cache.ts).
+ */
 import { isPosterError } from '../../domain/errors.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -7,11 +10,13 @@ import { isUnreachable } from './errors.ts';
 import { StateCache, type StateSource } from './state-cache.ts';
 
 export interface SharedChain {
-	/** Goes first, and reads everything anew. */
+	/** For sending messages. Its calls have priority, and never use the cache. */
 	readonly submitting: Chain;
-	/** Goes first. The cache serves the tipsets that its `heads` has yielded. */
+	/**
+	 * For following the deadlines. Its calls have priority. The cache serves the tipsets that its `heads` has yielded.
+	 */
 	readonly following: Chain;
-	/** Waits for the other two, and shares the cache. */
+	/** Its calls wait for those of the other two. It uses the same cache as `following`. */
 	readonly monitoring: Chain;
 }
 

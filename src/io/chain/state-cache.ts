@@ -1,6 +1,10 @@
 /**
- * Reads a part of a miner's state again only when its CID has changed. One StateGetActor per miner and head shows
- * whether anything has. Equal CIDs mean equal content on any fork and any full node, so no answer is stale.
+ * Proving and monitoring read each miner's state at every head, but it rarely changes. So each answer is cached with a
+ * version: the CID of the part of the state that it came from. One StateGetActor per miner and head shows whether
+ * anything has changed. Equal CIDs mean equal content on any fork and any full node, so no answer is stale.
+ *
+ * Example: a proof for deadline 7 lands, and the actor's CID changes. We read two raw blocks, which give the CID of
+ * each deadline. The partitions of deadline 7 are then read again, and those of the other 47 come from the cache.
  */
 import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/chain/miner-state.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -31,14 +35,17 @@ export type CachedReads = Pick<
 	| 'postRandomness'
 >;
 
-/** A prime, so that the challenges of neighbouring deadlines get different entries. */
+/**
+ * Entries for randomness per miner. A challenge epoch modulo this number selects one, so new challenges overwrite old
+ * ones. It is a prime, so that the challenges of neighbouring deadlines get different entries.
+ */
 const RANDOMNESS_SLOTS = 17;
 
 interface Entry {
 	readonly version: string;
 	readonly height: Epoch;
 	readonly value: Promise<unknown>;
-	/** Proving does not wait for a call of monitoring, which may be queued. */
+	/** True while monitoring loads the value. Its call may wait in a queue, so proving makes its own call meanwhile. */
 	isQueued: boolean;
 }
 
@@ -46,12 +53,13 @@ interface Entry {
 interface Head {
 	readonly height: Epoch;
 	readonly parents: string;
-	/** Changes with each reorg. */
+	/** Rises whenever a head is not the child of the previous one. Randomness has no CID, so this is its version. */
 	readonly branch: number;
 	/** The answers that hold only for this head. */
 	readonly entries: Map<string, Entry>;
 }
 
+/** The version of each part of one miner's state at one head. */
 interface Versions extends MinerRoots {
 	readonly funds: string;
 	readonly byDeadline: readonly string[];
@@ -98,7 +106,8 @@ export class StateCache {
 				const info = await part(miner, at, 'schedule', ({ schedule }) => schedule, load);
 				const height = this.#heads.get(at.join())?.height ?? info.currentEpoch;
 				if (info.currentEpoch <= height && height < info.close) return { ...info, currentEpoch: height };
-				// Null rounds can delay the cron that ends a deadline, and a miner without sectors has none.
+				// The cached deadline does not cover this height, although the state is unchanged. Null rounds can delay the
+				// cron that ends a deadline, and a miner without sectors has no cron.
 				this.#entries.delete(`${miner}/schedule`);
 				return load();
 			},
@@ -127,7 +136,7 @@ export class StateCache {
 					({ info }) => info,
 					() => source.minerInfo(miner, at),
 				),
-			// Funds that vest in between count from the next cron on.
+			// Funds also vest without a change of the state. They show here after the miner's next cron.
 			availableBalance: (miner, at) =>
 				part(
 					miner,
@@ -166,9 +175,11 @@ export class StateCache {
 		};
 	}
 
+	/** Reads one part of a miner's state. `versionOf` selects the version on which it depends, and `load` is the call. */
 	async #part<T>(reader: Reader, ...[miner, at, name, versionOf, load, isSame]: PartArguments<T>): Promise<T> {
 		const head = this.#heads.get(at.join());
-		// Proving is probably about to read this miner, and would not wait for the same call of monitoring.
+		// Monitoring is the first to read this miner at this head. Proving is probably about to, and would repeat the call
+		// (see `isQueued`). So monitoring waits, and then uses the answer that proving got.
 		if (reader.yieldToProving && head?.entries.has(`${miner}`) === false) await reader.yieldToProving();
 		const versions =
 			head && (await cached(reader, head.entries, `${miner}`, '', head, () => this.#versions(reader, miner, at, head)));
@@ -201,7 +212,10 @@ type PartArguments<T> = [
 	isSame?: (a: T, b: T) => boolean,
 ];
 
-/** Keeps no failure. With `isSame`, an equal answer is replaced by the previous one, which callers still hold. */
+/**
+ * Returns the entry at `key` if it has this version, and otherwise loads and stores it. A failure is not kept. If
+ * `isSame` finds the new answer equal to the old one, we keep the old object, which callers still hold.
+ */
 function cached<T>(
 	{ yieldToProving }: Reader,
 	entries: Map<string, Entry>,
@@ -214,7 +228,7 @@ function cached<T>(
 	const known = entries.get(key);
 	const isMonitoring = yieldToProving !== undefined;
 	if (known?.version === version && (isMonitoring || !known.isQueued)) return known.value as Promise<T>;
-	// A look at the past must not displace the present.
+	// A read at an older head must not replace the entry of a newer one.
 	if (known !== undefined && known.height > height) return load();
 	let before: { readonly value: T } | undefined;
 	if (isSame !== undefined) known?.value.then((value) => (before = { value: value as T }), ignore);

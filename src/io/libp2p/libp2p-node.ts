@@ -131,6 +131,7 @@ export async function createNode(
 		// libp2p's monitor opens a stream for every ping. `Link` watches the connections instead.
 		connectionMonitor: { enabled: false },
 		services: {
+			// This service has no protocol. Its factory gets libp2p's internal components, on which it installs our guards.
 			watch: ({ upgrader, peerStore, peerId, privateKey, logger, registrar }) => {
 				keys.attach({ upgrader, peerId, privateKey, logger });
 				registrar.use(guests.confine);
@@ -182,7 +183,8 @@ function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 				ping: { value: { ping: open } },
 			}),
 		);
-		// So a refresh of the routing table cannot add a peer. kad-dht has no option to turn it off.
+		// Without dials, a refresh of the routing table cannot add a peer. kad-dht has no option to turn the refresh off,
+		// so we remove its component.
 		assert('routingTableRefresh' in service, 'kad-dht has the private field routingTableRefresh');
 		return Object.assign(service, { routingTableRefresh: undefined });
 	};

@@ -5,7 +5,11 @@
  */
 import type { Clock } from '../../ports/clock.ts';
 
-/** A timer runs in this many steps, unless they would be shorter than `STEP_MS`. A late step counts as one on time. */
+/**
+ * A timer is a chain of this many shorter ones, or fewer if they would be shorter than `STEP_MS`. A step that fires
+ * late counts only with its planned length. For example, a timeout of 10 s has 20 steps of 500 ms. If the event loop
+ * stalls for 8 s, that uses up one step.
+ */
 const STEPS = 20;
 const STEP_MS = 100;
 

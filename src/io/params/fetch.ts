@@ -15,7 +15,10 @@ const PARAMS_PROGRESS_BYTES = 1024 * 1024;
 /** The pause after a broken download. The pause between rounds doubles from here. */
 const PARAMS_RETRY_MS = 1_000;
 const PARAMS_RETRY_MAX_MS = 30_000;
-/** A source with less than this share of the estimated size cannot show that a longer partial download is wrong. */
+/**
+ * If our partial download is longer than a source's whole file, one of the two is wrong. We blame the source if it has
+ * less than this share of the estimated size. Otherwise an error page would make us discard the download.
+ */
 const PLAUSIBLE_SHARE = 0.9;
 
 export interface FetchStep {

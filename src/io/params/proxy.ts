@@ -1,4 +1,7 @@
-/** Downloads and receivers honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY. No other connection uses a proxy. */
+/**
+ * Parameter downloads and requests to the receivers of notifications honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY. No
+ * other connection uses a proxy.
+ */
 import type { Dispatcher } from 'undici';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -15,8 +18,8 @@ export async function fetchThroughProxy(url: string | URL, init: RequestInit): P
 }
 
 /**
- * Uses the proxy only if the direct connection fails, because a proxy for downloads may not reach a receiver on the LAN.
- * A firewall that drops packets costs half of a request's time.
+ * Uses the proxy only if the direct connection fails, because a proxy for downloads may not reach a receiver on the
+ * LAN. A firewall may drop the packets silently, so the direct connection gets only half of the request's time.
  */
 export async function fetchReceiver(url: URL, init: RequestInit): Promise<Response> {
 	if (!mayUseProxy(url)) return fetch(url, init);

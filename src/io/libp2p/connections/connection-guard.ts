@@ -1,4 +1,7 @@
-/** Feeds failed handshakes, which libp2p only logs, to the metrics, the handshake limiter, clone detection and the record of refused keys. */
+/**
+ * Wraps libp2p's upgrader, which runs the handshakes on each new TCP connection. libp2p only logs a failed handshake.
+ * We also report it to the metrics, the handshake limiter, clone detection and the record of refused keys.
+ */
 
 import type { MultiaddrConnection, Upgrader } from '@libp2p/interface';
 import { limits } from '../../../domain/limits.ts';
@@ -21,7 +24,7 @@ const REASONS: Readonly<Record<string, string | undefined>> = {
 	[INTERCEPTED]: undefined,
 };
 
-/** Replaces libp2p's timeout of an inbound handshake. */
+/** Replaces libp2p's timeout of an inbound handshake with one that allows for overload (patient-clock.ts). */
 export function timeUpgrades(upgrader: Upgrader): void {
 	upgrader.createInboundAbortSignal = (stop) => {
 		const late = patientTimeout(limits.handshakeMs);

@@ -9,9 +9,9 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import { limits } from '../../../domain/limits.ts';
 import { socketClock } from '../patient-clock.ts';
 
-/** An address's lead over the next one. Sixteen addresses start within the time of a probe. */
+/** The wait before the next address is dialled. Sixteen addresses start within the time of a probe. */
 const LEAD_MS = 50;
-/** The further lead of an address that has accepted the TCP connection. It avoids needless handshakes. */
+/** An extra wait if the address has accepted the TCP connection. It avoids needless handshakes at the others. */
 const HANDSHAKE_LEAD_MS = 500;
 
 interface Transports {
@@ -49,6 +49,7 @@ async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, acce
 	let cancel = socketClock.after(limits.dialAddressMs, abort);
 	over.addEventListener('abort', abort);
 	const onProgress = ({ type }: { readonly type: string }): void => {
+		// This event means that TCP is connected. The handshake that follows gets its own timeout.
 		if (type !== 'upgrader:encrypt-outbound-connection') return;
 		cancel();
 		cancel = socketClock.after(limits.slowPeerMs, abort);

@@ -1,6 +1,7 @@
 /**
- * Makes all outbound connections. Neighbours are retried forever with exponential backoff and jitter. A new address or a
- * lost connection triggers a dial at once. Other members are dialled on demand.
+ * Makes all outbound connections. Neighbours are the members to which this node stays connected (domain/neighbours.ts).
+ * They are retried forever with exponential backoff and jitter. A new address or a lost connection triggers a dial at
+ * once. Other members are dialled when a request needs them.
  *
  * A member whose roster no longer lists this node completes the handshake, and then hangs up without a word. Each such
  * refusal costs it CPU time, so requests wait for the backoff too. They do not wait after other failures, because a
@@ -35,7 +36,7 @@ export const REDIAL_LAST_MS = 15_000;
 const YIELD_MS = 400;
 /** A peer refuses a connection within a round trip of the handshake. One that lasted this long was accepted. */
 const SETTLED_MS = 1_000;
-/** Consecutive refusals that are no coincidence, and for how long they count. That time spans several redials. */
+/** A peer counts as refusing this node after this many refusals in a row, and then for the time of several redials. */
 const REFUSED_AFTER = 3;
 const REFUSED_MS = 4 * REDIAL_LAST_MS;
 /** Consecutive failed dials after which one warning is logged. */
@@ -44,6 +45,7 @@ const UNREACHABLE = 'peer cannot be reached, still retrying; check that it runs 
 /** Pause between DHT lookups of neighbours without any address. Peer exchange is cheaper and usually finds them. */
 const LOOK_UP_MS = 30_000;
 
+/** A member or a bootstrap address that this node may dial. */
 interface Target {
 	/** Undefined for a bootstrap address without a peer id until the first connection. */
 	id: NodeId | undefined;
@@ -62,7 +64,9 @@ interface Target {
 	refusals?: { readonly count: number; readonly at: number } | undefined;
 	/** The dial in progress, which all callers share. */
 	dial?: Promise<Connection> | undefined;
+	/** True during a background dial. A dial for a request sets only `dial`. */
 	dialling: boolean;
+	/** Cancels the timer of the next background dial. Undefined if none is scheduled. */
 	cancel: (() => void) | undefined;
 }
 
@@ -298,6 +302,7 @@ export class Dialer {
 		}
 	}
 
+	/** Starts a dial, or joins the one in progress. `isRequested` is true if a request waits for it. */
 	#share(target: Target, isRequested: boolean): Promise<Connection> {
 		target.dial ??= this.#destinations(target, isRequested)
 			.then((addresses) => dialFirst(this.#components.node, addresses, this.#stop.signal))
@@ -312,6 +317,7 @@ export class Dialer {
 		if (id === undefined || isAnonymous(target)) return bootstrap;
 		let known = await this.#known(target, id);
 		const now = this.#components.clock.now();
+		// Without any address, we ask the DHT: at once for a request, and only now and then for a background dial.
 		if (known.length === 0 && (isRequested || (target.failures >= WARN_AFTER && now >= this.#lookUpAt))) {
 			this.#lookUpAt = now + LOOK_UP_MS;
 			const signal = AbortSignal.timeout(limits.directoryFindMs);
@@ -331,6 +337,7 @@ export class Dialer {
 		return bestFirst([...this.#hints(target), ...identified], (address) => hostOf(address) === target.host);
 	}
 
+	/** The target's addresses from all sources except libp2p's peer store, which `#known` adds. */
 	#hints({ id, bootstrap, configured, learned }: Target): readonly string[] {
 		const saved = id === undefined ? [] : this.#components.addressBook.of(id);
 		return [...saved.map(String), ...bootstrap.map(withoutPeer).map(String), ...configured, ...learned];

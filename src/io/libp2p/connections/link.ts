@@ -1,7 +1,11 @@
 /**
- * Watches one connection to a member. Any received data is a sign of life, so only a silent connection is pinged.
- * Time is counted in ticks. A stall of this node's event loop is one tick, and is not blamed on the peer.
- * In a large mesh a reset starts a roll call, which adds to an overload. So there a slow peer gets more time.
+ * Watches one connection to a member, and aborts it if the peer hangs. Any received data is a sign of life, so only a
+ * silent connection is pinged. Time is counted in ticks. A stall of this node's event loop counts as one tick, so it is
+ * not blamed on the peer.
+ *
+ * In a large mesh, a reset connection makes every member send more heartbeats (a roll call, docs/development/adr/0025).
+ * If the peer was only overloaded, that makes it worse. So there, a peer that has recently been slow gets a grace
+ * period on top of the ping timeout.
  */
 import type { Connection } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
@@ -13,9 +17,15 @@ import { type Goodbye, muxerOf } from '../limits/yamux-guard.ts';
 export const TICK_MS = 500;
 /** The ping interval of a connection without any stream. It keeps the state in firewalls alive. */
 const UNUSED_PING_MS = 30_000;
-/** In this time the first request of a new connection arrives, and the last response leaves the socket. */
+/**
+ * A connection may be closed as idle after this long without a request. That leaves time for the first request of a new
+ * connection to arrive, and for the last response to leave the socket.
+ */
 const IDLE_MS = 2_000;
-/** A slow answer adds this multiple of its time to the timeout, up to `MAX_GRACE_MS`. The grace halves every 35 s. */
+/**
+ * The grace period is this multiple of a ping's round trip, up to `MAX_GRACE_MS`. Each tick multiplies it by
+ * `GRACE_DECAY`, which halves it in 35 s.
+ */
 const GRACE_FACTOR = 4;
 const MAX_GRACE_MS = 30_000;
 const GRACE_DECAY = 0.99;
@@ -26,7 +36,7 @@ export class Link {
 	/** True once this node closes the connection on purpose. */
 	isClosing = false;
 	isIdentifying = false;
-	/** False if the peer has sent nothing since the handshake. It may have given up on that. */
+	/** False while the peer has sent nothing since the handshake. It may have refused or abandoned the connection. */
 	wasHeard = false;
 	#silentMs = 0;
 	#idleMs = 0;
@@ -38,7 +48,7 @@ export class Link {
 		this.connection = connection;
 		this.peer = nodeId(connection.remotePeer.toString());
 		const muxer = muxerOf(connection);
-		// The handshake has taken several round trips.
+		// No ping has been timed yet. The handshake took several round trips, so its duration is the first grace period.
 		this.#allow(Date.now() - connection.timeline.open);
 		muxer.maConn.addEventListener('message', () => {
 			this.wasHeard = true;

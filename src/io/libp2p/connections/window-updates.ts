@@ -5,9 +5,9 @@
 import type { StreamMuxer } from '@libp2p/interface';
 import { limits } from '../../../domain/limits.ts';
 
-/** A bulk frame is larger, so a transfer still has its whole window. */
+/** Bytes to receive before an update is sent. A bulk frame is larger, so a transfer still has its whole window. */
 const LEAST_BYTES = 16 * 1024;
-/** In the earlier states, an update also opens or accepts the stream. */
+/** yamux's state of an open stream. Before it, an update also opens or accepts the stream, so it must not wait. */
 const ESTABLISHED = 3;
 
 /** Private fields without a public equivalent. */

@@ -1,9 +1,12 @@
 /**
- * The directory port on kad-dht. A storage node provides one key per miner, so a single lookup finds every holder of a
- * partition. While a prover may run release 0.1, it also provides a key per block of 1,024 sector numbers.
+ * The directory port on kad-dht. A storage node provides one key per miner: it publishes a record that names itself
+ * under that key. So a single lookup finds every holder of a partition.
  *
- * A key's records are stored on its keepers, in memory. A record is sent again whenever it has a keeper that lacks it,
- * such as one that has restarted or has replaced a dead one.
+ * A key's records are stored in the memory of a few members, its keepers (keepers.ts). A record is sent again whenever
+ * it has a keeper that lacks it, such as one that has restarted or has replaced a dead one.
+ *
+ * Everything about blocks serves only provers of release 0.1. They look up one key per block of 1,024 sector numbers,
+ * so these keys are also provided while such a prover may run (`areBlocksRead`).
  */
 
 import { createHash } from 'node:crypto';
@@ -57,6 +60,7 @@ export interface DirectoryComponents {
 	readonly metrics: Metrics;
 }
 
+/** A key that this node provides. */
 interface Holding {
 	readonly cid: CID;
 	readonly miner: ActorId;

@@ -1,8 +1,12 @@
 /**
  * The mesh port on libp2p. It publishes gossip and tracks the connections to members.
  *
- * An on-demand connection carries only requests. So it costs one handshake, adds no duplicate gossip, and can close
- * without disturbing gossipsub. The exception is a substitute, which carries gossip in place of a missing neighbour.
+ * A node stays connected to its neighbours (domain/neighbours.ts), and gossips with them. Other members are dialled on
+ * demand, and such a connection carries only requests. So it costs one handshake, adds no duplicate gossip, and can
+ * close without disturbing gossipsub.
+ *
+ * If neighbours are down, the node may have too few gossip peers. It then starts gossip on some on-demand connections,
+ * which we call substitutes.
  */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
@@ -282,7 +286,10 @@ export class Libp2pMesh implements Mesh {
 		this.#closeAboveLimit();
 	}
 
-	/** The choice is random. Closing the least recently used would make every request of a round over all members dial. */
+	/**
+	 * Closes idle on-demand connections while there are too many, and substitutes last. The choice is random. If we
+	 * closed the least recently used, a caller that asks all members in turn would have to dial for every request.
+	 */
 	#closeAboveLimit(): void {
 		const links = this.#usable();
 		if (links.length <= limits.fullMeshPeers) return;
@@ -328,12 +335,14 @@ export class Libp2pMesh implements Mesh {
 			metrics.count('poster_gossip_repairs_total');
 			void this.#greet(first);
 		}
-		// Only one side closes a duplicate, or each might close another one.
+		// If both sides dialled at once, there are two connections. Only the node with the lower id closes one, because
+		// otherwise each side might close a different one.
 		if (second === undefined || first.peer < this.self) return;
 		if (!exchange.isSameInstance(first.connection, second.connection)) return;
 		void [first, second].find(({ isIdle, connection }) => isIdle && connection.streams.length === 0)?.close();
 	}
 
+	/** Adds substitutes while the node has too few gossip peers, and closes them once it has enough again. */
 	#repairSubstitutes(): void {
 		const surplus = this.#usable().filter(({ isGossiping }) => isGossiping).length - this.#minGossipPeers();
 		const missing = Math.min(-surplus, SUBSTITUTES_AT_ONCE);
@@ -343,12 +352,16 @@ export class Libp2pMesh implements Mesh {
 			for (const link of connected) void this.#greet(link);
 			this.#components.dialer.dialSubstitutes(missing - connected.length);
 		} else if (surplus > this.#missing().length) {
-			// Without this margin, nodes that lack neighbours would keep closing and replacing each other's substitutes.
+			// We tolerate one extra gossip peer for each missing neighbour. Without this margin, nodes that lack neighbours
+			// would keep closing and replacing each other's substitutes.
 			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, surplus)) void link.close();
 		}
 	}
 
-	/** After identify, libp2p offers the connection to gossipsub and the DHT. The peer's gossipsub then follows. */
+	/**
+	 * Starts gossip on a connection by running the identify protocol. After that, libp2p offers the connection to
+	 * gossipsub and the DHT, and the peer's gossipsub opens its own stream in return.
+	 */
 	async #greet(link: Link): Promise<void> {
 		if (link.isIdentifying) return;
 		link.isIdentifying = true;

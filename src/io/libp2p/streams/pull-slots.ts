@@ -1,7 +1,9 @@
 /**
- * Assigns slots to inbound bulk pulls. A stalled reader loses its slot. While other peers wait, so does the slowest
- * reader, since two slow readers could block everyone's proofs. Only time spent waiting for the reader counts, not disk
- * time.
+ * A pull is a request with a long response, such as the vanilla proofs of a partition. A node serves only a few at
+ * once, and each of them holds a slot. These are unrelated to proving slots.
+ *
+ * A peer that stops reading loses its slot. While other peers wait, so does the slowest reader, since two slow readers
+ * could block everyone's proofs. Only time spent waiting for the reader counts, not disk time.
  */
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';

@@ -187,4 +187,5 @@ export class StreamServer {
 	}
 }
 
+/** An empty frame ends a pull, so that the reader can tell a complete response from one that was cut off. */
 const END_MARK = new Uint8Array(0);

@@ -43,6 +43,7 @@ export class BuildEstimate {
 	record({ reason, package_id: id, fresh }: CargoMessage, nowMs: number): boolean {
 		if (reason !== 'compiler-artifact' || id === undefined || this.#finished.has(id)) return false;
 		this.#finished.add(id);
+		// Cargo calls a cached crate `fresh`. The ids of the worker's own crates start with `path+`.
 		if (fresh === false && !id.startsWith('path+')) {
 			this.#compiled++;
 			this.#compiledMs = nowMs;
@@ -59,8 +60,10 @@ export class BuildEstimate {
 		if (done < CRATES_TO_JUDGE_BY) return { done, total, share: 0, leftMs: undefined };
 		const perCrateMs = this.#compiledMs / Math.max(CRATES_TO_JUDGE_BY, this.#compiled);
 		const expectedMs = perCrateMs * Math.max(0, total - done) + OWN_CRATES_MS;
-		// The countdown slows down, so that it never ends before the build.
+		// The countdown starts at `expectedMs` when a dependency finishes. It slows down, so that it never ends before the
+		// build: when the expected time has passed, it shows half of it.
 		const leftMs = expectedMs ** 2 / (expectedMs + nowMs - this.#compiledMs);
+		// This step covers its part of the remaining share. So the share never falls, even if the estimate rises.
 		this.#share += ((1 - this.#share) * stepMs) / (stepMs + leftMs);
 		return { done, total, share: this.#share, leftMs };
 	}

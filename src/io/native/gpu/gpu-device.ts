@@ -1,11 +1,12 @@
 /**
- * The state of one GPU, shared by the slots of its worker.
+ * The state of one GPU, shared by the slots of its worker. Besides its main slot, a GPU can have a spare one. That
+ * synthesizes the next job's circuit on the CPU while the GPU computes the current proof.
  *
  * - A crash, a missing device or a CPU fallback is a fault, which `GpuWatch` judges.
- * - The spare slot synthesizes the next job, which only the own engine can do. It is in service while the own engine
- * made the latest proof of every type.
- * - Two jobs in one process die together. Each is retried once with the worker to itself, and only a job that crashes
- * alone is reported as crashed.
+ * - Only the own engine can overlap two jobs. So the spare slot is in service only while that engine made the latest
+ *   proof of every type.
+ * - If the worker crashes with two jobs, either may be the cause. Each is retried once with the worker to itself, and
+ *   only a job that crashes alone is reported as crashed.
  */
 import { raceSignal } from 'race-signal';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -39,6 +40,7 @@ export class GpuDevice {
 	#isTaken = false;
 	/** Resolves when the next job leaves the worker. */
 	#left = Promise.withResolvers<void>();
+	/** Whether the worker process is in service, and the reason if it is not. */
 	#worker: Parameters<Changed> = [true];
 	/** Whether the own engine made the latest proof of each type. */
 	readonly #ours = new Map<PoStProofType, boolean>();
@@ -116,7 +118,8 @@ export class GpuDevice {
 				return undefined;
 			}
 			if (!isPosterError(error) || !isFault(error)) throw error;
-			// A slow nvidia-smi is no hung phase.
+			// `failed` runs nvidia-smi, which can be slow. We report a wait, so that the job does not count as hung
+			// meanwhile.
 			waits();
 			throw await raceSignal(this.#watch.failed(error), signal, { translateError: () => error });
 		} finally {

@@ -1,6 +1,9 @@
 /**
- * The health of one GPU slot, as a pure state machine. nvidia-smi alone never takes a slot out of service: a job must have
- * failed, or the slot's own worker must lack a usable card. A probe or a proof ends every state.
+ * The health of one GPU slot, as a pure state machine. gpu-watch.ts feeds it the results of jobs and of probes. A probe
+ * is a periodic look at the card, through nvidia-smi and the worker.
+ *
+ * nvidia-smi alone never takes a slot out of service: a job must have failed, or the slot's own worker must lack a
+ * usable card. No state is final, because a probe that passes returns the slot to `working`.
  */
 import type { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -17,8 +20,8 @@ export const GPU_STATES = {
 	/** The worker does not start, finds no card, or finds one that is too small. */
 	unusable: { isInService: false, probeEpochs: 1 },
 	/**
-	 * Jobs keep failing, and no probe shows why. The next probe admits another job. Meanwhile lotus-miner sees a new head,
-	 * and gives the partition to its own prover.
+	 * Jobs keep failing, and no probe shows why. The slot rests until the next probe, and then gets another job. The rest
+	 * is longer than an epoch, so that lotus-miner sees a new head and gives the partition to its own prover.
 	 */
 	failing: { isInService: false, probeEpochs: 1.5 },
 } as const;
@@ -41,6 +44,7 @@ export function nextHealth(health: GpuHealth, evidence: GpuEvidence): GpuHealth 
 	const { state, faults } = health;
 	switch (evidence.type) {
 		case 'proved':
+			// A stranded worker can still prove, so its proof does not show that a new worker would get the card.
 			return state === 'stranded' ? { ...health, faults: 0 } : { state: 'working', faults: 0 };
 		case 'probe-passed':
 			return { state: 'working', faults };

@@ -1,4 +1,10 @@
-/** Gathers the evidence for a GPU slot's health from its jobs, from nvidia-smi and from new workers. */
+/**
+ * Gathers the evidence for a GPU slot's health. gpu-health.ts defines the states, and decides between them.
+ *
+ * `GpuDevice` reports how each job ended. A periodic probe also reads nvidia-smi and the worker's hello, which is the
+ * `ready` frame in which it lists its cards. A worker sends that only at its start, so it takes a new process to find
+ * out whether the driver still offers the card.
+ */
 import { PosterError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { GpuNeed } from '../../../ports/prover.ts';
@@ -67,11 +73,13 @@ export class GpuWatch {
 	}
 
 	/**
-	 * A slot that shares a lock stays in service on a full card, because a real job may interrupt the sealer. After a
-	 * failure, its samples wait here until the memory is free.
+	 * Holds back a background job, such as a sample. A slot that shares a GPU lock with a sealer stays in service on a
+	 * full card, because a real job may interrupt the sealer. A background job does not. So after a failure, it waits
+	 * here until the memory is free.
 	 */
 	async untilRoom(signal: AbortSignal): Promise<void> {
 		const { bytes = 0, freeBytes = 0 } = this.#need ?? {};
+		// Only a slot that shares a lock needs less free memory than its circuit takes.
 		while (freeBytes < bytes && this.health.faults > 0 && !signal.aborted) {
 			if (((await this.#probes.status()).card?.freeBytes ?? bytes) >= bytes) return;
 			await this.#clock.sleep(this.#epochMs, signal).catch(() => undefined);
@@ -137,7 +145,10 @@ export class GpuWatch {
 		return card === undefined && state === 'working' ? this.#examineUnlisted(error) : this.#judge(hello, error);
 	}
 
-	/** The worker had a card when it started, but nvidia-smi does not confirm it. A running job is a better test. */
+	/**
+	 * The worker had a card when it started, but nvidia-smi does not list it now. So we start a second worker, and act
+	 * only if that gets no card either. A busy device is left alone, because its job is a better test.
+	 */
 	async #examineUnlisted(smiError: string | undefined): Promise<GpuEvidence | undefined> {
 		if (this.#device.isBusy() || this.#isClosed) return undefined;
 		if (!((await this.#probes.freshHello()) instanceof PosterError) || this.#device.isBusy()) return undefined;
@@ -157,7 +168,10 @@ export class GpuWatch {
 		return { type: 'unusable', why: tooSmall(this.#slot, memoryBytes, this.#need) };
 	}
 
-	/** The memory of the slot's own worker counts as free. */
+	/**
+	 * Returns `full` if the card is large enough, but other programs leave too little of it. The memory of the slot's own
+	 * worker counts as free.
+	 */
 	#shortage(card: Card | undefined, ownPid?: number): GpuEvidence | undefined {
 		const need = this.#need;
 		if (need === undefined || card?.freeBytes === undefined || (card.totalBytes ?? 0) < need.bytes) return undefined;

@@ -44,6 +44,15 @@ export class NativeChecker implements VanillaChecker {
 	}
 }
 
+/**
+ * One spool file, which is one job of the worker. Each request waits for its reply:
+ *
+ *     request   reply     resolves
+ *     begin     resumed   #begun, after a `checked` for each valid proof that was already in the file
+ *     blob      checked   the entry in #pending
+ *     end       spooled   #spooled
+ *     drop      dropped   #closed
+ */
 class CheckSession implements SpoolSession {
 	readonly spool: Spool;
 	readonly resumed: SectorNumber[] = [];

@@ -3,7 +3,13 @@ import { readFileSync } from 'node:fs';
 import { PosterError } from '../../../domain/errors.ts';
 import { GPU_LOCKED } from '../../../ports/prover.ts';
 
-/** Undefined if the worker does not wait, or without Linux's /proc. A waiter has the number of the lock's own line. */
+/**
+ * Undefined if the worker does not wait, or without Linux's /proc. /proc/locks lists a waiter under the same number as
+ * the lock's holder. Here, process 200 waits for process 100:
+ *
+ *     3: FLOCK  ADVISORY  WRITE 100 …
+ *     3: -> FLOCK  ADVISORY  WRITE 200 …
+ */
 export function lockWaitOf(pid: number | undefined): PosterError | undefined {
 	const locks = read('/proc/locks');
 	const number = new RegExp(`^(\\d+): +-> FLOCK +\\w+ +\\w+ +${pid} `, 'm').exec(locks)?.[1];

@@ -35,7 +35,7 @@ const NATIVE_CANCEL_MS = 500;
 export interface ProverDialect {
 	/** Builds the request. Rejects with `prover-failed` if that is impossible. */
 	request(job: ProofJob): Promise<{ readonly header: FrameHeader; readonly body: Uint8Array }>;
-	/** Which proofs the program can cancel on request. For all others it is killed. */
+	/** Which proofs the program is asked to cancel: all, those that do not hang, or none. For the others it is killed. */
 	readonly cancels: 'any' | 'unhung' | 'none';
 }
 
@@ -80,6 +80,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 		return readGpus(hello);
 	}
 
+	/** Keeps what the worker says about itself in `hello`, the header of its `ready` frame. */
 	#note(hello: FrameHeader): void {
 		const { arithmetic, gpuMemory, kernels, version } = hello;
 		this.arithmetic = typeof arithmetic === 'string' ? arithmetic : undefined;
@@ -87,7 +88,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 			this.gpu = { memoryBytes: gpuMemory, kernels: kernels.filter(isKernels), ...readCuda(hello) };
 		}
 		const device = readGpus(hello).join(', ');
-		// A GPU that has vanished is no other device.
+		// A worker that has lost its GPU lists none. The slot then keeps its identity, and does not turn into a CPU slot.
 		if (device !== '' || this.gpu === undefined) this.identity = { version: String(version), device: device || 'cpu' };
 	}
 

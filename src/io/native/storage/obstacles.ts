@@ -1,8 +1,9 @@
 /**
- * Finds out why this process may not read a storage path, because each cause has another fix.
+ * Finds out why this process may not read a storage path. We call that cause an obstacle, and each has another fix.
  *
- * The cause is added to the error's text. That text already reaches every member, and earlier releases recognize a denied
- * permission in it.
+ * The obstacle travels as a phrase in the error's text, such as "Permission denied on a FUSE mount without
+ * allow_other". That text already reaches every member, and earlier releases recognize a denied permission in it.
+ * `obstacleIn` reads the phrase back when the advice is chosen.
  */
 import { dirname } from 'node:path';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -34,7 +35,10 @@ const PRIVATE_MOUNT = ' on a FUSE mount without allow_other';
 const SERVER = ' on a network mount, for group ';
 const HOME_DIRECTORY = /^(\/root|\/home\/[^/]+)$/;
 
-/** The texts of the failures that an obstacle can cause. A path that hangs has another, and is not touched. */
+/**
+ * True if an obstacle can cause this failure. A hidden path looks like a missing one. A path that hangs fails with
+ * another text, so we never probe it here.
+ */
 function mayBeObstacle(text: string): boolean {
 	return isDenied(text) || /No such file|ENOENT|has no sealed/i.test(text);
 }
@@ -47,8 +51,10 @@ async function findObstacles(paths: readonly string[]): Promise<Explain> {
 		const trace = traces[paths.indexOf(path)];
 		if (!trace) return text;
 		const { target, stop, group } = trace;
+		// `stop` is the first part of the path that could not be looked up, so this is the last directory that we reached.
 		const above = dirname(stop?.path ?? '/');
-		// The unit covers a closed home with a tmpfs. One that it does not cover is closed to the service anyway.
+		// The systemd unit hides a home directory in one of two ways: it mounts a tmpfs over it, or its user may not enter
+		// it. systemd sets INVOCATION_ID, which shows that this process runs as a service.
 		const isCovered = table.get(above)?.type === 'tmpfs';
 		const isClosed = stop?.code === 'EACCES' && process.env['INVOCATION_ID'] !== undefined;
 		if (HOME_DIRECTORY.test(above) && (isCovered || isClosed)) return `${path}: ${HIDDEN}`;
@@ -86,7 +92,10 @@ export function obstacleIn(text: string): Obstacle {
 export class ObstacleNotes {
 	readonly #clock: Clock;
 	readonly #searches = new Map<string, { readonly untilMs: number; readonly explain: Promise<Explain> }>();
-	/** The miners share one list of problems, and its readers cache by its identity. */
+	/**
+	 * The last result of `ofPaths`. All miners pass the same list of problems. They must get the same array back, because
+	 * its readers cache by its identity.
+	 */
 	#last: { readonly from: object; readonly explain: Explain; readonly problems: readonly StorageProblem[] } | undefined;
 
 	constructor(clock: Clock) {

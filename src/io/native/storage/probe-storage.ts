@@ -20,8 +20,11 @@ const EXTRA_THREADS = 64;
 const PATHS_PER_PROCESS = 1024 - EXTRA_THREADS;
 
 /**
- * The paths that killed processes still wait for. Trying them again would add an unkillable process each time. Each list
- * has the value of `detachments` at its start, because after a change its paths may lead to another mount.
+ * A killed probe cannot exit while it waits for a hung mount. This has the paths that each such process waits for. We
+ * do not try them again, because each try would add another unkillable process.
+ *
+ * The value is the count of detached mounts when the process started. Once that count has changed, the paths may lead
+ * to a new mount, so they are tried again.
  */
 const lingering = new Map<readonly string[], number>();
 

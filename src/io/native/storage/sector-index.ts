@@ -1,4 +1,11 @@
-/** The node's copy of the worker's sector index for one miner, built from `holdings` frames. */
+/**
+ * The node's copy of the worker's sector index for one miner. vanilla-source.ts applies the `holdings` frame that
+ * answers each scan (docs/development/worker-protocol.md#scans).
+ *
+ * The index is split into pages of 65,536 sector numbers. A page consists of runs: consecutive sectors in one storage
+ * path. The built-in worker sends only the pages that have changed. A custom worker may send the list format instead,
+ * which has every sector each time. `readList` converts that to pages.
+ */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
@@ -29,7 +36,11 @@ const TABLE = z.object({
 		.default([]),
 });
 
-/** A worker that knows only the list format sends `folders` alone. One without `table` puts what fits into the header. */
+/**
+ * `folders` is the number of storage paths, and the only field of the list format. With `delta`, the body has only the
+ * changed pages. `table` is the tag of the path table, which takes the last `tableBytes` of the body if it has changed.
+ * A worker that sends no tag puts as much of the table as fits into the header.
+ */
 const HEADER = TABLE.extend({
 	folders: z.number(),
 	version: z.int().positive().optional(),
@@ -38,7 +49,10 @@ const HEADER = TABLE.extend({
 	tableBytes: z.int().nonnegative().default(0),
 });
 
-/** A worker's paths and their problems. All miners share them, and `tag` names them in a request. */
+/**
+ * A worker's paths and their problems, which all miners share. A scan sends the `tag` of the table that the node has,
+ * so that the worker need not repeat it.
+ */
 export type PathTable = z.infer<typeof TABLE> & { readonly tag: string };
 export const NO_TABLE: PathTable = { tag: '', problems: [] };
 
@@ -50,9 +64,13 @@ export class SectorIndex {
 	version = 0;
 	holdings: Holdings = { pages: new Map(), problems: [] };
 	table = NO_TABLE;
+	/** By page, the runs of each sector's first copy. They ascend, so `folderOf` can use a binary search. */
 	#runs = new Map<number, Runs>();
 
-	/** Yields to the event loop after each page. A malformed frame changes nothing. The request named `known`. */
+	/**
+	 * `known` is the table whose tag the scan sent. Yields to the event loop after each page. A malformed frame changes
+	 * nothing.
+	 */
 	async apply({ header, body }: NativeFrame, known = NO_TABLE): Promise<void> {
 		const parsed = HEADER.safeParse(header);
 		if (!parsed.success) throw frameError('an invalid holdings header', parsed.error);
@@ -99,7 +117,7 @@ function tableOf(header: z.infer<typeof HEADER>, body: Uint8Array, known: PathTa
 	return { ...parsed.data, tag };
 }
 
-/** Also clears the flag of the further copies. */
+/** Returns the runs before those of the further copies. It also clears `FURTHER_COPY` in `runs`, in place. */
 function firstCopies(runs: Runs): Runs {
 	let end = runs.length;
 	for (; (runs[end - 1] ?? 0) >= FURTHER_COPY; end -= 3) runs[end - 1] = (runs[end - 1] as number) - FURTHER_COPY;
@@ -130,6 +148,7 @@ function* readList(view: DataView, folders: number): Generator<[number, Runs]> {
 		if (folder >= folders) throw frameError(`storage folder ${folder} of ${folders}`);
 		const page = Math.floor(sector / PAGE_SECTORS);
 		if (!pages.has(page)) pages.set(page, []);
+		// The shift keeps only the sector's offset in its page. With that in the high half, the entries sort by sector.
 		pages.get(page)?.push((sector << 16) | (folder & 0xffff));
 	}
 	for (const [page, entries] of pages) {

@@ -43,7 +43,7 @@ const MAX_LINKS = 40;
 const DIRECTORIES = ['sealed', 'cache', 'update', 'update-cache'];
 /** Entries per directory whose permissions are tested. `poster-node check` reads every sector. */
 const SAMPLE = 32;
-/** Many paths share this number of sectors, so that the time limit is not spent on waiting for each other. */
+/** The samples of all paths together. With many paths each gets fewer, so that they all finish within the timeout. */
 const SAMPLE_TOTAL = 1024;
 /** How long a search that has found everything waits for the other paths, so that the first copy usually wins. */
 const GRACE_MS = 2_000;
@@ -212,6 +212,7 @@ function each<T>(paths: readonly string[], run: (path: string) => Promise<T>): P
 	return Promise.all(paths.map((path) => within(path, () => run(path))));
 }
 
+/** Returns null if the path does not answer in time, or lies in one that is known to hang. */
 async function within<T>(path: string, run: () => Promise<T>): Promise<T | null> {
 	if (request.hung.some((hung) => `${path}${sep}`.startsWith(`${hung}${sep}`))) return null;
 	waiting.add(path);

@@ -22,7 +22,7 @@ const VANILLA_CHUNK_SECTORS = 32;
 export const VANILLA_SILENCE_MS = 120_000;
 
 const FAILURES: ReadonlySet<string> = new Set(SECTOR_FAILURES);
-/** A worker that replies in the list format checks every file on every scan, so it is asked less often. */
+/** A worker without incremental scans (sector-index.ts) checks every file each time, so it is asked less often. */
 const FULL_SCAN_PAUSE_MS = 60_000;
 
 export class NativeVanillaSource implements VanillaSource {

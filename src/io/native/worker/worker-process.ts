@@ -18,8 +18,12 @@ export const NATIVE_STOP_MS = 2_000;
 export const NATIVE_KILL_MS = 30_000;
 /** How long to drain an exited worker's pipes if another process holds them open. */
 const NATIVE_DRAIN_MS = 500;
-/** A low-priority worker's session gets a tenth of a busy machine. At 19, its proof would not end beside sealing. */
+/**
+ * At this nice level, a low-priority worker's session gets a tenth of a busy machine. At the lowest priority, 19, its
+ * proof would not finish while the machine is sealing.
+ */
 const LOW_PRIORITY_SESSION_NICE = 10;
+/** The highest `oom_score_adj`: the kernel kills this process first if memory runs out. */
 const KILL_FIRST = 1_000;
 const NO_BODY = new Uint8Array(0);
 
@@ -232,7 +236,7 @@ export class WorkerProcess {
 	/** With autogroups, Linux gives each session an equal share of the CPU, whatever the nice levels of its processes. */
 	async #yieldMachine(): Promise<void> {
 		try {
-			// The start has a time limit.
+			// The start has a time limit, so the worker keeps its share of the CPU until it is ready.
 			await this.ready;
 			await writeFile(`/proc/${this.pid}/oom_score_adj`, String(KILL_FIRST));
 			await writeFile(`/proc/${this.pid}/autogroup`, String(LOW_PRIORITY_SESSION_NICE));
