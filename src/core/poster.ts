@@ -48,7 +48,10 @@ export interface State
 	housekeepingWakeAt: number;
 }
 
-/** Large tables batch their events: 3,000 partitions allow five runs a second. */
+/**
+ * A run of the rules takes longer with more partitions. So after a run, events wait 1 ms for every 16 partitions before
+ * they cause the next. With 3,000 partitions, that allows five runs a second.
+ */
 const PARTITIONS_PER_MS = 16;
 const HOUSEKEEPING_MS = 1_000;
 
@@ -178,6 +181,7 @@ function runHousekeeping(state: State): void {
 	if (isReordered || outputSize(state) > 0) wakeAtNextTick(state);
 }
 
+/** Housekeeping has work only if the rules have run since its last interval, or if one of its own timers is due. */
 function isHousekeepingDue({ housekeepingAt, housekeepingWakeAt, decidedAt }: State, now: number): boolean {
 	return now - housekeepingAt >= HOUSEKEEPING_MS && (decidedAt >= housekeepingAt || now >= housekeepingWakeAt);
 }

@@ -81,12 +81,12 @@ export interface PartitionView extends Readonly<Pick<Partition, 'item' | 'posted
 	readonly announcers: { has(id: NodeId): boolean };
 }
 
-/** A proving slot of this node that is in service. */
 export interface ReserveSlotView extends SlotView {
 	/** Empty until the slot is timed. */
 	readonly times: readonly { readonly proofType: PoStProofType; readonly p95Ms: number }[];
 }
 
+/** A proving slot of this node that is in service. */
 export interface SlotView extends Pick<SlotFilter, 'miners'> {
 	readonly name: string;
 	readonly proofTypes: CoreConfig['proofTypes'];
@@ -96,7 +96,10 @@ export class CoreReader {
 	readonly self: NodeId;
 	readonly #state: State;
 	readonly #now: () => number;
-	/** Features ask for the members once per miner, so the views last until the next step. */
+	/**
+	 * Cache of `members`, which features call once per miner. It lasts for one step, and at most one tick. `step` is the
+	 * state's `out`, which is a new object in every step.
+	 */
 	#members: { readonly step?: object; readonly at: number; readonly all: readonly MemberView[] } = { at: 0, all: [] };
 
 	constructor(state: State, now: () => number) {

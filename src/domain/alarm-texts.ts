@@ -1,4 +1,9 @@
-/** What the operator reads for each alarm. A fix starts with the one thing to do first. */
+/**
+ * What the operator reads for each alarm. A fix starts with the one thing to do first.
+ *
+ * The code that raises an alarm gives only its facts (alarms.ts). `textsOf` turns them into a cause and a fix. A row
+ * without a `cause` shows the fact `reason`, and a row without a `fix` shows the fact `advice`.
+ */
 
 import { joinFixes, LAST_RESORT } from '../text/fix.ts';
 import { coarseDuration, countOf } from '../text/format.ts';
@@ -41,13 +46,16 @@ const run = (...words: readonly (string | number | undefined)[]): string =>
 /** Puts the advice of the check, if there is any, before a text of the catalogue. */
 const after = ({ advice }: { readonly advice?: string }, text: string): string => joinFixes(advice, text);
 
-/** A step already names the next command. */
+/**
+ * Builds a fix that gives the advice and then points to `doctor`. Advice with a step (setup.ts) already ends in a
+ * command, so it gets no second one.
+ */
 const doctor =
 	(purpose: string) =>
 	(alarm: Names & Step & { readonly advice?: string }): string =>
 		(alarm.step && alarm.advice) || after(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
 
-/** Ends the advice with a step that every alarm of the code has. */
+/** Appends a step (setup.ts) to the advice, for a code whose alarms all need the same command. */
 const ending = (step: Step, advice: string | undefined, { setup }: Names): string =>
 	adviceOf({ ...step, advice }, setup);
 
@@ -181,7 +189,7 @@ export function textsOf<C extends Code>(
 	const setup = { ...names.setup, fullNode: facts.program ?? names.setup.fullNode };
 	const advice = adviceOf(facts as Alarm['facts'], setup);
 	const alarm = { ...facts, ...names, setup, ...(advice && { advice }) };
-	// Few raisers know which software runs the miner.
+	// The code that raises an alarm rarely knows which software runs the miner, so its name is filled in here.
 	const named = (text: string): string =>
 		setup.software ? text.replace(/your miner software/gi, setup.software.name) : text;
 	return { cause: named(cause?.(alarm) ?? reason), fix: named(fix?.(alarm) ?? advice) };

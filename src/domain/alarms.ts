@@ -1,4 +1,10 @@
-/** The catalogue of alarms. A new alarm needs its raiser, a row here, and its text in alarm-texts.ts and docs/alarms.md. */
+/**
+ * The catalogue of alarms. An alarm has a code, a subject such as a miner or a slot, and facts. The row of its code
+ * says which facts it needs, which component of the proving path it concerns (path.ts), and how it ends.
+ *
+ * A new alarm needs its raiser (the code that detects it), a row here, and its text in alarm-texts.ts and
+ * docs/alarms.md.
+ */
 import type { Component } from './path.ts';
 import type { FullNodeProgram, Step } from './setup.ts';
 
@@ -17,7 +23,7 @@ export type Ending = 'repair' | 'close' | 'loss' | 'event' | 'quiet' | 'recovery
 
 /** The facts that any alarm can have. Reports show facts as a flat record, so a list is separated by commas. */
 type Common = Step & {
-	/** These replace the columns of the same name. */
+	/** For this one alarm, these two override the values in its code's row. */
 	component?: Component;
 	severity?: Severity;
 	/** The addresses of the affected miners. Without it, the alarm concerns every miner of its members. */
@@ -31,7 +37,10 @@ type Common = Step & {
 	/** The first deadline that is affected, and its close. */
 	deadline?: number;
 	close?: number;
-	/** An alarm about a partition or a recovery has one of these. Its subject is the job, unless `work` names that. */
+	/**
+	 * An alarm about a partition has `partition`, and one about a recovery has `method`. Its subject is then the id of
+	 * that partition or recovery. If the subject is something else, such as a member, the id is in `work`.
+	 */
 	partition?: number;
 	method?: string | number;
 	work?: string;
@@ -44,9 +53,12 @@ type Common = Step & {
 	advice?: string;
 	/** The program of the full node at fault, which may be a fallback of another kind than the one in use. */
 	program?: FullNodeProgram;
-	/** A restart of the other system looks the same. So it is not notified for this long, unless a deadline is near. */
+	/**
+	 * Set if the fault may be only a restart of another program. The alarm is then not notified for this long, unless a
+	 * deadline is near.
+	 */
 	graceEpochs?: number;
-	/** Alarms of one code that share this number are one event, however far apart they show. */
+	/** An id that the raiser chooses. Alarms of one code with the same id are one event, however far apart they begin. */
 	outage?: number;
 	/** Replaces the title of the code, if the raiser knows a plainer one. */
 	title?: string;
@@ -78,7 +90,10 @@ export interface AlarmRow {
 	readonly blames?: 'subject';
 	/** `report`: a chain node hands it to every member with the miner's summary. `verdict`: it follows from other alarms. */
 	readonly source?: 'report' | 'verdict';
-	/** Every node learns it by itself. A node that was cut off would share an outdated one. */
+	/**
+	 * The alarm is not shared with other members. Each learns of the fault by itself, and a node that was cut off would
+	 * share an outdated alarm.
+	 */
 	readonly isUnshared?: true;
 }
 

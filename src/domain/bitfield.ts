@@ -53,6 +53,7 @@ export class Bitfield {
 		for (const { bounds } of parts) {
 			if (bounds.length === 0) continue;
 			assert((bounds[0] as number) >= end, 'parts are ordered');
+			// If this part begins where the last one ended, dropping that bound from both joins their runs.
 			if (bounds[0] === end) pieces.push((pieces.pop() ?? []).slice(0, -1), bounds.slice(1));
 			else pieces.push(bounds);
 			end = bounds.at(-1) as number;
@@ -161,6 +162,8 @@ export class Bitfield {
 	#seek(value: number, from = 0): number {
 		let index = from;
 		let step = 2;
+		// A run takes two entries, so steps are even and `index + step - 1` is the end of a run. The step doubles until it
+		// overshoots, and then halves.
 		for (; this.#at(index + step - 1) <= value && index < this.bounds.length; step *= 2) index += step;
 		for (step >>= 1; step >= 2; step >>= 1) if (this.#at(index + step - 1) <= value) index += step;
 		return index;

@@ -1,7 +1,7 @@
 /** The size of each circuit, and the GPU memory that follows from it. */
 import type { PoStProofType } from './proof.ts';
 
-/** Constraints per circuit. Memory use is proportional to them. */
+/** Constraints per circuit, by proof type (proof.ts). Memory use is proportional to them. */
 const CONSTRAINTS: ReadonlyMap<PoStProofType, number> = new Map([
 	[0, 90_750],
 	[1, 230_670],
@@ -22,7 +22,10 @@ export function constraints(type: PoStProofType | undefined): number {
 	return type === undefined ? 0 : (CONSTRAINTS.get(type) ?? 0);
 }
 
-/** The values of one FFT: 4 GiB for a partition of 32 or 64 GiB sectors. */
+/**
+ * The size of the vector that one FFT transforms: a scalar for each constraint, rounded up to a power of two. That is 4
+ * GiB for a partition of 32 or 64 GiB sectors.
+ */
 export function vectorBytes(type: PoStProofType | undefined): number {
 	if (type === undefined) return 0;
 	let length = 1;

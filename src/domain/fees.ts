@@ -58,7 +58,8 @@ export function findShortfall(expense: Expense, prices: Prices, { address, maxFe
 	const isCapped = maxFee !== undefined && maxFee < room * BigInt(gas) * price;
 	const isPoor = actor !== undefined && actor.balance < room * BigInt(totalGas) * price;
 	if (!isCapped && !isPoor) return null;
-	// The advised amounts still suffice after prices have risen a little.
+	// The advice covers `feeRoom` times the cost, which recoveries and held proofs need. It adds a quarter, so that the
+	// amount still suffices after prices have risen a little.
 	const advised = (gasLimit: number): bigint => roundUp((limits.feeRoom * BigInt(gasLimit) * price * 5n) / 4n);
 	const limit = filText(advised(gas));
 	const funds = filText(max(advised(totalGas), ONE_FIL));

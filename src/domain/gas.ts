@@ -1,6 +1,9 @@
 /**
  * Predicts the gas limit of a proof that the full node has not estimated. The prediction errs upwards.
  * docs/development/benchmarks.md has the measurements that the constants cover.
+ *
+ * A proof that changes no sector costs about `limits.postGas`. The rest is for sectors that it skips or recovers. In
+ * the tables of gas below, `first` is paid once, and the other fields for each sector, day or tree node.
  */
 
 import { Bitfield } from './bitfield.ts';
@@ -11,12 +14,16 @@ import { limits } from './limits.ts';
 const OVERESTIMATION = 1.25;
 const BLOCK_GAS_LIMIT = 10_000_000_000;
 const EPOCHS_PER_DAY = 2_880;
-/** Every proof decodes and writes the bitfields of all partitions in its tree node. */
+/**
+ * The gas for one run of consecutive sector numbers. The actor stores a deadline's partitions in a tree, and every
+ * proof decodes and writes the bitfields of all partitions in its tree node.
+ */
 const RUN_GAS = 10_000;
 /** builtin-actors `DEADLINE_PARTITIONS_AMT_BITWIDTH` is 3. */
 const PARTITIONS_PER_NODE = 8;
 /** The actor loads sectors from a tree of width 32. */
 const LOAD = { leaf: 1_200_000, branch: 500_000, sector: 20_000 };
+/** Skipping a sector that was declared recovered retracts that declaration. */
 const RETRACTION = { first: 1_000_000, sector: 35_000 };
 /** A sector that loses or regains its power moves in the expiration queue, which has one entry per day. */
 const POWER_CHANGE = { first: 16_000_000, day: 3_800_000, sector: 90_000 };
@@ -57,6 +64,7 @@ export function proofGas(sectors: Bitfield, shape: PartitionShape, effects: Proo
 		RUN_GAS * Math.max(runs, sectors.runCount) +
 		powerChange(typeof faults === 'number' ? faults : faults.size, expiryDays);
 	if (retracted.size > 0) gas += RETRACTION.first + RETRACTION.sector * retracted.size;
+	// To verify a proof with recoveries, the actor loads all its sectors. Otherwise it loads only the skipped ones.
 	if (recovered.size > 0)
 		gas +=
 			loadGas(sectors) + powerChange(recovered.size, recoveryDays) + VERIFICATION.first + VERIFICATION.sector * size;
@@ -77,7 +85,7 @@ export function storedRuns(partitions: readonly PartitionState[], index: number)
 	return partitions.slice(first, first + PARTITIONS_PER_NODE).reduce((sum, one) => sum + runsOf(one), 0);
 }
 
-/** Funds are checked at every head, and an unchanged partition keeps its identity. */
+/** Cache of `runsOf`. Funds are checked at every head, and an unchanged partition is the same object each time. */
 const countedRuns = new WeakMap<PartitionState, number>();
 
 function runsOf(partition: PartitionState): number {

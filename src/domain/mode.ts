@@ -1,6 +1,10 @@
 /**
- * What the mesh does for a miner. In watch mode it proves only what another system requests. In the other modes it proves
- * every deadline, and sends nothing, only what another system has not sent, or everything.
+ * What the mesh does for a miner:
+ *
+ *     watch      it proves only what the miner software requests
+ *     shadow     it proves every deadline, and sends nothing
+ *     standby    it proves every deadline, and sends what the miner software has not sent
+ *     active     it proves and sends everything
  */
 export const MODES = ['watch', 'shadow', 'standby', 'active'] as const;
 
@@ -8,11 +12,11 @@ export type MinerMode = (
 	| { readonly mode: 'watch' | 'shadow' | 'active' }
 	| { readonly mode: 'standby'; readonly beforeCloseEpochs: number }
 ) & {
-	/** The sender, if it is a key that the other system uses too. Release 0.6 ignores this. */
+	/** The sender's address, if the mesh signs with a key that the miner software uses too. Release 0.6 ignores this. */
 	readonly borrowed?: string | undefined;
-	/** The sender that the borrowed key has replaced, because it could not send. It returns when the key goes back. */
+	/** The mesh's own sender, if a borrowed key has replaced it because it could not send. It is restored afterwards. */
 	readonly ownSender?: string | undefined;
-	/** The earlier mode of a miner whose present mode is only for a rescue. */
+	/** The mode to return to, if the mesh only stands in for miner software that has failed (rescue.ts). */
 	readonly rescuedFrom?: 'watch' | 'shadow' | 'standby' | undefined;
 };
 

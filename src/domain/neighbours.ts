@@ -6,7 +6,10 @@ import type { NodeId } from './ids.ts';
 import { limits } from './limits.ts';
 import type { RosterPeer } from './roster.ts';
 
-/** The shared value with a member's multiaddrs. A member that publishes it knows the rules of a large mesh. */
+/**
+ * The name under which a member shares its multiaddrs. Only releases that support large meshes publish them, so they
+ * also show that the member expects fewer heartbeats from storage nodes.
+ */
 export const ADDRESSES_VALUE = 'addresses';
 /** A member that has lost neighbours gossips with other members, until it has this many peers. */
 export const MIN_GOSSIP_PEERS = 4;
@@ -30,6 +33,7 @@ export function neighboursOf(self: NodeId, peers: readonly Placed[]): ReadonlySe
 	if (own === undefined || !isLargeMesh(peers)) return othersIn(peers, self);
 	const around = (ring: readonly Placed[], distance: number): Placed[] =>
 		[distance, -distance].flatMap((offset) => ring.at((ring.indexOf(own) + offset) % ring.length) ?? []);
+	// With 200 members the step is 6, so the distant neighbours are 6 and 37 places away in both directions.
 	const step = Math.round(Math.cbrt(peers.length));
 	const site = peers.filter((peer) => peer.site === own.site);
 	// The two distances are coprime, so they connect all members.

@@ -1,6 +1,12 @@
 /**
  * The components through which a miner is proven, and what each depends on. Every alarm belongs to one of them. The
  * verdict, the plans and the grouping of alarms derive from this table (docs/development/adr/0024).
+ *
+ * `uses` and `follows` say which fault can explain which. For example, `slot` uses `params`, so a damaged parameter
+ * file explains a failing slot on the same member. `deadline` follows `slot`, so a failing slot on any of the miner's
+ * provers can explain a missed deadline.
+ *
+ * In the names of components, "caller" means the miner software.
  */
 import type { Role } from './roster.ts';
 
@@ -41,13 +47,16 @@ export interface Dependencies {
 	readonly uses?: readonly Component[];
 	/** What comes before it on the miner's path, on any member. */
 	readonly follows?: readonly Component[];
-	/** The roles that the member cannot do without it. Only a member's component has this, and a redundant member can cover it. */
+	/**
+	 * The roles that the member cannot perform while this component is broken. It is set only for a part of a member,
+	 * whose fault a redundant member can make up for. It is empty if the role goes on, as with one slot of several.
+	 */
 	readonly stops?: readonly Role[];
 	/** It needs no repair of its own. It shows what an earlier fault costs, and may do so much later. */
 	readonly isOutcome?: true;
 	/** A miner depends on it only while the mesh sends its messages. */
 	readonly isForSender?: true;
-	/** The chain shows its faults, so they hold on both sides of a split. */
+	/** Its faults are read from the chain, so they are true on both sides of a network split. */
 	readonly isOnChain?: true;
 }
 
@@ -94,7 +103,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 
 	// The stages of a miner
 	roles: {},
-	/** The role of the submitters, which a missing key also takes away. */
+	/** The submitters that can sign for the miner. One without the sender's key does not count. */
 	signers: { follows: ['submitter'], isForSender: true },
 	sender: { isForSender: true, isOnChain: true },
 	debt: { isOnChain: true },

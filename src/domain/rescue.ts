@@ -1,4 +1,8 @@
-/** The commands of a rescue and of the way back. Pages, `status`, the dashboard and `doctor` all use these words. */
+/**
+ * In a rescue, the miner software is about to miss a deadline, and the operator changes the mode so that the mesh sends
+ * the proofs. The way back restores the earlier mode. This file words the commands for both, so that notifications,
+ * `status`, the dashboard and `doctor` give the same advice.
+ */
 import type { MinerMode } from './mode.ts';
 import { type FullNodeProgram, tokenCommand } from './setup.ts';
 
@@ -16,7 +20,10 @@ export interface RescueState {
 	readonly signer?: string;
 	/** True if the command runs in the home of the packaged service. */
 	readonly needsSudo?: boolean;
-	/** Set if the miner software may still send more than the mesh can. The command then sets standby mode, which waits for it. */
+	/**
+	 * Set if the miner software may still prove more sectors than the mesh can. The command then sets standby mode
+	 * instead of active mode, which leaves that software time.
+	 */
 	readonly standsBy?: true;
 }
 
@@ -46,7 +53,10 @@ export function rescueAdvice(miners: string, state: RescueState): string {
 	return `The mesh has not made ${all} for the open deadline yet. To make and send ${them}, ${run}`;
 }
 
-/** A token without an address goes to the first full node, so one for a fallback must name it. */
+/**
+ * How to give a command an API token with more permissions. A bare token is used for the first configured full node.
+ * For a fallback, the file must also hold `label`, that full node's address.
+ */
 export function tokenFileAdvice(
 	{
 		program,
@@ -83,7 +93,8 @@ export function wayBack(
 	const { standby = [], ...others } = Object.groupBy(earlier, ({ mode }) => mode);
 	const first = set(earlier, 'standby');
 	const modes = Object.entries(others).map(([mode, group]) => set(group, mode));
-	// Watch and shadow mode give a borrowed key back. Standby mode needs a sender that works.
+	// Watch and shadow mode need no sender, so setting them gives a borrowed key back. A miner that stays in standby mode
+	// keeps that key until a further command restores the mesh's own sender.
 	const senders = standby.flatMap(({ miner, ownSender }) =>
 		ownSender === undefined ? [] : spell(`roster miner sender ${miner} ${ownSender}`),
 	);

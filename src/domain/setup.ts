@@ -1,4 +1,9 @@
-/** The programs and settings that differ between providers, and how a fix names them. */
+/**
+ * Providers run different full nodes and miner software, so one repair needs different commands. The code that raises
+ * an alarm therefore names only a step, and `adviceOf` words it for the provider's setup.
+ *
+ * Example: the step `peers` becomes `lotus net peers` for Lotus, and `venus swarm peers` for Venus.
+ */
 import { shellCommand } from '../text/shell.ts';
 
 export const FULL_NODE_PROGRAMS = ['lotus', 'venus', 'forest'] as const;
@@ -48,7 +53,7 @@ export interface Setup {
 	readonly pathLists?: readonly PathList[] | undefined;
 }
 
-/** The facts of a step whose words depend on the setup. The advice beside them says what to do, and the step says how. */
+/** The facts of an alarm that select a command. The alarm's advice says what to do, and its step says how. */
 export type Step = {
 	step?: keyof ReturnType<typeof stepTexts>;
 	/** The account or message that the step concerns. For `control`, the miner's new control addresses, with spaces between them. */
@@ -56,6 +61,7 @@ export type Step = {
 	amountFil?: string;
 };
 
+/** `nonce` is that of a waiting message, and `next` is the nonce that the chain expects. */
 type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number; readonly next?: number };
 
 function stepTexts(facts: StepFacts, { fullNode = 'lotus', software, pathLists = [] }: Setup) {
@@ -110,7 +116,10 @@ export function tokenCommand(program: FullNodeProgram | undefined, permission: s
 	return program === 'venus' ? 'cat ~/.venus/token' : `${cli} auth create-token --perm ${permission}`;
 }
 
-/** How to replace a refused token. `file` is quoted for the shell. A full node that never accepted a token is unknown. */
+/**
+ * How to replace a refused token. `file` is quoted for the shell. `program` is undefined if the full node has never
+ * accepted a token, because the node could not ask which program it is.
+ */
 export function tokenAdvice(program: FullNodeProgram | undefined, permission: string, file?: string): string {
 	const print = tokenCommand(program, permission);
 	const save = file

@@ -1,4 +1,4 @@
-/** Orders a list so that a limit on its length is fair. */
+/** Orders a list before it is cut to a limit, so that the many alarms of one miner, say, do not crowd out the rest. */
 
 /** The first item of each key, then the second of each, and so on. */
 export function inTurns<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {

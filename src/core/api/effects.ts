@@ -22,7 +22,10 @@ export interface GatherShare {
 	readonly sectors: Bitfield;
 }
 
-/** A proof of a partition without some of its sectors, which is of use for `leftMs`. */
+/**
+ * A proof that the submitter asks the mesh for, without the `skipped` sectors (submission/content/fallback.ts). It is
+ * useless after `leftMs`.
+ */
 export interface RequestedProof {
 	readonly work: WorkItem;
 	readonly skipped: Bitfield;

@@ -1,4 +1,10 @@
-/** Applies announcements and tombstones, which retract announcements, to the partition table. */
+/**
+ * Most members have no full node. They learn which partitions are due from the announcements of chain nodes. A chain
+ * node retracts an announcement with a tombstone, for example after a reorg.
+ *
+ * This file applies both to the partition table, and quorum.ts decides whether to believe them. The `on` functions
+ * check a received statement first. This node's own statements and stored ones go straight to the `apply` functions.
+ */
 
 import { challengeKey } from '../../codec/mesh/work-id.ts';
 import { limits } from '../../domain/limits.ts';
@@ -64,6 +70,7 @@ export function applyAnnouncement(
 	if (!isAdmissible(state, statement, ids)) return;
 	const version = { incarnation, sequence };
 	let hasNewPartition = false;
+	// Only partitions that are new to the table use up the announcer's quota.
 	let quota = from === state.config.self ? limits.works : announcerQuota(state, from, body.challenge.miner);
 	const admitted = items.filter(({ id }) => state.partitions.has(id) || quota-- > 0);
 	if (admitted.length < items.length) ignore(state, 'announcer-quota');

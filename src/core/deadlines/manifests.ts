@@ -1,4 +1,7 @@
-/** Fetches manifests from peers. A manifest lists the sectors of a partition. */
+/**
+ * A manifest lists the sectors of a partition. An announcement carries only its hash, `sectorRoot`, so a node that has
+ * not read the list from the chain fetches it from a peer.
+ */
 
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
@@ -74,7 +77,10 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 	}
 }
 
-/** The many storage nodes of a large mesh first ask their connected peers, which get the manifest within seconds. */
+/**
+ * The announcers to ask even if that needs a new connection. In a large mesh, the many storage nodes would all dial the
+ * same few announcers. So their first tries go only to connected peers, which get the manifest within seconds.
+ */
 function announcersToDial(state: Uses<'roster' | 'peers'>, partition: Partition, tries: number): readonly NodeId[] {
 	const { self } = state.config;
 	if (hasQuietRoles(state, self) && tries < MANIFEST_DOUBLINGS) return [];
@@ -94,7 +100,7 @@ function manifestRank(state: Uses<'roster'>, partition: Partition, id: NodeId): 
  */
 export function pruneManifests(state: Uses<'partitions' | 'manifests'>): void {
 	const named = byRoot(state.partitions);
-	// Every partition's manifest has an entry.
+	// Every partition's manifest has an entry, so equal sizes mean that no entry is unused.
 	if (named.size === state.manifests.size) return;
 	for (const [root, { fetching, retryAt }] of state.manifests) {
 		if (fetching || named.has(root) || !isReached(state, retryAt)) continue;

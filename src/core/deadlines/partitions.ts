@@ -63,6 +63,7 @@ export function markPosted(partition: Partition): void {
 	partition.posted = true;
 }
 
+/** Orders the partition as if it closed this much later (leases/planning/overload.ts). Null undoes that. */
 export function postpone(partition: Partition, epochs: number | null): void {
 	partition.postponed = epochs;
 }
@@ -93,7 +94,7 @@ export const byKind = grouped(({ item }: Partition) => item.kind);
 export const byRoot = grouped(({ item }: Partition) => item.sectorRoot);
 const byMiner = grouped(({ item }: Partition) => item.miner);
 
-/** An index of a challenge has several entries only if announcers disagree about its sectors. */
+/** One challenge's partitions by their number. A number has several only if announcers disagree about its sectors. */
 const byIndex = derived((partitions: readonly Partition[]) => Map.groupBy(partitions, ({ item }) => item.partition));
 
 export function partitionsIn(state: Uses<'partitions'>, key: ChallengeKey): readonly Partition[] {

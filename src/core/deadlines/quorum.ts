@@ -74,12 +74,18 @@ export function urgency(state: Uses<'roster'>, partition: Partition): number {
 	return orderingClose(partition) + (isConfirmed(state, partition) ? 0 : AFTER_ALL_EPOCHS);
 }
 
-/** The close, or the later epoch to which a backlog is postponed. */
+/**
+ * The close by which work is ordered. It is later than the real one if the miner has a backlog: more partitions than
+ * the slots can prove, which must not make other miners late (leases/planning/overload.ts).
+ */
 export function orderingClose({ item, postponed }: Partition): number {
 	return item.close + (postponed ?? 0);
 }
 
-/** 0 for an ordinary partition, 1 in a backlog, 2 if unconfirmed. A partition never rushes those of a lower tier. */
+/**
+ * 0 for an ordinary partition, 1 in a backlog, 2 if unconfirmed. The plan for a partition ignores those with a higher
+ * number. So a backlog or a false announcement cannot make an ordinary proof start early and skip sectors.
+ */
 export function tierOf(state: Uses<'roster'>, partition: Partition): number {
 	return isConfirmed(state, partition) ? Number(partition.postponed !== null) : 2;
 }

@@ -1,6 +1,9 @@
 /**
- * Keeps the partition table in step with the members' lists of open requests. A request's announcers are the members
- * that still wait for it. Requests run on local time, so they work in a mesh that knows no epoch.
+ * A request is a proof that a member asks the mesh for, usually on behalf of the miner software. Each member publishes
+ * a list of its open requests. This file enters them in the partition table, so that provers treat them like other
+ * work. A request's announcers are the members that still wait for it.
+ *
+ * Requests run on local time, so they work in a mesh that knows no epoch.
  */
 
 import type { Extension } from '../../codec/mesh/extension.ts';
@@ -25,6 +28,7 @@ import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 /** A caller that lost its connection can still get the finished proof for this long. */
 export const REQUEST_KEPT_MS = 600_000;
 
+/** One entry in a member's list. `supplied` means that the member has the vanilla proofs. */
 interface Listing {
 	readonly from: NodeId;
 	readonly version: Version;
@@ -87,6 +91,8 @@ function listedMs(state: Uses<'extensions'>, { from, item }: Listing): number {
 function updateRequesters(state: Uses<'extensions'>, partition: Partition, listings: readonly Listing[]): number {
 	const { announcers } = partition;
 	const leftMs = Math.max(0, ...listings.map((listing) => listedMs(state, listing)));
+	// Members list a duration, not a time. It counts from now only if it has changed or a requester has joined, or every
+	// run of the rules would extend it.
 	let dueAt = partition.request?.dueAt ?? state.now;
 	if (listings.length === 0) dueAt = Math.min(dueAt, state.now);
 	else if (leftMs !== partition.request?.leftMs || listings.some(({ from }) => !announcers.has(from)))
@@ -97,7 +103,10 @@ function updateRequesters(state: Uses<'extensions'>, partition: Partition, listi
 	return dueAt;
 }
 
-/** Expresses the due time as an epoch, by which the rules order all work. While no epoch is known, it counts down. */
+/**
+ * The rules order all work by its closing epoch, so this converts the due time to one. While no epoch is known, the
+ * current epoch stays at -1, and the close moves towards it instead.
+ */
 function setClose(state: Uses<'partitions'>, partition: Partition, dueAt: number): void {
 	const { clock, now } = state;
 	const current = currentEpoch(clock, now);

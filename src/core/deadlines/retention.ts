@@ -1,4 +1,9 @@
-/** Bounds the partition table with announcer quotas, eviction and expiry. */
+/**
+ * Bounds the partition table with announcer quotas, eviction and expiry.
+ *
+ * A partition is kept for a proving period after its close. The quotas and eviction matter only if more than
+ * `limits.works` would be kept, as when a faulty chain node announces partitions that do not exist.
+ */
 
 import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -66,8 +71,9 @@ export function evictFor(
 }
 
 /**
- * Unproven partitions to take from the largest sole announcer so that `from` can have as many. A flooding announcer
- * thus loses its own entries, and never displaces one that two announcers support.
+ * Among the unproven partitions that only one announcer supports, finds the announcer with the most. Returns enough of
+ * its partitions to even it out with `from`: if it has 100 and `from` has 20, that is 40. A flooding announcer thus
+ * loses its own entries, and never displaces one that two announcers support.
  */
 function announcerSurplus(usage: Usage, partitions: readonly Partition[], from: NodeId | null): readonly Partition[] {
 	const lone = partitions.filter(
@@ -161,7 +167,7 @@ export function retire(
 	for (const { item } of partitions) {
 		const manifest = item.kind === 'request' ? state.manifests.get(item.sectorRoot) : undefined;
 		if (manifest?.sectors == null) continue;
-		// Callers retry at once, so leave the manifest to `pruneManifests`.
+		// The miner software may repeat an ended request at once. So its manifest stays until `pruneManifests` deletes it.
 		manifest.retryAt = state.now + limits.namelessManifestMs;
 		roots.delete(item.sectorRoot);
 	}

@@ -48,6 +48,7 @@ export interface ManifestEntry {
 	/** Null until the manifest is stored here. */
 	sectors: Bitfield | null;
 	fetching: boolean;
+	/** When a failed fetch may be repeated. If no partition uses the manifest, when it may be deleted. */
 	retryAt: number;
 	tries: number;
 }

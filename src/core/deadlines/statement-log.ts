@@ -1,7 +1,9 @@
 /**
- * Stores signed announcements and tombstones for peers that missed them. The stored set must not depend on arrival
- * order, or digests would never converge. So it keeps the newest statement for each author and content, and the lowest
- * identities of an author that exceeds its quota.
+ * Stores signed announcements and tombstones, so that sync can serve them to peers that missed them.
+ *
+ * Invariant: the stored set does not depend on the order of arrival. Otherwise two nodes would keep finding that their
+ * digests differ. So of an author's statements with the same content, the newest stays. If an author exceeds its quota,
+ * the statements with the lowest identities stay. An identity is a hash, so every node picks the same ones.
  */
 
 import { encodeCbor } from '../../codec/cbor.ts';

@@ -1,4 +1,10 @@
-/** Stores, publishes, expires and syncs extension statements. */
+/**
+ * Stores, publishes, expires and syncs extension statements.
+ *
+ * An extension is a value that one member shares with all others under a key. To sync them, a node sends a hash for
+ * each author (`digestExtensions`). Where a hash differs, its peer lists the versions that it has (`pullExtensions`),
+ * and gets the newer ones (`newerExtensions`).
+ */
 
 import type { Extension } from '../../codec/mesh/extension.ts';
 import type { ExtensionsDigest, ExtensionsPull } from '../../codec/mesh/sync.ts';

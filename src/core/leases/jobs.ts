@@ -81,7 +81,11 @@ export function stopJob(state: Uses<'jobs'>, id: WorkId, keepSpool: boolean, isH
 	state.dirty = true;
 }
 
-/** Ends a job without a result. After a failure, this node backs off from the partition. */
+/**
+ * Ends a job without a result. After a failure, this node backs off from the partition. Peers see `reason` in the
+ * heartbeat record, and `why` is the detailed code for the log. `device` is set if the GPU failed, in which case the
+ * vanilla proofs are still good.
+ */
 export function releaseJob(
 	state: Uses<'partitions' | 'slots' | 'jobs' | 'claims' | 'released'>,
 	id: WorkId,

@@ -18,6 +18,7 @@ export function scheduleJobs(state: LeasesContext, partitions: readonly Partitio
 	yieldLeases(state);
 	moveToTimedSlots(state, load);
 	const { claimed, hadUnclaimed } = claimPartitions(state, partitions, load);
+	// A backup would take a slot that a partition without any prover needs more.
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	const reserved = scheduleReserves(state, load);
 	advanceQueuedJobs(state, load);

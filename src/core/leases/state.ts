@@ -25,6 +25,7 @@ export interface Claim {
 	availableAt: number | null;
 	/** Since when the partition has needed a backup. */
 	hedgeAt: number | null;
+	/** The highest lease term that this node has used or seen for the partition. Its next lease takes one more. */
 	term: number;
 	/** The last peer that held a live lease. */
 	lastHolder: NodeId | null;
@@ -67,6 +68,7 @@ export interface Claim {
 export interface Job {
 	readonly work: WorkId;
 	readonly term: number;
+	/** The job runs beside a peer's lease, or in a reserve slot. `replaces` is the peer from which it took over. */
 	readonly backup: boolean;
 	readonly replaces: NodeId | null;
 	/** The reserve slot that took the job. Such a job needs no other slot. */
@@ -89,6 +91,7 @@ export interface Job {
 	streamBroke: boolean;
 	gatheredAt: number | null;
 	slot: string | null;
+	/** When the prover first reported progress. */
 	proveAt: number | null;
 	progressAt: number;
 	/** The slot has fallen back to the stock prover, so earlier timings do not apply. */
@@ -108,6 +111,7 @@ export interface Share {
 	askedAt: number;
 	/** When the last batch arrived. */
 	progressAt: number;
+	/** At least one sector has been delivered. */
 	started: boolean;
 	/** The number of sectors delivered since `askedAt`. */
 	received: number;

@@ -58,7 +58,10 @@ export function leaseTimeoutMs(state: Uses<'liveness'>, peer: Peer): number {
 	return scaleByHealth(state, peer.expiries >= EXPIRIES_TRUSTED ? DISTRUSTED_LEASE_MS : limits.leaseMs);
 }
 
-/** Lengthens a timeout while this node is itself slow. */
+/**
+ * A node that is overloaded reads its peers' messages late, and must not take them for dead. So each point of its
+ * health score, which is 0 while it keeps up, lengthens a timeout by half.
+ */
 export function scaleByHealth(state: Uses<'liveness'>, ms: number): number {
 	return ms + Math.floor((ms * state.liveness.health) / 2);
 }
@@ -112,7 +115,8 @@ export function onDisconnected(
 	peer.connected = false;
 	peer.disconnectedAt = state.now;
 	state.dirty = true;
-	// Only its neighbours see that a member of a large mesh has stopped. Other connections also close when they are idle.
+	// A reset always suggests a crash. A large mesh also closes idle connections, but never those between neighbours. So
+	// there a neighbour's clean close means that it has stopped, which the other members would not notice.
 	const isLost = cause === 'reset' || (isLarge(state) && !state.identity.stopping && isNeighbour(state, id));
 	if (!isLost || peer.record === null || (isLarge(state) && peer.dead)) return;
 	startRollCall(state, [id]);
@@ -152,6 +156,7 @@ export function onProbed(state: Uses<'roster' | 'peers' | 'liveness'>, { peer: i
 	if (peer.dead || lastSeenAt(peer) > peer.probedAt) return;
 	peer.dead = true;
 	peer.dueAt = null;
+	// A quiet member's last record stays valid for minutes (roll-call.ts). After a failed probe it expires sooner.
 	peer.trustedUntil = Math.min(peer.trustedUntil, state.now + limits.beaconMs);
 	logDecision(state, 'presume-dead', peer.suspect ? 'reset-and-silent' : 'silent', { peer: id });
 	if (holdsLease(peer)) peer.expiries++;
@@ -186,7 +191,8 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 	if (!peersHoldLeases && !state.liveness.suspicion) return;
 	state.liveness.suspicion = false;
 	const overdue: (readonly [NodeId, Peer])[] = [];
-	// A slow node reads the answers late, and its handshakes would slow down the others. A slow peer answers late.
+	// The extra time for an answer to a roll call. If this node is overloaded, it reads the answers late, and the
+	// handshakes of its probes would slow down the others. If the peer is overloaded, it answers late.
 	const patienceMs = (peer: Peer): number =>
 		Math.max(state.liveness.health * limits.leaseMs, slowPauseMs(peer.record?.envelope.body.health ?? 0));
 	let running = 0;
@@ -205,7 +211,10 @@ function mayTakeOver(state: Uses<'roster'>, peer: Peer): boolean {
 	return holdsLease(peer) && selfHasRole(state, 'prover');
 }
 
-/** A helper pings only a peer to which it is connected. Before a takeover in a large mesh, that is worth a dial. */
+/**
+ * The members that may be asked to ping the peer for us. A helper pings only over a connection that it already has. In
+ * a large mesh, only the peer's neighbours are sure to have one, so we dial those if a takeover is at stake.
+ */
 function helpersFor(state: Uses<'roster' | 'peers'>, id: NodeId, peer: Peer): readonly NodeId[] {
 	if (!isLarge(state) || !mayTakeOver(state, peer)) return connectedPeers(state).filter((other) => other !== id);
 	const neighbours = [...neighboursOf(id, state.roster.roster.peers)];

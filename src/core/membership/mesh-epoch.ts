@@ -34,10 +34,13 @@ export function observePeerEpoch(state: Uses<'roster' | 'peers'>, event: EventOf
 	if (mark.epoch === before || (mark.epoch < before && envelope.kind !== 'rec')) return;
 	peer.mark = mark;
 	const epochMs = longEpochMs(state.clock);
+	// Reports arrive at different times. To compare them, each is converted to the time at which epoch 0 would have
+	// begun.
 	const beginning = (of: EpochMark): number => of.at - of.epoch * epochMs;
 	const reports = state.peers.values().flatMap((other) => other.mark ?? []);
 	// Sort by the epoch extrapolated to now, lowest first.
 	const fresh = reports.filter(({ at }) => state.now - at <= limits.rankMs).sort((a, b) => beginning(b) - beginning(a));
+	// The lower and the upper median, which differ only for an even number of reports.
 	state.clock.others = fresh[(fresh.length - 1) >>> 1] ?? mark;
 	state.clock.latest = fresh[fresh.length >>> 1] ?? mark;
 	if (reference(state.clock, state.now) !== state.clock.own) wakeAtNextTick(state);

@@ -39,6 +39,8 @@ export function updatePeer(
 	const wasAway = !isPeerPresent(state, peer);
 	// A peer that was away gets the full time to catch up.
 	if (wasAway) peer.otherRosterAt = null;
+	// A peer that has returned, restarted or changed its roster may lack our heartbeat, which can be rare in a large
+	// mesh.
 	if (wasAway || incarnation !== before?.incarnation || body.rosterHash !== before.body.rosterHash)
 		answerRollCall(state);
 	peer.record = record;

@@ -19,7 +19,10 @@ const ANSWER_MS = limits.beaconMs + 10_000;
 /** The first answers are spread over this time, so that they do not delay a takeover. */
 const SPREAD_MS = 5_000;
 const ROLL_CALL_MS = 2 * limits.beaconMs;
-/** A quiet member does not report a lost rack one by one. */
+/**
+ * A quiet member is one that sends rare heartbeats. It waits this long between two records, so that the loss of a whole
+ * rack goes into one record instead of one for each machine.
+ */
 const QUIET_PAUSE_MS = 1_000;
 
 export function isLarge(state: Uses<'roster'>): boolean {
@@ -43,11 +46,15 @@ export function recordPauseMs(state: Uses<'roster' | 'liveness'>): number {
 	return Math.max(QUIET_PAUSE_MS, slowPauseMs(state.liveness.health));
 }
 
+/** Grows with the overload score, from 0 for a member that keeps up to a whole heartbeat interval. */
 export function slowPauseMs(health: number): number {
 	return Math.floor((limits.beaconMs * health) / limits.healthMost);
 }
 
-/** This node has stored a result or a message. Its author needs only a few confirmations, so most quiet members wait. */
+/**
+ * This node has stored a result or a message, and confirms that in a new record. The author needs only a few
+ * confirmations, so a quiet member waits for its next heartbeat unless it is the author's neighbour.
+ */
 export function acknowledge(state: Uses<'roster'>, author: NodeId): void {
 	if (!hasQuietRoles(state, state.config.self) || isNeighbour(state, author)) markRecordChanged(state);
 }
@@ -76,7 +83,8 @@ export function noteSignOfLife(state: Uses<'roster' | 'liveness'>, id: NodeId, p
 	if (isFresh) peer.dueAt = null;
 	if (!hasQuietRoles(state, id)) return;
 	if (isFresh) peer.trustedUntil = state.now + stretchedMs(limits.rankMs, state.roster.roster.peers);
-	// The report of a member's death can overtake its last heartbeat.
+	// An old heartbeat does not show that the member still runs. Nor does one that arrives just after a roll call began,
+	// because the report of a death can overtake the last heartbeat. In both cases we expect another.
 	if (!isFresh || state.now < state.liveness.rollCallAt + SPREAD_MS) expectHeartbeat(state, peer, ANSWER_MS);
 }
 

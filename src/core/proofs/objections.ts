@@ -1,6 +1,10 @@
 /**
  * An objection states that a holder can read a sector that the best result skips. It reopens the partition for a better
  * proof. Functions here return the objections that are new, so that the caller can retry their holders.
+ *
+ * Example: a proof skips 500 sectors of an offline storage node. The node returns, reads them, and names four in its
+ * heartbeat record. A prover fetches those four, then the rest, and proves again. If it cannot fetch them and the node
+ * signs a refusal, the objections are spent: they stay known, but no longer reopen the partition.
  */
 
 import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';

@@ -1,6 +1,7 @@
 /**
- * Verifies results and keeps the best one for each partition. No result is stored, served or submitted before this node
- * has verified it.
+ * A result is a prover's published proof of a partition, with the sectors that it skips. It is a candidate until this
+ * node has verified it, and only then is it stored, served or submitted. Each partition keeps its best result. A peer
+ * that publishes an invalid one is distrusted: its results are ignored for about a day.
  */
 
 import type { Result } from '../../codec/mesh/result.ts';
@@ -91,8 +92,8 @@ export function onResult(
 }
 
 /**
- * True if a trusted peer advertises a result. It may be the distrusted author's, and then nobody will prove the
- * partition again.
+ * True if a trusted peer has verified a result that this node lacks. That result may come from an author whom only this
+ * node distrusts. Nobody would prove the partition again, so this node must consider it after all.
  */
 function isVouchedFor(state: Uses<'peers' | 'results'>, partition: Partition): boolean {
 	return bestResult(state, partition) === null && replicasOf(state, partition).some((id) => !isDistrusted(state, id));
@@ -147,7 +148,10 @@ export function verifyCandidates(
 	}
 }
 
-/** Once every open partition has its proof, no verification would end the alarm. The rehearsal reports a broken verifier too. */
+/**
+ * `verifier-unavailable` normally ends with the next verification that works. Once every open partition has its proof,
+ * none may follow, so it is cleared here. If the verifier is still broken, the rehearsal reports that.
+ */
 function clearNeedlessVerifierAlarm(state: Uses<'partitions' | 'results' | 'watchedMiners'>): void {
 	const needsProof = (one: Partition): boolean =>
 		!isClosed(state, one) && !isOnlyWatched(state, one) && resultsOf(state, one).best === null;

@@ -13,7 +13,10 @@ const encoder = new TextEncoder();
 
 type PlainObject = Readonly<Record<string, unknown>>;
 
-/** A node in the trie of field orders, which caches the sorted field list. */
+/**
+ * An object's fields are written in sorted order. To avoid sorting them for every object, the packer follows their
+ * names through a trie, and finds the sorted list at the last node. `path` is the names that lead to this node.
+ */
 interface Shape {
 	readonly next: Map<string, Shape>;
 	readonly path: readonly string[];

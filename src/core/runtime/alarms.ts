@@ -23,6 +23,8 @@ export function raiseAlarm<C extends Code>(state: Runtime, code: C, subject: str
 			state.alarms.values().map((raised) => raised.alarm),
 			(alarm) => alarm.code,
 		);
+		// `frequent` are the alarms of the most frequent code. Of these, `most` belong to the miner that has the most, and
+		// `own` to the new alarm's miner. The new alarm is dropped if it would make its own group as large as `most`.
 		const most = largestGroup(frequent, (alarm) => alarm.facts.miner);
 		const own = frequent.filter((alarm) => alarm.facts.miner === facts.miner);
 		const [first] = most;
@@ -46,7 +48,7 @@ export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: st
 	const before = alarmFacts(state, code, subject);
 	if (known === undefined || before === undefined) return;
 	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
-	// A step belongs to its advice.
+	// A step is the command that goes with the advice (domain/setup.ts), so new advice drops the old step.
 	const { step: _step, target: _target, amountFil: _amount, ...rest } = before;
 	const kept = ('advice' in facts ? rest : before) as Facts<C>;
 	state.alarms.set(key, { ...known, alarm: alarmOf(code, subject, { ...kept, ...facts }) });

@@ -70,6 +70,7 @@ function addSample(clock: EpochClock, ms: number, minSamples: number = HEADS_SHO
 /** Takes one duration per chain node, each a mean over several epochs. `longEpochMs` uses their upper median. */
 export function learnFromPeers(clock: EpochClock, lengths: readonly number[]): void {
 	addSample(clock, median(lengths), 1);
+	// The lower median of the negated values gives the upper median.
 	const longer = -median(lengths.map((ms) => -ms));
 	clock.usualMs = Math.max(clock.usualMs ?? 0, longer);
 }

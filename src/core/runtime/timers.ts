@@ -79,8 +79,9 @@ function startOfEpoch({ clock }: Runtime, mark: EpochMark, epoch: number): numbe
 }
 
 /**
- * True once at most `ms` remain until epoch `target`; null while no epoch is known. With `isConservative` it counts
- * from `reference`, otherwise from `latestReference`.
+ * True once at most `ms` remain until epoch `target`; null while no epoch is known. Chain nodes may report different
+ * epochs. By default the later one counts, so that work starts in time. With `isConservative` the earlier one counts,
+ * so that nothing is given up too soon.
  */
 export function isWithin(
 	state: Runtime,
@@ -94,6 +95,7 @@ export function isWithin(
 	return mark === null ? null : isReached(state, mark.at + (target - mark.epoch) * oneEpochMs - ms);
 }
 
+/** Like `reference`, but also sets a timer for the moment at which the local head becomes stale. */
 function referenceNow(state: Runtime): EpochMark | null {
 	const { clock, now } = state;
 	const mark = reference(clock, now);

@@ -1,6 +1,7 @@
 /**
- * Tracks sectors whose files are still on their way to storage. A chain node publishes which sectors of a deadline are
- * new. A storage node publishes which of its unreadable sectors it expects to arrive.
+ * A freshly sealed sector can be due while its files are still being copied to storage. A proof that skips it is worth
+ * holding for a while (proofs/skips.ts), so this file tells such sectors from lost ones. A chain node publishes which
+ * sectors of a deadline are new. A storage node publishes which of its unreadable sectors it expects to arrive.
  */
 
 import { equalBytes } from '../../codec/cbor.ts';
@@ -59,7 +60,10 @@ export function publishNewSectors(state: Uses<'identity' | 'roster' | 'extension
 	}
 }
 
-/** Each failure replaces the sector's earlier one. A sector that has arrived stays listed until the close. */
+/**
+ * Called after this node has read a batch of sectors. A sector's latest failure decides whether it is listed as
+ * arriving. A successful read changes nothing, so a sector that has arrived stays listed until the close.
+ */
 export function publishArriving(
 	state: Uses<'identity' | 'roster' | 'extensions' | 'partitions'>,
 	{ work, failed }: EventOf<'opened'>,

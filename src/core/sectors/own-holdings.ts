@@ -72,6 +72,9 @@ function publishHoldings(
 	}
 }
 
+/**
+ * True in the first half of a statement's life. One that was published without an epoch is renewed once it is known.
+ */
 function isFresh(publishedAt: number, epoch: number): boolean {
 	return publishedAt < 0 ? epoch < 0 : (epoch - publishedAt) * 2 < limits.holdingsEpochs;
 }

@@ -1,4 +1,12 @@
-/** A refusal is a storage node's signed statement that it failed to read sectors in two different epochs. */
+/**
+ * A refusal is a storage node's signed statement that it failed to read sectors in two different epochs.
+ *
+ * It is the evidence that lets a prover skip those sectors without further waiting (proofs/skips.ts). A skipped sector
+ * becomes faulty, so a single failed read is not enough.
+ *
+ * Example: sector 7 fails in epoch 80, and again in 81. The node publishes a refusal with `first` set to 80. In epoch
+ * 90 the read succeeds, and an empty refusal replaces the earlier one.
+ */
 
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type NodeId, epoch as toEpoch, type WorkId } from '../../domain/ids.ts';
@@ -56,7 +64,8 @@ export function onRefusal(state: Uses<'roster' | 'partitions' | 'refusals'>, sta
 		ignore(state, 'refusal-without-role');
 		return;
 	}
-	// An empty refusal retracts an earlier one and needs no second failure. Requests need no epoch.
+	// The first failure must lie between the challenge and the epoch of the statement. That is not checked for an empty
+	// refusal, which retracts an earlier one, nor for a request, which works without epochs.
 	const isDated = sectors.size > 0 && partition.item.kind !== 'request';
 	if (isDated && (envelope.epoch <= first || first < partition.item.challenge)) {
 		ignore(state, 'refusal-too-quick');

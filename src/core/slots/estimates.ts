@@ -27,7 +27,7 @@ import { hasFailedRetry } from './status.ts';
 const GUESS_LARGE_MS = 600_000;
 const GUESS_SMALL_MS = 10_000;
 const LARGE_SECTOR = 2 ** 34;
-/** A partition that waits for a busy slot ends after this many proof times, on average. */
+/** A partition that waits for a busy slot needs, on average, half of the running proof's time and then its own. */
 const QUEUED_PROOFS = 1.5;
 
 type Timings = Uses<'peers' | 'slots' | 'durations'>;
@@ -136,8 +136,9 @@ export function onSlotTime(state: Uses<'slots'>, { slot, estimate: reported }: E
 }
 
 /**
- * A proof that was abandoned after `ms` counts like a slow one. So the second in a row raises the planning time, or the
- * first in an untimed slot. That lasts until the slot has made a valid proof.
+ * A slot that is too slow to finish would never report a longer time. So a proof that was abandoned after `ms` counts
+ * as if it had taken that long. As in planning-time.ts, only the second in a row raises the planning time, or the first
+ * in an untimed slot. That lasts until the slot has made a valid proof.
  */
 export function learnUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string, ms: number): void {
 	const { times, unfinished } = state.slots;

@@ -56,7 +56,10 @@ export function hasFailedRetry(state: Uses<'slots'>, slot: string): boolean {
 	return (state.slots.states.get(mainSlotOf(state, slot))?.failures ?? 0) > 1;
 }
 
-/** The slot itself, or the main slot of a spare one. */
+/**
+ * A GPU can have a spare slot, which prepares the next proof. It uses the worker of the GPU's main slot, and so shares
+ * its state. Returns that main slot, or `name` for any other slot.
+ */
 export function mainSlotOf({ config }: Runtime, name: string): string {
 	return config.spareSlots?.find(({ slot }) => slot === name)?.spareOf ?? name;
 }

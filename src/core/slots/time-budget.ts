@@ -1,6 +1,9 @@
 /**
- * Compares the planning time T with the time left. The point of no return is the last safe moment to start a proof:
- * close - margin - 1.6 x T.
+ * Compares the planning time T (planning-time.ts) with the time left. The point of no return is the last safe moment to
+ * start a proof: close - margin - 1.6 x T. A proof that starts then ends before the safety margin, even if it takes 60%
+ * longer than planned.
+ *
+ * Example: a deadline closes at epoch 160, the margin is 8 epochs, and T is 10. The point of no return is 136.
  */
 
 import { limits } from '../../domain/limits.ts';
@@ -9,7 +12,7 @@ import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/in
 import { nodeProofMs } from './estimates.ts';
 import type { Uses } from './state.ts';
 
-/** A single proof may have been slow for a passing reason. */
+/** One or two proofs may have been slow by chance, so fewer than this never make a node decline a partition. */
 const MIN_SAMPLES = 3;
 
 /** True if less time is left than the fastest local proof took. */
@@ -19,7 +22,9 @@ export function closesBeforeAnyProof(state: Uses<'durations'>, partition: Partit
 	return closesWithin(state, partition, Math.min(...known));
 }
 
-/** True from `tenths` / 10 x T after the point of no return. */
+/**
+ * True from the point of no return on. `tenths` moves that moment later by tenths of T: in the example, 4 gives 140.
+ */
 export function pastNoReturn(
 	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,

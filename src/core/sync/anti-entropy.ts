@@ -1,6 +1,14 @@
 /**
  * Anti-entropy. Gossip is fast but lossy, so each node also exchanges digests with every new peer and periodically with
  * a random one, and pulls the statements that it lacks.
+ *
+ * An exchange has two requests:
+ *
+ *     sync    this node sends its digest (digest.ts), and the peer answers with its own
+ *     pull    where they differ, this node lists what it has (pull.ts), and the peer sends the rest
+ *
+ * A wanted peer is one that has just connected, or is known to have newer data. It need not wait for the periodic
+ * choice. If it has already sent its digest, the exchange begins with the pull.
  */
 
 import type { Statement } from '../../codec/mesh/envelope.ts';
@@ -174,6 +182,7 @@ function completeExchange(state: Uses<'catchUp' | 'sync'>, peer: NodeId): void {
 	noteSyncCompleted(state);
 }
 
+/** Answers a pull with as many statements as fit. `more` tells the peer to pull again for the rest. */
 export function onPullAsked(state: SyncContext, { request, pull }: EventOf<'pull-asked'>): void {
 	const statements: AgedStatement[] = [];
 	let bytes = 0;

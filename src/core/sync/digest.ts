@@ -1,4 +1,8 @@
-/** A digest summarizes what a node knows, as record versions and a few hashes per challenge. */
+/**
+ * A digest summarizes what a node knows, so that two nodes can find their differences without sending the data
+ * (anti-entropy.ts). It has the version of each member's heartbeat record, and hashes of everything else. A challenge,
+ * which is one deadline of one miner, has four: for its announcements, results, messages and refusals.
+ */
 
 import type { Envelope } from '../../codec/mesh/envelope.ts';
 import type { ChallengeDigest, ChallengePull, Digest } from '../../codec/mesh/sync.ts';
@@ -15,6 +19,7 @@ import { awaitsValidation, isAccepted, messagesFor } from '../submission/index.t
 import { ownRecord } from './heartbeat.ts';
 import type { SyncContext, Uses } from './state.ts';
 
+/** A pull names a result or a refusal by this many hex digits of its hash. */
 export const SHORT_CHARS = 16;
 /** Four hashes per challenge. */
 const MAX_CACHED_HASHES = 4 * limits.openChallenges;
@@ -98,7 +103,7 @@ export function openChallenges(state: Uses<'roster' | 'partitions'>): SortedMap<
 	}
 	const exchanged = new SortedMap<ChallengeKey, readonly Partition[]>();
 	for (const [key, partitions] of open.slice(0, limits.openChallenges)) exchanged.set(key, partitions);
-	// Confirmations change without a change of the table.
+	// A list that was cut depends on which partitions are confirmed. That can change unnoticed, so it is not cached.
 	if (open.length <= limits.openChallenges) openCache.set(recent, exchanged);
 	return exchanged;
 }

@@ -1,4 +1,9 @@
-/** Builds and publishes this node's heartbeat record, which also renews its leases. */
+/**
+ * Builds and publishes this node's heartbeat record, which also renews its leases.
+ *
+ * A record goes out when its content changes, and otherwise at an interval: about 3 s while the node has a job, and 30
+ * s while it has none. A quiet member, such as a storage node of a large mesh, waits longer (membership/roll-call.ts).
+ */
 
 import { encodeMeshBitfield } from '../../codec/chain/rle-plus.ts';
 import type { NodeRecord } from '../../codec/mesh/record.ts';
@@ -23,6 +28,7 @@ const CLAIM_REPEAT_MS = [300, 1_200] as const;
 /** Size of all acknowledgements in a REC. The other fields take under 20 KiB, so the REC fits `limits.gossipBytes`. */
 export const RECORD_HAVES_BYTES = 40 * 1024;
 
+/** The partitions of one challenge for which this node has a verified result. Their provers read it as a receipt. */
 type Have = NodeRecord['have'][number];
 
 /** The challenge key and CBOR headers of one `have` entry. */
@@ -129,8 +135,8 @@ export function buildRecord(state: SyncContext): NodeRecord {
 }
 
 /**
- * Empty until every proof type is measured, because peers treat a missing type as unsupported. After a failed
- * measurement they are right to.
+ * Peers take a proof type that is missing from a list as unsupported, but an empty list as supporting all. So the list
+ * stays empty until every type is timed. Once a slot is failing, that may never happen, and the partial list is sent.
  */
 function advertisedEstimates(state: Uses<'slots' | 'durations'>): NodeRecord['estimates'] {
 	const estimates = ownEstimates(state);

@@ -34,7 +34,8 @@ export function buildPull(state: SyncContext, theirs: Digest): Pull {
 	});
 	let mine: Map<ChallengeKey, ChallengeDigest> | undefined;
 	const differing = theirs.challenges.filter((their, i) => {
-		// Fast path: both lists are sorted by key and usually identical.
+		// Both lists are sorted by key and usually have the same keys, so entries are compared by position. From the first
+		// position at which the keys differ, ours are looked up in `mine` instead.
 		const same = ours.challenges[i];
 		mine ??= same?.key === their.key ? undefined : new Map(ours.challenges.map((known) => [known.key, known]));
 		const known = mine === undefined ? same : mine.get(their.key);

@@ -31,6 +31,7 @@ export interface AntiEntropy {
 				readonly peer: NodeId;
 				readonly at: number;
 				readonly stage: 'pull';
+				/** The hash of the pull. `isComplete` is false if the request itself had to be trimmed. */
 				readonly asked: Hex32;
 				readonly isComplete: boolean;
 		  }
@@ -38,11 +39,15 @@ export interface AntiEntropy {
 	nextAt: number;
 	/** The hash of the last pull whose answer was truncated. */
 	truncatedPull: Hex32 | null;
-	/** Peers to sync with soon: newly connected ones, and those known to have newer data. */
+	/**
+	 * Peers to sync with soon: newly connected ones, and those known to have newer data. The value is the peer's digest,
+	 * if it has already sent one.
+	 */
 	readonly wanted: SortedMap<NodeId, Digest | null>;
 	/** The last exchange was with a wanted peer, so the next periodic one goes to a random peer. */
 	wasWanted: boolean;
 	readonly partners: SortedMap<NodeId, Partner>;
+	/** Counts the periodic exchanges, and seeds the choice of the next peer. */
 	rounds: number;
 	/** The challenges of the last digest, valid until data changes or one of them expires. */
 	cachedDigest: { readonly revision: number; readonly challenges: readonly ChallengeDigest[] } | null;

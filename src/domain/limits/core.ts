@@ -4,7 +4,7 @@ import { KIB, PROVING_PERIOD_EPOCHS, RENEW_MS } from './units.ts';
 const BEACON_MS = 30_000;
 
 export const coreLimits = {
-	/** Minimum lease age before it can count as slow. Small proofs vary by more than their own duration. */
+	/** Minimum lease age before it can count as slow. The time of a very short proof can more than double by chance. */
 	hedgeLeastMs: 10_000,
 	/** Interval between ticks. */
 	tickMs: 250,
@@ -27,11 +27,9 @@ export const coreLimits = {
 	healthMost: 8,
 	/** Interval between digest exchanges with a random peer. */
 	syncMs: 10_000,
-	/**
-	 * Statements are synced, and messages searched for, this long after the close. Announcements may be
-	 * `announcementAheadEpochs` early.
-	 */
+	/** For this long after a deadline's close, its statements are still synced and its messages searched for. */
 	announcementGraceEpochs: 20,
+	/** An announcement is ignored if its challenge is further ahead than this. */
 	announcementAheadEpochs: 120,
 	/** A partition's data is kept for one proving period after its close, which covers the dispute window. */
 	retentionEpochs: PROVING_PERIOD_EPOCHS,
@@ -62,7 +60,10 @@ export const coreLimits = {
 	 * Mbit/s.
 	 */
 	gatherShareMs: 30_000,
-	/** Concurrent skip checks, and the timeout of each. The holder may have other requests queued. */
+	/**
+	 * Concurrent requests in which a submitter asks a holder for skipped sectors
+	 * (core/submission/schedule/skip-checks.ts), and the timeout of each. The holder may have other requests queued.
+	 */
 	questions: 4,
 	questionMs: 30_000,
 	/** Backoff after a local failure. It doubles up to one epoch, because the cause may pass at any moment. */
@@ -94,6 +95,6 @@ export const coreLimits = {
 	alarmMs: 86_400_000,
 	/** Crashes and failures remembered per partition. */
 	crashesKept: 8,
-	/** Durations kept for the percentiles. */
+	/** The number of recent proof times that a node keeps for each proof type. */
 	durations: 64,
 } as const;

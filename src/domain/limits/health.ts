@@ -9,7 +9,11 @@ export const healthLimits = {
 	healthAskMs: 5_000,
 	/** Requests that a report has open at once, one for each miner or deadline. */
 	reportRequests: 8,
-	/** Places per miner with a `sectors-at-risk` alarm of their own. One more alarm counts the rest. */
+	/**
+	 * Unreadable sectors are reported by place, such as a storage path. This many places per miner get a
+	 * `sectors-at-risk` alarm of their own, and one more alarm counts the rest. It also bounds other lists of paths and
+	 * hosts in reports.
+	 */
 	riskAlarms: 32,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */
 	inventoryBytes: 1024 * KIB,
@@ -18,10 +22,11 @@ export const healthLimits = {
 	/** Queued checks per storage path (32 requests), and those that run at once while no proof is being read. */
 	checkQueue: 4096,
 	checksPerPath: 16,
-	/** Failed sectors that a storage node remembers per miner, and checks again per path and poll. */
+	/** Failed sectors that a storage node remembers per miner. */
 	failedSectors: 16 * KIB,
 	/** Failed sectors per miner that survive a restart. They are stored as one value, at each poll after a change. */
 	storedFailures: KIB,
+	/** Failed sectors of one path that are read again in one batch. The next batch follows only if one is readable. */
 	failedRechecks: 16,
 	/** Each deadline is pre-checked within this many epochs before its challenge: six hours. */
 	precheckLeadEpochs: 720,

@@ -14,14 +14,17 @@ export const monitoringLimits = {
 	memberDownMs: 45_000,
 	/** The time that a restart of a member, a full node or the miner software may take before it is notified. */
 	restartEpochs: 10,
-	/** A notification waits only while the operator would still have this long to act. */
+	/** A notification may be delayed, as during a restart, only while the operator would still have this long to act. */
 	actingEpochs: 40,
 	/** Epochs count as at least this long in the delays of alerts, because restarts and gossip do not get faster. */
 	alertEpochMinMs: 1_000,
 	/** An incident must last this long to be notified, so that a brief alarm pages nobody. The shorter one applies. */
 	alertSettleMs: 30_000,
 	alertSettleEpochs: 3,
-	/** Slow growth of an incident is collected for this long, and an incident that returns must stay away as long. */
+	/**
+	 * An incident that grows slowly is notified again only after this long. One that keeps returning counts as over only
+	 * after it has stayed away as long.
+	 */
 	alertCollectEpochs: 60,
 	/** A critical incident that nobody has acknowledged is sent again after this time. */
 	alertRepeatEpochs: 480,

@@ -52,9 +52,15 @@ export const operationLimits = {
 	// Fault recovery and funds.
 	/** Failed sector copies that `recover` lists. */
 	recoverProblems: 100,
-	/** Assumed gas limit and premium (attoFIL) of a plain proof that has no estimate yet. The limit covers consecutive sector numbers. */
+	/**
+	 * The gas limit and premium (attoFIL per gas) assumed for a proof without skips or recoveries, until the full node
+	 * has estimated it. Scattered sector numbers cost more, which gas.ts adds.
+	 */
 	postGas: 26_000_000,
 	postPremium: 100_000n,
-	/** The mesh declares a recovery, or holds a proof through rising prices, only while the fee limit and the balance pay this many times for the proof. */
+	/**
+	 * Prices can rise before a proof is sent. So the mesh declares a recovery, or holds a proof back, only while the fee
+	 * limit and the balance would pay this many times the proof's present cost.
+	 */
 	feeRoom: 2n,
 } as const;

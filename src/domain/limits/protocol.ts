@@ -1,4 +1,16 @@
-/** Sizes of protocol messages and of replicated state. */
+/**
+ * Sizes of protocol messages and of replicated state.
+ *
+ * A statement is a signed message of one member to the mesh. docs/development/protocol.md describes each kind:
+ *
+ *     REC     a heartbeat record, with the member's leases
+ *     ANN     an announcement of due partitions
+ *     TOMB    the retraction of an announcement
+ *     HOLD    the sectors that the member stores
+ *     REF     a refusal: the sectors that it cannot read
+ *     RES     a result: the proof of a partition
+ *     SUB     a signed chain message
+ */
 import { KIB } from './units.ts';
 
 export const protocolLimits = {

@@ -11,6 +11,7 @@ export const requestLimits = {
 	requestCheckMs: 250,
 } as const;
 
+/** The times that depend on which miner software calls. Each adapter supplies its own. */
 export interface CallerTimes {
 	/** The time from the caller's first request for a deadline to its close. Provers order requests by it. */
 	readonly budgetMs: number;

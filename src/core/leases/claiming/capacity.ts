@@ -67,8 +67,9 @@ export function hasIdleSlot(state: Uses<'roster' | 'partitions' | 'slots' | 'job
 }
 
 /**
- * The jobs that count against capacity when claiming the partition. Stuck gathers do not count if its sectors come from
- * other holders.
+ * The jobs that count against capacity when claiming the partition. A hung storage node could fill this node with jobs
+ * that only wait for it. So gathers that have exceeded their normal time do not count, unless the partition needs the
+ * same holders. That at most doubles the number of jobs, which is all that peers accept (peer-leases.ts).
  */
 export function activeJobs(state: LeasesContext, partition: Partition): readonly Job[] {
 	const jobs = ordinaryJobs(state);
@@ -81,6 +82,7 @@ export function activeJobs(state: LeasesContext, partition: Partition): readonly
 	return jobs.filter((job) => !stuck.includes(job));
 }
 
+/** True if none of the holders for which the stuck jobs wait lists a sector of the partition. */
 function avoidsStuckHolders(
 	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings'>,
 	partition: Partition,

@@ -1,4 +1,7 @@
-/** The conditions under which this node may take a partition. */
+/**
+ * The conditions under which this node may take a partition. Claims, backups and reserve slots all ask here. The first
+ * condition that fails is the reason that the operator sees (domain/wait-reasons.ts).
+ */
 
 import type { NodeId } from '../../../domain/ids.ts';
 import type { WaitReason } from '../../api.ts';
@@ -45,10 +48,12 @@ function whyNotProve(state: LeasesContext, partition: Partition, load: Load): Wa
 	if (!state.config.proofTypes.includes(item.proofType)) return 'proof-type';
 	if (isClosed(state, partition)) return 'past-close';
 	if (partition.posted) return 'already-posted';
-	// While a message is live, a better proof could not be submitted.
+	// A partition with a result is proven again only if skipped sectors have become readable, no message carries the old
+	// proof yet, and the unproven partitions can spare the time.
 	const isImproved =
 		isReopened(state, partition) && liveMessageOf(state, partition) === undefined && !isTight(state, partition, load);
 	if (bestResult(state, partition) !== null && !isImproved) return 'result-known';
+	// A peer's result may be about to count. Wait for it only while there would still be time to prove after all.
 	if ((isVerifying(state, partition) || isResultExpected(state, partition)) && !pastNoReturn(state, partition, 0))
 		return 'result-unverified';
 	const blocker = whyNotDue(state, partition) ?? whyNodeNotReady(state);
@@ -89,6 +94,7 @@ function whyNotGather(state: LeasesContext, partition: Partition, load: Load): W
 	if (hasNothingToProve(state, partition)) return 'nothing-left-to-prove';
 	const { missing } = claimOf(state, partition);
 	if (missing === null || isOffered(state, partition, missing)) return null;
+	// If there is a result, a new proof must skip fewer sectors than it does. Without one, this condition is false.
 	if (missing.size >= (bestResult(state, partition)?.result.skipped.size ?? missing.size + 1)) return 'incomplete';
 	const reason = whySkip(state, partition, missing, load);
 	return reason === null || (reason === 'prover-idle' && !hasIdleSlot(state)) ? 'incomplete' : null;

@@ -1,4 +1,9 @@
-/** Finds partitions that wait for a slot at a peer, and that an idle local slot would finish sooner. */
+/**
+ * Finds partitions that wait for a slot at a peer, and that an idle local slot would finish sooner.
+ *
+ * Example: a proof takes 10 minutes on both nodes, and the peer's running proof is 40% done. The peer would finish the
+ * queued partition in 6 + 10 minutes. This node needs 10 and the time to gather, so hedge.ts takes the partition over.
+ */
 
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

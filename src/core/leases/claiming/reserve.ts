@@ -63,6 +63,10 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 	return idle.length > 0 && isWithinQuota && isSynced(state) && takeLatePartition(state, idle, load);
 }
 
+/**
+ * Plans twice (mesh-slots.ts). The `late` partitions miss the safety margin even if the unreliable slots recover, and
+ * are taken first. The `maybeLate` ones miss it if those slots do not recover, and wait for `pastPatience`.
+ */
 function takeLatePartition(state: LeasesContext, idle: readonly string[], load: Load): boolean {
 	const partitions = uncoveredPartitions(state, load.partitions);
 	const maybeLate = latePartitions(state, partitions, 'wary');
@@ -87,7 +91,10 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 	return false;
 }
 
-/** The unreliable slots keep their partitions for a few proof times, unless that would cost the reserve slot a proof. */
+/**
+ * The partitions that should wait no longer for a failing or hung slot to recover. The wait lasts a few proof times
+ * from `sinceMs`. It ends sooner if the reserve slots must start now to finish in time.
+ */
 function pastPatience(
 	state: LeasesContext,
 	slot: string,
@@ -102,6 +109,7 @@ function pastPatience(
 		// An untimed slot has no known time to spare.
 		if (proofMs === undefined) return true;
 		const leftMs = timeLeftMs(state, partition);
+		// The proofs that each reserve slot must make in a row to get to this partition, but no more than still fit.
 		const rounds = Math.min(Math.ceil((before + 1) / state.slots.reserves.length), Math.floor(leftMs / proofMs));
 		return leftMs <= Math.max(1, rounds) * proofMs + leadMs;
 	});
@@ -154,7 +162,10 @@ function shouldGiveBack(state: LeasesContext, job: Job): boolean {
 	});
 }
 
-/** The alarm outlasts a short proof, so that it is delivered and does not return with each partition. */
+/**
+ * `reserve-in-use` lasts until the partition's deadline closes. If it ended with the proof, it could be too short to be
+ * notified, and would be raised again for each partition.
+ */
 function clearAlarms(state: LeasesContext): void {
 	for (const [slot, work] of state.reserve.taken) {
 		const partition = state.partitions.get(work);

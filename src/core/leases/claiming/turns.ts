@@ -30,8 +30,9 @@ export function claimDelayMs(state: LeasesContext, partition: Partition): number
 	// Other busy provers may also have a backup to drop, and only one of them needs to.
 	const displacers = other?.why === 'due-work-first' ? competitors.withBackup : 0;
 	if (room > 0) return stepsMs(state, partition, competitors.ahead + displacers);
-	// Queue one extra partition if no free prover wants it. If no prover is free, queue abandoned partitions up to the
-	// roster's lease quota.
+	// No slot is free here. The node may still queue one partition, after every free prover has had its turn. It may
+	// queue more only if a peer has abandoned the partition, no prover is free, and the roster grants this node more
+	// slots than it has in service.
 	const quotaLeft = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
 	const isAbandoned = claimOf(state, partition).lastHolder !== null && competitors.free === 0 && quotaLeft >= 0;
 	if (ownCapacity(state) === 0 || (room < 0 && !isAbandoned)) return null;

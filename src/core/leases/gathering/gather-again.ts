@@ -47,6 +47,7 @@ export function makeLastCall(state: Context, gather: Gather, sectors: Bitfield):
 	if (lateness.lastChance || (lateness.veryLate && isReached(state, lastCallAt + LEAST_ANSWER_MS))) return false;
 	let isWaiting = false;
 	for (const holder of failedHolders(state, gather, sectors)) {
+		// A holder's answer is current until `staleAt`. If it was current when the last call began, it needs no repeat.
 		const staleAt = holder.attempts.failedAt + GATHER_RETRY_MS;
 		if (staleAt > Math.max(lastCallAt, answerCountsAt(state, gather, holder))) continue;
 		askAgain(state, gather, holder, staleAt);

@@ -53,7 +53,10 @@ export function queuedJobs(state: LeasesContext, load: Load): readonly QueuedJob
 	});
 }
 
-/** True if the partition's job delays that of `other`. No partition rushes one of a lower tier. */
+/**
+ * True if the two partitions compete for a slot. An ordinary job never hurries for a backlog or an unconfirmed
+ * partition (`tierOf`).
+ */
 function delays(state: LeasesContext, partition: Partition, other: Partition): boolean {
 	if (tierOf(state, partition) < tierOf(state, other)) return false;
 	const eligible = eligibleSlots(state, other);
@@ -118,6 +121,8 @@ function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
  */
 function isNearlyDone(state: LeasesContext, partition: Partition, { pending, askedAt, received }: Share): boolean {
 	const mostMs = Math.floor(nodeProofMs(state, partition) / 2);
+	// The stream still needs its age times pending / received. That is within `mostMs` until its age exceeds `paceMs`. A
+	// stream that is older than `mostMs` gets no more time either.
 	const paceMs = Math.floor((received * mostMs) / Math.max(1, pending.size));
 	return !isReached(state, askedAt + Math.min(mostMs, paceMs) + 1);
 }

@@ -1,4 +1,8 @@
-/** Starts and tracks a job's vanilla proof streams. */
+/**
+ * Starts and tracks a job's vanilla proof streams. A share is the sectors that the job has asked one holder for. The
+ * runner reports each batch (`onGathered`), the end of each stream (`onGatherEnded`), and a failure of the local spool
+ * (`onGatherLost`).
+ */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -37,6 +41,7 @@ export function onGathered(state: Uses<'jobs'>, { work: id, peer, ok, failed }: 
 	job.gathered = job.gathered.union(ok);
 	if (ok.size > 0) job.progressAt = state.now;
 	const bad = Bitfield.of(failed.map(({ sector }) => sector));
+	// `unavailable` means that the holder cannot tell yet, so it is no evidence against the sector.
 	const definite = failed.filter(({ code }) => code !== 'unavailable');
 	if (definite.length > 0) job.rejected = job.rejected.union(Bitfield.of(definite.map(({ sector }) => sector)));
 	const share = job.shares.get(peer);

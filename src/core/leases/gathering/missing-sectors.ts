@@ -57,7 +57,8 @@ export function whySkip(
 	if (awaitsOnlyArrivals(state, partition, missing) && isPatienceOver(state, partition)) return 'still-arriving';
 	const slot = pickSlot(state, partition, load, held);
 	const proofMs = slot === undefined ? nodeProofMs(state, partition) : slotProofMs(state, partition, slot);
-	// An early proof must end by the latest start of the full one. A better proof must arrive before the held one is sent.
+	// From here on, a proof would end after the latest start. Without a result, the job waits until that start, so that
+	// the slot stays free for a full proof. With a held result it starts now, to finish before that one is sent.
 	if (isLatestStart(state, partition, load, undefined, proofMs))
 		return bestResult(state, partition) === null ? null : 'latest-start-time';
 	return isPatienceOver(state, partition) ? 'prover-idle' : null;

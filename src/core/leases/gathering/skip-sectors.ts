@@ -24,7 +24,10 @@ import { whySkip, withoutReachableHolder } from './missing-sectors.ts';
 /** How long a gather waits for a holder to connect, for example after a restart or split. */
 export const GATHER_HOLDER_MS = 5_000;
 
-/** The objected sectors, until any skipped sector has arrived. They come first, or a second proof may be pointless. */
+/**
+ * A job for a better proof first fetches only the sectors that an objection says are readable again. If none arrives,
+ * the proof would be no better. Returns those sectors, or none once any skipped sector has arrived.
+ */
 export function awaitedObjections(state: Uses<'results' | 'objections'>, job: Job, partition: Partition): Bitfield {
 	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
 	return skipped.intersect(job.gathered).size > 0 ? Bitfield.empty : objectedSectors(state, partition);
@@ -67,6 +70,7 @@ export function skipOrRelease(
 		return;
 	}
 
+	// The job will skip, but settles which sectors only when it has a slot and has asked once more (gather-again.ts).
 	if (slot === undefined) {
 		job.lastCallAt = null;
 		preempt(state, partition, load);
@@ -114,7 +118,8 @@ function releaseIncomplete(state: LeasesContext, job: Job, partition: Partition,
 	// Retry after a pause, because a disk or network can recover without notice.
 	for (const id of reachableHolders(state, partition, missing)) claim.exhausted.set(id, state.now + pauseMs);
 	claim.incomplete++;
-	// An objection is made only once. Unless its sector is refused, it must outlast a failed attempt.
+	// A holder objects only once for each sector. So a failed attempt ends the objection only if the holders have also
+	// signed a refusal. Otherwise the partition stays reopened for the next try.
 	if (isReopened(state, partition)) spendObjections(state, partition, backedSkips(state, partition, missing));
 	releaseJob(state, job.work, 'incomplete', why);
 }

@@ -76,6 +76,7 @@ export function ownLease(state: Uses<'jobs'>, work: WorkId): Lease {
 	const provedMs = job.proveAt === null ? 0 : state.now - job.proveAt;
 	// The proof's progress counts in conflicts from this time on.
 	if (job.proveAt !== null) setTimer(state, job.proveAt + FRESH_SECONDS * 1_000);
+	// On the wire, a reserve slot's lease is a backup that replaces its own holder (`isReserveLease`).
 	const replaces = job.reserve === null ? job.replaces : state.config.self;
 	return {
 		work,

@@ -12,7 +12,7 @@ import { isLatestStart, type Load } from '../planning/load.ts';
 import type { LeasesContext } from '../state.ts';
 import { isReserveOnTime, isSlow, type LiveLease } from './expiry.ts';
 
-/** Leases across a split do not count as slow for this long: twice a five-minute split. */
+/** How long a prover that a network split has cut off is assumed to work on: twice the length of a 5-minute split. */
 export const SPLIT_MS = 600_000;
 
 export function countCopies(

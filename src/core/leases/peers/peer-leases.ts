@@ -66,8 +66,9 @@ function noteChange(state: Uses<'roster'>): void {
 }
 
 /**
- * A peer may hold one lease per roster slot plus one, and as many again in the gather phase. Keeps the most advanced.
- * Each of its reserve slots adds one, up to the number of roster slots.
+ * The leases that count, so that a faulty peer cannot claim every partition. It may hold one for each slot that the
+ * roster grants it, and one that is queued. Each reserve slot adds one, up to the number of granted slots. As many
+ * again may be gathering, because stuck gathers use no capacity (capacity.ts). The most advanced leases are kept.
  */
 function withinQuota(state: Uses<'roster'>, id: NodeId, leases: readonly Lease[]): readonly Lease[] {
 	const slots = state.roster.byId.get(id)?.slots ?? 0;

@@ -20,7 +20,10 @@ import { type Load, mustStart, neededMs } from './load.ts';
 import { slotAccepts } from './mesh-slots.ts';
 import { isBeingProven, needsProof } from './unproven.ts';
 
-/** Other provers decide at the same moment, so this allows for every reopened partition that could get a slot. */
+/**
+ * True if the unproven partition would still end in time if the better proofs went first. Other provers decide at the
+ * same moment, so this allows for every reopened partition that could get a slot.
+ */
 export function fitsAfterBetterProofs(state: LeasesContext, partition: Partition, load: Load): boolean {
 	load.reopened ??= load.partitions.filter(
 		(other) => isReopened(state, other) && !other.posted && !isClosed(state, other),

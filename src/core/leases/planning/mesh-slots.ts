@@ -107,6 +107,8 @@ function peerSlots(state: LeasesContext, id: NodeId, peer: Peer, outlook: Outloo
 	const slots = Array.from({ length: count }, (_, index): MeshSlot => {
 		const proofMs = (partition: Partition): number => {
 			const times = publishedTimes(record.estimates, partition.item.proofType);
+			// The negative index gives the last slots the slowest models. With times of 4 and 10 minutes, three slots get
+			// none, 4 and 10. A slot without a time then gets the fastest.
 			const ms = outlook === 'wary' ? times.at(-1) : times.slice(0, count).at(index - count);
 			return ms ?? times[0] ?? slowestProofMs(state, partition);
 		};

@@ -40,7 +40,7 @@ export function checkOverload(state: LeasesContext): boolean {
 	const pools = allPools(state, partitions);
 	if (pools.filter((pool) => reportOverruns(state, pool)).length === 0) clearAlarm(state, 'infeasible', 'capacity');
 	let backlog = findBacklog(state, pools);
-	// Each round takes one miner out of the lowest tier.
+	// Each round postpones one more miner, whose partitions then no longer count against the others (`tierOf`).
 	while (backlog !== undefined) {
 		for (const partition of partitions) if (partition.item.miner === backlog.miner) postpone(partition, backlog.epochs);
 		backlog = findBacklog(state, allPools(state, partitions));
@@ -90,8 +90,8 @@ function remainingMs(state: LeasesContext, { slots }: SlotPool, like: Partition,
 }
 
 /**
- * The miner with the most partitions before the first overrun that their number causes. It is postponed past the last
- * overrun at another miner's close.
+ * Finds the miner to postpone. At the first close that is missed because too much is due, it is the miner with the most
+ * partitions. They are moved just behind the last close that another miner would miss.
  */
 function findBacklog(state: LeasesContext, pools: readonly SlotPool[]): Backlog | undefined {
 	for (const pool of pools) {

@@ -34,6 +34,7 @@ interface Group {
 	pools?: readonly SlotPool[];
 }
 
+/** The mesh's slots and the grouped partitions, during one run of the rules. */
 export interface Tally {
 	readonly ordinary: readonly MeshSlot[];
 	readonly reserves: readonly MeshSlot[];
@@ -81,6 +82,8 @@ export function closingBy({ partitions }: SlotPool, close: number): readonly Par
 
 function groupOf(state: LeasesContext, { ordinary, reserves, groups, byKind }: Tally, partition: Partition): Group {
 	const { miner, proofType } = partition.item;
+	// Partitions of one miner and proof type normally suit the same slots, so the slots are asked once for each kind. A
+	// slot that reads only local storage can tell them apart, so with filters the eligible slots are part of the kind.
 	const differs = state.config.slotFilters.length > 0 ? eligibleSlots(state, partition).join() : '';
 	const tier = tierOf(state, partition);
 	const kind = `${miner}/${proofType}/${tier}/${differs}`;
@@ -89,6 +92,7 @@ function groupOf(state: LeasesContext, { ordinary, reserves, groups, byKind }: T
 	const accepts = (slot: MeshSlot): boolean => slot.accepts(partition);
 	// Reserve slots set the latest start only where no other slot is left.
 	const slots = new Set((ordinary.some(accepts) ? ordinary : reserves).filter(accepts));
+	// One digit for each slot: "110" stands for the first two of three. Kinds that no slot accepts stay separate.
 	const membership = [...ordinary, ...reserves].map((slot) => Number(slots.has(slot))).join('');
 	const key = slots.size > 0 ? `${tier}/${membership}` : kind;
 	const group = groups.obtain(key, () => ({ tier, slots, partitions: [] }));

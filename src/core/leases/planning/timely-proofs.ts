@@ -1,4 +1,8 @@
-/** Finds the proofs that do not exist yet, but need no operator. They hold back a page, so an uncertain one is left out. */
+/**
+ * Finds the proofs that do not exist yet, but that healthy slots will finish in time. Monitoring does not page the
+ * operator for them, and standby mode counts on them. A wrong answer would hide a real danger, so an uncertain proof is
+ * left out.
+ */
 
 import type { WorkId } from '../../../domain/ids.ts';
 import { type Partition, recentPartitions } from '../../deadlines/index.ts';

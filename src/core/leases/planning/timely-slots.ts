@@ -28,7 +28,8 @@ export function timelySlots(state: LeasesContext, partition: Partition): readonl
 	const timely = eligible.filter((name) => wouldBeSent(state, partition, proofMs(name)));
 	if (timely.length === 0) return eligible;
 	if (bestResult(state, partition) !== null) return timely;
-	// An untimed slot is taken to be as fast as the node's earlier proofs. At zero, no timed slot could work beside it.
+	// For this comparison, an untimed slot gets the time of the node's earlier proofs. If it kept the 0 from above, no
+	// other slot would be nearly as fast.
 	const untimedMs = recentProofMs(state, partition);
 	const fastestMs = Math.min(...timely.map((name) => proofMs(name) || untimedMs));
 	const beatsWaiting = (ms: number): boolean => isNearlyAsFast(ms, fastestMs) && !closesWithin(state, partition, ms);

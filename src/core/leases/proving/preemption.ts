@@ -117,6 +117,8 @@ export function preempt(state: LeasesContext, partition: Partition, load: Load):
 		if (job?.slot !== slot) return;
 		const other = state.partitions.get(job.work);
 		if (other === undefined || !hasPriority(state, partition, other)) continue;
+		// A first proof may go ahead of one that can start again later. A better proof may do so only if it would still be
+		// sent, and if the cancelled partition still fits after it.
 		const mayCancel =
 			bestResult(state, partition) === null
 				? mayProveFirst(state, partition, other) && !shouldFinishFirst(state, partition, other, job.proveAt, slot)
@@ -138,7 +140,10 @@ function canWaitForSlot(state: LeasesContext, partition: Partition, load: Load):
 	return !allLeasesStalled(state, partition, load, leases);
 }
 
-/** A proof past its own point of no return is cancelled only for a partition of a lower tier. */
+/**
+ * A proof past its own point of no return may have no time to start again. So it is cancelled only if it matters less:
+ * it is in a backlog or unconfirmed (`tierOf`).
+ */
 function mayProveFirst(state: LeasesContext, partition: Partition, other: Partition): boolean {
 	return tierOf(state, partition) < tierOf(state, other) || !pastNoReturn(state, other, 0);
 }

@@ -93,8 +93,8 @@ export function onOwnProofVerified(
 		return;
 	}
 	learnProofTime(state, partition, job);
-	// End the lease and publish the result in the same step, so that peers do not see an unclaimed partition.
-	// A better proof needs the same vanilla proofs again.
+	// End the lease and publish the result in the same step, so that peers do not see an unclaimed partition. If the
+	// proof skips sectors, the spool is kept, because a better proof would need the same vanilla proofs.
 	stopJob(state, job.work, job.skipped.size > 0);
 	const envelope = publish(state, { kind: 'res', body: job.result });
 	const best = acceptResult(state, partition, { envelope, raw: null }, hash, false);

@@ -2,6 +2,10 @@
  * The progress and the outcome of a request. Its job never skips a sector: Lotus and Damocles discard such a proof, so
  * the prover only reports the unreadable sectors. The caller makes those faulty, so a report needs the same evidence as
  * a skip. Both the prover and the requester check it.
+ *
+ * A prover publishes a report for each request that it cannot gather. An empty report says that it is stalled and still
+ * trying. A report with sectors says that they are unreadable. The requester, which is the member that the miner
+ * software has called, reads these through `requestProgress` and `requestOutcome`.
  */
 
 import { equalBytes } from '../../../codec/cbor.ts';
@@ -33,7 +37,8 @@ export function releaseUnobtainable(
 	missing: Bitfield,
 	load: Load,
 ): void {
-	// A node whose mount is empty may list nothing, but it answers that it cannot tell.
+	// A sector that no member lists may still exist: a node whose mount is empty lists nothing. Such a node answers that
+	// it cannot tell, and the sector is then reported only when the wait is over.
 	const unlisted = unlistedSectors(state, partition, missing);
 	const isUnsure = job.attempts
 		.values()
@@ -57,6 +62,10 @@ function isWaitOver(state: LeasesContext, partition: Partition, load: Load): boo
 	return isReached(state, Math.min(stalledAt + REQUEST_HOLDER_MS, (partition.request?.dueAt ?? 0) - leadMs));
 }
 
+/**
+ * True if the sectors may be called unreadable: the caller supplied their invalid vanilla proofs itself, every member
+ * that lists one has signed a refusal, or there is no more time to wait.
+ */
 function isReportable(state: LeasesContext, partition: Partition, sectors: Bitfield, load: Load): boolean {
 	if (sectors.size === 0) return false;
 	if (suppliersOf(partition).length > 0) return true;

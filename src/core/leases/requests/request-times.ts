@@ -1,6 +1,8 @@
 /**
- * Tells a requester when its proofs will end, with all the other work that shares the slots. If that is too late, the
- * caller discards the mesh's proofs and starts again. So whatever is uncertain counts in favour of the mesh.
+ * Predicts when the mesh will finish the proofs that the miner software has requested, with all the other work that
+ * shares the slots. If that is too late, the deadline is handed back (node/proving/requests/hand-back.ts), and the
+ * software starts again with its own prover. That discards the mesh's work, so every doubt counts in favour of the
+ * mesh.
  */
 
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
@@ -37,6 +39,7 @@ export function requestsEndMs(state: LeasesContext, works: readonly WorkId[], pa
 	return Math.max(0, ...ends.map(({ endMs }) => endMs).filter(Number.isFinite));
 }
 
+/** Identifies what is proven. One proof serves all partitions with the same value. */
 function statementOf({ item }: Partition): string {
 	return `${item.miner}/${item.randomness}/${item.sectorRoot}`;
 }
