@@ -1,4 +1,4 @@
-/** Calls a full node or a miner before a node runs. */
+/** A JSON-RPC client for commands such as `init`, which call a full node or lotus-miner without a running node. */
 
 import { limits } from '../../../domain/limits.ts';
 import { BulkDecoder } from '../../../io/chain/bulk-decoder.ts';
@@ -9,6 +9,7 @@ import { createMetrics } from '../../../io/observe/metrics.ts';
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from './findings.ts';
 
+/** `read` checks the raw result, and converts it. */
 export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
 
 export async function open({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<RpcEndpoint> {

@@ -1,4 +1,8 @@
-/** How `init` and `evaluate` find one program. src/node/setup/discovery takes these steps in the order below. */
+/**
+ * How `init` and `evaluate` find one program on this machine. Each program implements `Discovery`, and
+ * src/node/setup/discovery takes its steps in the order below. They collect their results in `Findings` (findings.ts).
+ * In the comments below, "it" is the program.
+ */
 
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
@@ -18,9 +22,9 @@ export interface Discovery {
 
 	// Its files.
 	readonly repos: readonly Repo[];
-	/** Each of these files stands for its whole repo. */
+	/** If --from names a file with one of these names, the whole repo around that file is read. */
 	readonly repoFiles: readonly string[];
-	/** Other programs use the same file names and sections, so they get to read a path first. */
+	/** Set if other programs use the same file names and sections as this one. They then get to read a path first. */
 	readonly readsLast?: boolean;
 	/** Undefined if the folder is not one of its own. */
 	readFolder(folder: string, findings: Findings, env: NodeJS.ProcessEnv): Promise<PathContent | undefined>;
@@ -32,7 +36,7 @@ export interface Discovery {
 	): Promise<PathContent | undefined>;
 	/** Set if its settings are in a database, from which the operator must save them as layers. */
 	readonly layers?: Layers;
-	/** Finds the miners of those among `sources` that are its own and name none. */
+	/** For a program whose files do not name its miner: finds the miners of its repos among `sources`. */
 	findMiners?(sources: readonly Source[], findings: Findings): Promise<Source[]>;
 	/** Whether --from has told enough to skip its usual repos. By default, a miner or an API is enough. */
 	isDescribedBy?(findings: Findings): boolean;
@@ -73,6 +77,7 @@ export interface WorkerSearch extends Pick<Search, 'env' | 'processes'> {
 	readonly known: readonly Endpoint[];
 }
 
+/** Curio keeps its settings in its database, as named TOML documents called "layers". We read saved copies of them. */
 interface Layers {
 	/** How to save them. */
 	readonly advice: string;
@@ -104,7 +109,8 @@ export interface PathContent {
 }
 
 export interface Attachment {
+	/** The sections to add to the node's config. */
 	readonly sections: Table;
-	/** To be done once the node is running. Further lines of a step are text to paste. */
+	/** What the operator must do once the node is running. Further lines of a step are text to paste. */
 	readonly steps: readonly string[];
 }

@@ -1,4 +1,11 @@
-/** What one source, such as a Lotus repo or an environment variable, says about this machine. */
+/**
+ * Collects what `init` and `evaluate` learn about this machine. Each "source", such as a Lotus repo or an environment
+ * variable, knows some of the `Facts`. The sources are kept in order of precedence, and the first that has a fact
+ * decides it.
+ *
+ * Example: the first source names only a full node, and the second names another full node and a miner. `get` returns
+ * the full node of the first, and the miner of the second.
+ */
 
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -47,13 +54,14 @@ export interface Facts {
 	/** The API info of each lotus-miner or Curio that has sectors outside these directories. */
 	readonly proxies: readonly string[];
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
+	/** The directory of the proof parameters. */
 	readonly params: string;
 	readonly maxFee: string;
 	/** The repos of lotus-miner. */
 	readonly repos: readonly string[];
 	/** The fees and addresses that the config copies from a program's saved layers. */
 	readonly layerSettings: Table;
-	/** The secret of a cluster. It only signs tokens, and is never saved. */
+	/** The StorageRPCSecret of a Curio cluster. We only sign tokens with it, and never save it. */
 	readonly clusterSecret: Uint8Array;
 	/** One machine of that cluster, with an admin token. */
 	readonly clusterAdmin: RpcTarget;
@@ -77,6 +85,7 @@ export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
 /** Sources in order of precedence. */
 export class Findings {
 	readonly #sources: Source[] = [];
+	/** Remarks for the operator, such as why a step was skipped. */
 	readonly notes: string[] = [];
 	/** Why files that may list storage paths could not be read. */
 	readonly #unreadable: PosterError[] = [];
@@ -124,7 +133,7 @@ export class Findings {
 		}
 	}
 
-	/** Like `optional`, for a file that may list storage paths. */
+	/** Like `optional`, for a file that may list storage paths. It also keeps the error for `requireReadable`. */
 	storageFile<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
 		return this.optional(what, () =>
 			step().catch((error: unknown) => {
@@ -140,6 +149,7 @@ export class Findings {
 		if (error !== undefined) throw new PosterError(error.code, error.message, { advice });
 	}
 
+	/** The first source that has the fact. An empty list counts as not having it. */
 	#first(key: keyof Facts): Source | undefined {
 		return this.#sources.find((source) => [source[key] ?? []].flat().length > 0);
 	}

@@ -44,7 +44,10 @@ export function keysOf(value: unknown, key = ''): string[] {
 	return Object.entries(value).flatMap(([name, item]) => keysOf(item, key === '' ? name : `${key}.${name}`));
 }
 
-/** Names only the keys, because a value can be a secret. */
+/**
+ * The note that tells the operator which of a file's proving settings `init` does not copy into our config. It names
+ * only the keys, because a value can be a secret.
+ */
 export function notTaken(file: string, keys: readonly string[]): string[] {
 	return keys.length === 0 ? [] : [`Proving settings of ${file} that are not taken: ${[...new Set(keys)].join(', ')}`];
 }

@@ -1,12 +1,14 @@
 /**
- * While Lotus is down, any user can listen on its port. That is also when the operator runs `doctor` or a rescue, which
- * send an admin token there.
+ * Keeps a command from leaking the operator's admin token to the poster-node service, which runs as its own user. While
+ * Lotus is down, any user can listen on its port, including a compromised service. That is also when the operator runs
+ * `doctor` or a rescue, which send such a token there. So they call `mayReachService` first.
  */
 import { readFile } from 'node:fs/promises';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isSameServer } from '../../../io/chain/same-server.ts';
 import { serviceUid } from '../../base/home/location.ts';
 
+/** The state of a listening socket in /proc/net/tcp. */
 const LISTEN = '0A';
 
 /** True for a port of this machine that the service's user has taken, or could take because it is free. */

@@ -32,8 +32,9 @@ function candidates({ owner, worker, controls, setup }: Payment): readonly Accou
 }
 
 /**
- * The first address with `goodFunds` and a key (lines 129-149). Otherwise the richest between `minFunds` and `goodFunds`,
- * whose key is not checked (152). Otherwise the worker (89).
+ * Like Lotus, picks the first address that has a key and at least `goodFunds` (lines 129-149). If there is none, it
+ * picks the richest one between `minFunds` and `goodFunds`, without checking for its key (line 152). The last resort is
+ * the worker (line 89).
  */
 export function pickAddress(payment: Payment, goodFunds: bigint, minFunds: bigint): Account {
 	const all = candidates(payment);

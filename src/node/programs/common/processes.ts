@@ -30,7 +30,10 @@ export function procFolder(env: NodeJS.ProcessEnv): string {
 	return env['POSTER_PROC'] || '/proc';
 }
 
-/** `proc` is the proc filesystem, which may hide the processes of other users. `known` adds program names by pid. */
+/**
+ * Lists the processes whose name begins with one of `names`. `proc` is the proc filesystem, which may hide the
+ * processes of other users, so `known` can add program names by pid. `withDaemons` also lists those named `lotus`.
+ */
 export async function minerProcesses(
 	proc: string,
 	names: readonly string[],
@@ -49,7 +52,8 @@ export async function minerProcesses(
 		if (program === undefined) continue;
 		const owner = /^Uid:\s+(\d+)/m.exec((await read('status')) ?? '')?.[1];
 		const uid = owner === undefined ? undefined : Number(owner);
-		// The service may have been taken over, and any process can choose its name.
+		// Any process can choose its name, so a compromised poster-node service could pose as the miner software. We
+		// therefore ignore the processes of its user.
 		if (uid !== undefined && uid === serviceUid()) continue;
 		const args = (await read('cmdline'))?.split('\0').slice(1) ?? [];
 		const environ = await read('environ');
@@ -77,7 +81,10 @@ export function settingOf({ args, env }: MinerProcess, { flags, variables }: Set
 	return variables.map((name) => env?.[name]).find(Boolean);
 }
 
-/** The parameter directories that the programs' units set. A worker may have only the parameters for sealing. */
+/**
+ * The parameter directories that the running programs have in their environment. A worker may have only the parameters
+ * for sealing, so workers count only if nothing else runs.
+ */
 export async function parameterSources(processes: readonly MinerProcess[]): Promise<Source[]> {
 	const provers = processes.filter(({ program }) => !program.includes('worker'));
 	const sources = (provers.length > 0 ? provers : processes)

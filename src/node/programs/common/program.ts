@@ -1,6 +1,9 @@
 /**
  * The interface behind which each folder of src/node/programs describes its program, so that shared code need not
  * know which one it meets. In the comments below, "it" is that program.
+ *
+ * A "record" is an entry of [[miner_software]], or one that other sections of the config imply. A "store" is a storage
+ * path, known by the id in its sectorstore.json.
  */
 
 import type { RpcTarget } from '../../../compat/rpc-client.ts';
@@ -26,7 +29,8 @@ export interface Program {
 	/** By default it reads the sectors this many epochs after the challenge, and skips those that fail. */
 	readonly startEpochs: number;
 	/**
-	 * Its first request is overdue this many epochs after the opening. By then it has had 20 or more to read its sectors.
+	 * Its first request to the adapter is overdue this many epochs after the deadline opens. By then it has had at least
+	 * 20 epochs to read its sectors.
 	 */
 	readonly askEpochs: number;
 	/** After a restart it proves the open deadline again, even if those proofs have landed. */
@@ -48,7 +52,7 @@ export interface Program {
 	 */
 	unwatchedWorkers?(setup: ProgramSetup, hasSectorsElsewhere: boolean): string[];
 	readonly workers?: WorkerSupport;
-	/** How to start a machine so that it serves its stores and makes no WindowPoSt. It follows "start it". */
+	/** Completes the advice "start it …", for a machine that should serve its stores but make no WindowPoSt. */
 	readonly withoutProving?: string;
 
 	// How it uses the mesh.

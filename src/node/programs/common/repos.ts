@@ -8,6 +8,7 @@ import { type MinerProcess, type SettingNames, serversOf, settingOf } from './pr
 export interface Repo extends SettingNames {
 	/** The program whose flags and variables name the repo. */
 	readonly namedBy: string;
+	/** The default path, such as `~/.lotus`. */
 	readonly usual: string;
 	/** Flags that name another directory for the settings, which are all that we read from this repo. */
 	readonly configFlags?: readonly string[];

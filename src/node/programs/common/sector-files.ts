@@ -23,6 +23,7 @@ export async function readSectorFiles(
 	entries: number = DISCOVERY_SECTORS,
 	timeoutMs?: number,
 ): Promise<Source> {
+	// One sample for each path, or null if the path did not answer in time.
 	const samples = await probeStorage('sample', [paths, entries], timeoutMs);
 	for (const [i, sample] of samples.entries()) {
 		const problem = sample === null ? 'it does not answer' : sample.failure?.message;

@@ -2,6 +2,9 @@
  * A setup is what the mesh has read about the program that proves a miner: its fees, senders, workers and index. Each
  * node with a record publishes its reading, and this file combines them.
  *
+ * A "record" is an entry of [[miner_software]], or one that other sections of the config imply. In the comments on the
+ * fields, "it" is the program.
+ *
  * Invariant: a reading that lacks the config or the admin calls never hides one that has them, even if it is newer.
  *
  * Example: store-1 can read lotus-miner's repo, and finds a fee limit of 2 FIL. prover-1 has only the admin token,
@@ -68,6 +71,7 @@ const SharedSetup = z.object({
 	senders: z.array(z.string()).exactOptional(),
 	/** The control addresses that it keeps for other messages than proofs. */
 	reserved: z.array(z.string()),
+	/** Whether it may fall back to the miner's worker address for a proof. `usesOwner` says the same of the owner. */
 	usesWorker: z.boolean(),
 	usesOwner: z.boolean().exactOptional(),
 	/** The sectors that the mesh's storage has, and that its index lacks or has in another store. They need not be live. */
@@ -76,7 +80,7 @@ const SharedSetup = z.object({
 	undeclared: z.array(z.string()).exactOptional(),
 });
 export interface ProgramSetup extends z.infer<typeof SharedSetup> {
-	/** It has a statement of its own, because a node without a record can know it too. */
+	/** Published separately (workers.ts), because a node without a record can know the workers too. */
 	readonly workers?: WorkerList;
 }
 

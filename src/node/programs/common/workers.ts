@@ -58,7 +58,7 @@ export const WORKER_LISTS: ValueType<WorkerList> = {
 	renew: true,
 };
 
-/** Follows "run". It renews the list. */
+/** Completes the advice "run …". This command reads the list of workers anew. */
 export const READ_WORKERS =
 	'`poster-node doctor` on any member, with the admin token of the miner software in MINER_API_INFO, or as a user who can read that token in its repo';
 
@@ -75,7 +75,7 @@ export interface WorkerSupport {
 	readonly startRisk: string;
 }
 
-/** A short name for the id in sectorstore.json, so that thousands of stores fit in one statement. */
+/** A short name for the id in sectorstore.json, so that thousands of stores fit in one shared value. */
 export function storeKey(id: string): string {
 	return crc32(id).toString(36);
 }
@@ -86,6 +86,7 @@ export function workerListOf(values: Pick<SharedValues, 'list'>, miner: ActorId)
 	return lists.sort((a, b) => b.readWallMs - a.readWallMs)[0];
 }
 
+/** Merges a new reading into the shared list, and publishes the result if more than its time has changed. */
 export function shareWorkers(values: Pick<SharedValues, 'list' | 'publish'>, reading: WorkerList): void {
 	const known = workerListOf(values, reading.miner as ActorId);
 	const list = updated(known, reading);
@@ -102,10 +103,13 @@ export function shareLocalStores(
 	const added = new Set(ids.map(storeKey)).difference(new Set(known.localStores));
 	if (added.size === 0) return;
 	const localStores = [...known.localStores, ...added].sort();
+	// The newest list wins, so this one must be dated after the one that it replaces.
 	publish(values, { ...known, readWallMs: known.readWallMs + 1, localStores });
 }
 
-/** The local stores take their room in the statement first, and the forgotten workers last. */
+/**
+ * A shared value has a size limit. A list that exceeds it loses its detached workers first, and its local stores last.
+ */
 function publish(values: Pick<SharedValues, 'publish'>, list: WorkerList): void {
 	const localStores = fitStatement(list.localStores);
 	const workers = fitStatement<unknown>([localStores, ...list.workers]).slice(1) as Worker[];
@@ -117,8 +121,8 @@ function updated(known: WorkerList | undefined, reading: WorkerList): WorkerList
 	const localStores = reading.localStores.map(storeKey).sort();
 	const { hiddenProofs = [] } = reading;
 	const doneProofs = new Set([...hiddenProofs, ...reading.workers.flatMap(({ proofs }) => proofs ?? [])]);
-	// A worker that is silent or forgotten keeps the jobs that no other has taken over. The program goes on listing the
-	// address of one that was killed, also after its replacement.
+	// A worker that is silent or forgotten stays responsible for its kinds of proof until another worker computes them.
+	// Being listed does not show that it is still needed: the program lists a killed worker even after its replacement.
 	const proofsLeftTo = (address: string): ProofKind[] =>
 		before.get(address)?.proofs?.filter((kind) => !doneProofs.has(kind)) ?? [];
 	const listed = reading.workers.map(({ address, stores, proofs }) => ({

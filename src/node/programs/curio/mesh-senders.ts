@@ -1,7 +1,9 @@
 /**
- * The senders that `roster miner senders` has created for Curio's miners. Its steps keep Curio from sending with them,
- * so the mesh must not expect Curio to pay from one. The roster cannot tell us, because it gets a sender only some time
- * after the owner has added the address.
+ * Shares the addresses of the senders that `roster miner senders` has created for Curio's miners.
+ *
+ * Such a sender becomes a control address, but Curio is set up not to send from it (sender-steps.ts). So the check of
+ * Curio's funds must not count its balance. The roster gets a sender only some time after the owner has added the
+ * address on chain, so we read the addresses from the key files instead.
  */
 
 import { isAbsolute } from 'node:path';
@@ -23,7 +25,7 @@ const CREATED_SENDER: ValueType<string> = {
 	renew: true,
 };
 
-/** Funding a new sender and restarting Curio take longer than this. */
+/** How often the key files are read. That is soon enough, because funding a sender and restarting Curio take longer. */
 const READ_PAUSE_MS = 60_000;
 
 export function shareCreatedSenders(ports: SetupPorts): void {

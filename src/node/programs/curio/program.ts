@@ -92,6 +92,7 @@ function releaseProofs({ miner, periodStart, deadline }: Challenge, partitions: 
 function paymentFault(payment: Payment): PaymentFault | null {
 	const { setup, prices, partitions } = payment;
 	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE) || FULL_NODE_MAX_FEE;
+	// The low estimate allows for a wait of 4 epochs, and only picks the address. The message itself allows for 20.
 	const lowEstimate = estimatedFee(prices, 4n);
 	const estimate = estimatedFee(prices, 20n);
 	const payer = pickAddress(payment, lowEstimate, lowEstimate);

@@ -1,14 +1,18 @@
 /**
- * What Curio needs before the owner adds the mesh's sender as a control address.
+ * The steps that the operator of Curio must take before the owner adds the mesh's sender as a control address.
  *
- * Curio alerts for every control address that its full node's wallet lacks (`balanceCheck` in alertmanager/alerts.go).
- * With the key, it would send proofs from that address, and choose the same nonces as the mesh. It sends no proof from
- * an address in `TerminateControl`, and none of its tasks uses that list (lib/multictladdr/multiaddresses.go:45,59).
- * The alert covers that list as soon as the layer is stored (`GetAddressesFromConfig`), so the key comes first.
+ * First, the key is imported, because Curio alerts for every control address that its full node's wallet lacks
+ * (`balanceCheck` in alertmanager/alerts.go). That must precede the next step: the alert also covers an address as soon
+ * as a stored layer names it (`GetAddressesFromConfig`).
  *
- * `config set` parses a layer before it stores it, and `config edit` does not (cmd/curio/config.go). Neither sets the
- * timestamp by which a running Curio notices a change (`changeMonitor` in deps/config/dynamic.go). So the machines that
- * choose a proof's address must restart, which are those with EnableWindowPost (cmd/curio/tasks/tasks.go:193).
+ * With the key, Curio would send proofs from that address, and choose the same nonces as the mesh. So the address goes
+ * into `TerminateControl`. Curio sends no proof from that list, and none of its tasks uses it
+ * (lib/multictladdr/multiaddresses.go:45,59). We advise `config set`, because it parses the layer before it stores it,
+ * and `config edit` does not (cmd/curio/config.go).
+ *
+ * Last comes a restart, because neither command sets the timestamp by which a running Curio notices a change
+ * (`changeMonitor` in deps/config/dynamic.go). Only the machines with EnableWindowPost need it, since they choose a
+ * proof's address (cmd/curio/tasks/tasks.go:193).
  */
 import { shellCommand } from '../../../text/shell.ts';
 import { isWithin, SERVICE_HOME } from '../../base/home/location.ts';

@@ -91,6 +91,7 @@ function paymentFault(payment: Payment): PaymentFault | null {
 	const { setup, prices } = payment;
 	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE) || FULL_NODE_MAX_FEE;
 	const maximizes = setup.maximizesCap ?? true;
+	// Lotus prefers an address that can pay for a wait of 20 epochs, and settles for one that covers 4.
 	const fee = maximizes ? maxFee : min(maxFee, estimatedFee(prices, 20n));
 	const picked = pickAddress(payment, fee, min(fee, estimatedFee(prices, 4n)));
 	const payer = picked.hasKey && picked.balance >= fee ? picked : addressToFund(payment);

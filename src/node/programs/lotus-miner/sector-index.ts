@@ -19,7 +19,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { ownTurn } from '../../base/runtime/own-turn.ts';
 import type { MeshPath, ProgramSetup, SetupPorts } from '../common/setup.ts';
 
-/** This many runs of sector numbers fit in one statement. */
+/** This many runs of consecutive sector numbers fit in the shared setup. Each run takes two entries of `bounds`. */
 const UNINDEXED_RUNS = 5_000;
 /** A member's holdings can only be read by range. */
 const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
@@ -39,7 +39,7 @@ export class LotusIndex {
 	 * reads only local stores (storage/sealer/manager.go:103).
 	 */
 	hasRemoteSectors = false;
-	/** The sectors in no local store, as many as fit in one statement beside `found`. Valid while there are any. */
+	/** The sectors in no local store, as many as fit in the setup beside `found`. Valid only with `hasRemoteSectors`. */
 	remoteSectors = Bitfield.empty;
 	/** The ids of all stores in the index, at the last reading. */
 	storeIds: readonly string[] | undefined;
@@ -152,7 +152,10 @@ export class LotusIndex {
 	}
 }
 
-/** The sectors that the index has only in stores which lack them. It is believed about stores that we do not read. */
+/**
+ * The sectors that the index has only in stores which lack them. `stored` is what the mesh finds in each store. For a
+ * store that the mesh does not read, we assume that the index is right.
+ */
 async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promise<Bitfield> {
 	const absent: Bitfield[] = [];
 	for (const [id, sectors] of indexed) {
@@ -161,6 +164,7 @@ async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promi
 		await ownTurn(clock);
 		absent.push(sectors.subtract(found));
 	}
+	// A sector that is absent from one store is still found if the index also has it in a store that holds it.
 	let rest = unionOf(absent);
 	for (const [id, sectors] of indexed) {
 		if (rest.size === 0) break;

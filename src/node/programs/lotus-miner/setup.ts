@@ -151,7 +151,10 @@ class SetupReader {
 	#workersReadAtMs = -Infinity;
 	/** The local storage paths. Each round with an admin token replaces them. */
 	#paths: readonly string[] = [];
-	/** The costly calls wait until `untilMs`, unless `state` changes. That has the session, stores and PoSt workers. */
+	/**
+	 * When the costly calls are next due; see `MAX_PAUSE_MS`. `state` joins the session, the paths, the lost stores and
+	 * the numbers of PoSt workers. If it changes, the calls are due at once.
+	 */
 	#schedule: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
 
 	constructor(ports: SetupPorts, target: RpcTarget) {
@@ -226,6 +229,7 @@ class SetupReader {
 		const now = this.#ports.clock.now();
 		const last = this.#schedule?.state === state ? this.#schedule : undefined;
 		if (last !== undefined && now < last.untilMs) return false;
+		// The first pause is `healthPollMaxMs`, and each further one is twice as long.
 		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
 		this.#schedule = { state, pauseMs, untilMs: now + pauseMs };
 		return true;

@@ -60,6 +60,7 @@ export async function findWorkers(
 	});
 	const workers = await Promise.all([...storesByAddress.keys()].sort().map(describe));
 	const enabled = await enabledWorkers(rpc, signal);
+	// If Lotus counts more workers for a proof than we have found, one of them cannot be probed.
 	const isHidden = (kind: ProofKind): boolean =>
 		enabled[kind].length > workers.filter(({ proofs }) => proofs?.includes(kind)).length;
 	return { workers, hiddenProofs: ProofKind.options.filter(isHidden) };

@@ -1,8 +1,10 @@
 /**
- * The PoSt workers of a lotus-miner. Without its built-in prover, it needs one (storage/sealer/manager_post.go:82).
+ * Says whether a lotus-miner has the PoSt workers that it needs, and whether the mesh can watch them. Without its
+ * built-in prover, it needs one (storage/sealer/manager_post.go:82).
  *
  * Example: the only WindowPoSt worker, on gpu-1, dies. Lotus still lists it, but disabled and without its tasks
- * (storage/sealer/stats.go:24). So the reading has no workers, and keeps "gpu-1" from the one before for the page.
+ * (storage/sealer/stats.go:24). So `readWorkers` counts no worker. It keeps the name "gpu-1" from the previous reading,
+ * so that the alarm can say where to start one.
  */
 
 import { z } from 'zod';
@@ -68,6 +70,10 @@ export function missingWorker(setup: ProgramSetup, kind: Kind): Problem | undefi
 	};
 }
 
+/**
+ * See `Program.unwatchedWorkers`. `otherWorkers` is -1 if no member has an admin token to count the workers. They can
+ * then be watched only by probing the addresses in `setup.workers`, the list from an earlier `init` or `doctor`.
+ */
 export function unwatchedWorkers(setup: ProgramSetup, hasSectorsElsewhere: boolean): string[] {
 	const { workers, hasRemoteSectors, window } = setup;
 	const unwatched = (['window', 'winning'] as const).filter(
@@ -81,7 +87,7 @@ export function unwatchedWorkers(setup: ProgramSetup, hasSectorsElsewhere: boole
 	return sentences.length === 0 ? [] : [...sentences, LEARN];
 }
 
-/** The lack of a worker raises no alarm here, because one may have been added since the list was read. */
+/** If the list has no worker for this proof, we only say so and raise no alarm: one may have been added since. */
 function whyUnwatched({ workers, hiddenProofs }: WorkerList, kind: Kind): string[] {
 	const proof = PROOF_NAMES[kind];
 	if (hiddenProofs?.includes(kind))

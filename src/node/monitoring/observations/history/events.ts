@@ -102,6 +102,7 @@ export class EventLog {
 	}
 
 	#put(key: string, event: PastEvent): void {
+		// The clock counts in microseconds here, so that a burst of changes does not run ahead of it.
 		this.#lastChange = Math.max(this.#lastChange + 1, this.#clock.wallMs() * 1000);
 		this.#entries.set(key, { change: this.#lastChange, event });
 	}

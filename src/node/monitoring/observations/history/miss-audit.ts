@@ -104,6 +104,7 @@ export class MissAudit {
 		const info = await client.provingDeadline(miner, head.key);
 		// For a new miner, begin with the next close. The mesh was not responsible for its earlier deadlines.
 		const from = Math.max(next[address] ?? this.#currentEpoch(head) + 1, head.height - LOOK_BACK_EPOCHS);
+		// `steps` counts deadlines from the one that is open at the head, so it is negative for those that have closed.
 		for (let steps = Math.ceil((from - info.close) / info.challengeWindow); ; steps++) {
 			const close = epoch(info.close + steps * info.challengeWindow);
 			next[address] = close;

@@ -59,6 +59,7 @@ export class OutcomeObserver {
 		if (type === 'included' && typeof cid === 'string' && typeof gasUsed === 'number') {
 			this.#notesOf(partition).receipt = { cid, gasUsed, fee: typeof fee === 'string' ? fee : null };
 		}
+		// A `recovered` result was loaded from the store at a start, so it is not a new proof.
 		if (type !== 'result-stored' || reason === 'recovered') return;
 		this.#notesOf(partition).provenAt ??= this.#clock.now();
 		// Build the row now, because the core drops a request of the miner software soon after its proof.
@@ -140,6 +141,7 @@ export class OutcomeObserver {
 			deadline: item.deadline,
 			partition: item.partition,
 			close: item.close,
+			// A row keeps its first date. If the deadline has already closed, a new row is dated back to the close.
 			wallMs: stored?.wallMs ?? Math.max(0, this.#clock.wallMs() - Math.max(0, epoch - item.close) * epochMs),
 			outcome,
 			sectors: item.sectorCount,
@@ -163,6 +165,7 @@ function seenIncludedAt({ landedAt, postedEpoch }: Notes, close: number): number
 	return landedAt === undefined || postedEpoch == null ? null : Math.min(postedEpoch, close) - 1;
 }
 
+/** How long the mesh's proof had been ready when the miner software's proof landed. Negative if the mesh was later. */
 function leadOf({ provenAt, landedAt }: Notes): number | null {
 	return provenAt === undefined || landedAt === undefined ? null : landedAt - provenAt;
 }

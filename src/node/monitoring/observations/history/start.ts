@@ -66,6 +66,7 @@ export function startHistory(
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
 	let loading: Promise<void> | undefined;
+	// All callers share one load. A store error is only logged. After an unexpected error, the next caller tries again.
 	const load = async (): Promise<void> => {
 		loading ??= Promise.all([history.load(), events.load(), sources.load()]).then(() => undefined, warn);
 		await loading.catch((error: unknown) => {
@@ -166,6 +167,7 @@ async function* jsonChunks(
 	clock: Clock,
 	{ rows, ...rest }: { readonly rows: readonly object[] },
 ): AsyncGenerator<Uint8Array> {
+	// The slices cut off the object's closing brace and each page's brackets, so that the chunks form one JSON value.
 	yield Buffer.from(`${JSON.stringify(rest).slice(0, -1)},"rows":[`);
 	for (let i = 0; i < rows.length; i += limits.historyPage) {
 		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));

@@ -37,7 +37,7 @@ export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'si
 
 export type InTurn = MemberDirectory['inTurn'];
 
-/** Release 0.2 calls itself 0.1.0 in its profile. Release 0.1 has no profile. */
+/** Matches the version of a member that runs release 0.2, which calls itself 0.1.0 in its profile. See `inTurn`. */
 const ORDERS_BY_ID = /^0\.[12]\./;
 
 export class MemberDirectory {
@@ -136,7 +136,10 @@ export class MemberDirectory {
 	}
 }
 
-/** A restart of this node forgets the heartbeats, but not the profiles. A member publishes its profile at its first start. */
+/**
+ * True for a member that has never run. A missing heartbeat does not show that, because this node forgets the
+ * heartbeats when it restarts. But it keeps the profiles, and each member publishes one at its first start.
+ */
 export function isJoining({ isUp, record }: MemberView, profile: Profile | null | undefined): boolean {
 	return !isUp && record === null && !profile;
 }

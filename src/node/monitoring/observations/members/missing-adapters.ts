@@ -47,6 +47,7 @@ export class MissingAdapters {
 
 /** Some miner software sends no vanilla proofs with its requests. Its miners need a storage node in every mode. */
 export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
+	// A member whose config already enables storage lacks only the roster's grant, so the advice names it.
 	const ready = members.find(({ profile }) => profile?.roles.includes('storage'));
 	const needsStorage = (miner: ActorId): boolean => {
 		const offers = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));

@@ -121,6 +121,7 @@ export const PROFILE: ValueType<Profile> = {
 	renew: true,
 };
 
+/** True if the member runs a release before 0.7. Every later one publishes `pathLists`, even if the list is empty. */
 export function isBefore07(profile: Profile | undefined): boolean {
 	return profile !== undefined && profile.pathLists === undefined;
 }

@@ -1,8 +1,10 @@
 /**
- * Publishes what this member has for a rescue: an operator key, and full nodes from which it could borrow a miner's key.
+ * In a rescue, the operator lets the mesh send proofs because the miner software has failed. That takes an operator key
+ * to change the mode. A miner without a sender also needs a full node from whose wallet the mesh can borrow a worker or
+ * control key. Each member publishes which of these it has, so that a page can say where to run the command.
  *
- * Invariant: what a wallet says overrules every guess. But only a token with write permission may ask it, and a node
- * that watches has none. It then expects the keys in the full nodes that the miner software uses.
+ * Invariant: a wallet's answer about a key overrules every guess. But asking a wallet needs a token with write
+ * permission. Without one, we assume that a miner's keys are in the full nodes that its software uses.
  *
  * Example: the node has no tokens, and lotus-miner uses its second full node. That one lists f01000 in `miners`. If
  * lotus-miner used neither, the first would list it in `guessed`.
@@ -31,8 +33,9 @@ const WALLET_CHECK_MS = 600_000;
 
 const RescueMeans = z.object({
 	hasOperatorKey: z.boolean(),
+	/** The member's home is that of the system service, so its commands need sudo. */
 	needsSudo: z.boolean(),
-	/** It looks for a token on its own machine if the command brings none. */
+	/** If the rescue command brings no token for the full node, this member searches its own machine for one. */
 	searches: z.boolean(),
 	/** In order of preference. */
 	fullNodes: z.array(
@@ -42,7 +45,7 @@ const RescueMeans = z.object({
 			canSign: z.boolean(),
 			/** The miners of which it has a control or worker key. */
 			miners: z.array(z.int()),
-			/** The miners for which nothing tells where their keys are. */
+			/** The miners whose keys were located nowhere. We guess the first full node, unless its wallet has said no. */
 			guessed: z.array(z.int()),
 		}),
 	),
@@ -80,6 +83,7 @@ export function publishRescueMeans(node: Parts, modes: MinerModes, client: Chain
 	let fullNodes: RescueMeans['fullNodes'] = [];
 	const publish = (): void => {
 		const hasOperatorKey = existsSync(home.paths.operatorKey);
+		// A member with nothing to offer publishes only to replace its earlier value.
 		if (!hasOperatorKey && client === undefined && rescueMeansIn(values)(core.self) === undefined) return;
 		values.publish(RESCUE_MEANS, '', {
 			hasOperatorKey,
@@ -116,7 +120,10 @@ export function publishRescueMeans(node: Parts, modes: MinerModes, client: Chain
 	});
 }
 
-/** A loan can add the full node's wallet to `submitter.wallets`, but not to `submitter.miners`. */
+/**
+ * A borrowed key stays in the full node, so the submitter must use that wallet. A rescue can add it to
+ * `submitter.wallets`. But if the config lists `submitter.miners`, the miner must already have that wallet.
+ */
 function mayBorrow({ submitter }: Config, miner: ActorId): boolean {
 	return !submitter?.miners.length || walletsOf(submitter, miner).includes(IN_FULL_NODE);
 }

@@ -48,9 +48,11 @@ export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
 /** `miners` is an alarm's list of addresses. Undefined unless one known program runs them all. */
 function programFor(profiles: readonly Profile[], setups: Setups, miners: string | undefined): ProgramKind | undefined {
 	const claims = [...profiles.flatMap(({ software }) => software ?? []), ...impliedClaims(profiles)];
-	// After a take-over, an adapter for WinningPoSt may be all that names the program.
+	// Once the mesh has taken over WindowPoSt, the program may only mine blocks. Its adapter for WinningPoSt can then be
+	// the only sign of which program it is.
 	const forBlocks = profiles.flatMap(({ adapters = [] }) => adapters.map((one) => ({ ...one, program: one.caller })));
 	const ids = miners?.match(/\d+/g)?.map((digits) => actorId(Number(digits)));
+	// An alarm that names no miner concerns every program.
 	const programs =
 		ids?.map((id) => programOf(claims, setups, id) ?? programOf(forBlocks, setups, id)) ??
 		claims.map(({ program }) => program);

@@ -153,6 +153,7 @@ export class Links {
 		if (isPosterError(answer, 'stream-not-connected')) return 'blocked';
 		if (!isPosterError(answer, 'stream-reset', 'stream-truncated', 'stream-timeout')) return undefined;
 		const tookMs = clock.now() - startedMs;
+		// Even the empty echo has used up nearly the whole timeout, so nothing gets through.
 		if (size === 0 && tookMs > ECHO_TIMEOUT_MS - STALL_MS) return 'blocked';
 		return tookMs < STALL_MS ? 'reset' : 'stalled';
 	}
@@ -210,5 +211,6 @@ export class Links {
 /** Sends packets of 1,500 bytes that must not be fragmented. The answers are as large, so it tests both directions. */
 function pingCommand(address: string | undefined, name: string): string {
 	const [, family, host = name] = /^\/(?:ip|dns)([46]?)\/([^/]+)/.exec(address ?? '') ?? [];
+	// `-s` sets the payload. The IP and ICMP headers add 48 bytes with IPv6, and 28 with IPv4.
 	return shellCommand(['ping', '-c', '3', '-M', 'do', '-s', family === '6' ? '1452' : '1472', host]);
 }

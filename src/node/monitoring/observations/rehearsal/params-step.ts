@@ -35,6 +35,7 @@ const VERIFIER = { subject: 'verifier', component: 'verifier' } as const;
 export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
 	const { config, proofTypes, slotFilters, winningTypes } = parts;
 	const known = new Map<PoStProofType, ParamsStep>();
+	// Only the circuits of built-in slots need the large parameter file. An external worker has its own parameters.
 	const builtIn = (config.prover?.slots ?? []).flatMap((slot, index) =>
 		slot.worker ? [] : (slotFilters.find((filter) => filter.slot === slotName(slot, index))?.proofTypes ?? proofTypes),
 	);

@@ -255,7 +255,11 @@ export class RehearsalRunner {
 		return this.#config().intervalEpochs * (this.#ports.renewalRounds?.() ?? 1);
 	}
 
-	/** An outcome stays valid until the next one can have been confirmed and published. */
+	/**
+	 * The verdict ignores a stale outcome, so each must stay valid until the next can have arrived. `validMs` adds up the
+	 * step's interval, the wait for the next publication, and the time to attempt the step and confirm a failure. For a
+	 * step that runs rarely, it allows a quarter of the interval for that wait.
+	 */
 	#outcomeOf(progress: Progress, miner: ActorId): Outcome {
 		const { step, target, everyEpochs } = progress.step;
 		const { clock, core } = this.#ports;

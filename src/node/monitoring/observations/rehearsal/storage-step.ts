@@ -160,6 +160,7 @@ export class StorageStep {
 			// A problem without `miners` is a fault of the link or of this prover. It affects them all, so stop here.
 			if (result === 'later' || result.some((problem) => problem.miners === undefined)) return result;
 			const [problem] = result;
+			// Only an unexpected failure casts doubt on the other miners. Otherwise each retry would start their tests anew.
 			const wasSuspected = failures.delete(miner) || node.untestedMiners.delete(miner);
 			if (problem === undefined) continue;
 			failures.set(miner, problem);
@@ -217,6 +218,7 @@ export class StorageStep {
 		const { streamError, failed } = result;
 		const prover = core.nameOf(core.self);
 		const storage = member.name;
+		// The storage node reports `SECTOR_FAILURES` itself. Any other code means that a proof failed this prover's check.
 		const invalid = failed.find(({ code }) => !SECTOR_FAILURES.some((failure) => failure === code));
 		if (invalid !== undefined) {
 			return {

@@ -119,6 +119,8 @@ export class Copies {
 		const { node, last: states } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
+		// A mount or proxy storage (a "view") goes on listing the sectors of a disk that has failed. Until a read has shown
+		// that such a view still works, its sectors go into `viewed` and do not count as copies (view-checks.ts).
 		const unviewableDisks = this.viewChecks.disksIn(page, machines);
 		const viewed = new Map<number, OwnDisk>();
 		const storages = new Map<string, number>();
@@ -157,11 +159,13 @@ export class Copies {
 						states[offset] = state === LAST_COPY.intact && hasFailed.has(offset) ? LAST_COPY.lost : state;
 					isListed[offset] = 1;
 					if (!isUsable) continue;
+					// Until the node answers, we have only its published holdings, and those include damaged sectors.
 					wasUsable[offset] = Number(inventory.hasAnswered);
 					addCopy(copies, offset, path, machines);
 				}
 			});
 		});
+		// If such a sector has no other copy, its alarm should name the failed disk instead of the view.
 		for (const [offset, disk] of viewed) {
 			if (node[offset] !== NONE) continue;
 			places[offset] = this.#placeNumber(disk);

@@ -66,6 +66,7 @@ export class CopyMachines {
 		return isProxied(inventory, inventory.paths[index]?.path) || this.serverOf(inventory, index) === owner;
 	}
 
+	/** The machines that are in both sets. */
 	common(a: MachineSet, b: MachineSet): MachineSet {
 		if (a === b) return a;
 		this.#common[a] ??= [];
@@ -77,14 +78,19 @@ export class CopyMachines {
 		return this.#sets[set] ?? [];
 	}
 
+	/**
+	 * The members whose machines serve this path to the storage node. `mount` is null for a local disk, and undefined if
+	 * the node runs a release before 0.11, which does not report mounts.
+	 */
 	#serversOf({ member, paths }: Inventory, index: number): readonly string[] {
 		const { path = null, id = null, mount } = paths[index] ?? {};
 		if (path === null) return this.servers.proxyHostsOf(member.name);
 		if (mount === null) return [];
 		const named = mount?.server ? this.servers.membersAt(mount.server, member.name) : [];
 		if (named.length > 0 || id === null) return named;
-		// Without a member at the server's address, the store's id shows who has the disk. A member before release 0.11
-		// does not say which paths are mounts. It is taken to have what another mounts, and to mount what another has.
+		// The mount's server is unknown, so look for a member that has the same store on a local disk. A member before
+		// release 0.11 does not say whether its path is local. We assume so only if this path is known to be a mount. So
+		// two old members never count as depending on each other.
 		const holders = this.#holdersOf(id).filter(({ isLocal }) => isLocal ?? mount !== undefined);
 		return holders.map(({ name }) => name);
 	}

@@ -31,7 +31,7 @@ export interface Risk {
 	/** The first `limits.sectorsNamed` sectors that were found, for the alarm's text. */
 	readonly first: number[];
 	readonly deadlines: Set<number>;
-	/** Some of the sectors that other nodes may still read through a view. Undefined if there are none. */
+	/** A sample of the sectors that other nodes may still read through a mount or proxy storage; see view-checks.ts. */
 	viewed?: number[];
 }
 
@@ -58,6 +58,7 @@ class RiskGroups {
 		this.#downNodes = new Map(down.map(({ member }) => [member.name, { node: member.name, path: null }]));
 	}
 
+	/** `last` is the state of the sector's last usable copy, a value of `LAST_COPY`. */
 	add({ sector, deadline }: DueSector, last: number): void {
 		const seen = this.#copies.lastSeen(sector);
 		// A node that is down is one risk, however many paths it has. But if a path had failed or lost files before that,
@@ -94,6 +95,7 @@ export async function measureCoverage(
 	const tallies = state.deadlines.map(() => ({
 		noHolder: 0,
 		oneHolder: 0,
+		/** The sectors without a usable copy that need a proof. Each is either arriving or at risk. */
 		due: 0,
 		onlyProxied: 0,
 		/** For each inventory, the number of sectors that no other node can serve. */
@@ -160,6 +162,7 @@ export async function measureCoverage(
 	};
 }
 
+/** Counts the sectors that are lost if a member's node stops, and the further ones if its whole machine is off. */
 function lossesByMember(
 	inventories: Copies['inventories'],
 	soleCopies: readonly number[],

@@ -72,6 +72,7 @@ export class MinerReader {
 		for (const { index, close } of times) {
 			const known = this.#readings.get(index);
 			if (isHead(known?.at)) continue;
+			// `close` is the deadline's next close, so its last one was a proving period earlier.
 			const predatesClose = known === undefined || known.cronEpoch <= close - provingPeriod;
 			const isDue = fresh || hasLostPower || predatesClose || index === current.index || oldest.has(index);
 			if (!isDue) continue;

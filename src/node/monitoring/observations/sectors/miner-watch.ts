@@ -263,6 +263,7 @@ export class MinerWatch {
 		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
 		const subjects = [...this.#riskSince.keys()];
 		const riskOf = (subject: string): Risk => bySubject.get(subject) as Risk;
+		// The oldest risks get an alarm each, so that a new risk never displaces a raised alarm. The others share one.
 		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
 		const others = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
 		const firstSectors = oldest.map(({ first }) => Math.min(...first));

@@ -185,9 +185,10 @@ export class HealthMonitor implements Health, Stores {
 			isOnlyChainNode || this.#healthyLocal(miner) ? own : await this.read(miner, false, { signal, timeoutMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
-			// Chain nodes announce changes of alarms, but not of counts. If sectors are at risk without an alarm, as during
-			// a restart, no notice will tell us when that ends. So we store no version, and keep polling.
-			// The sectors that only the miner software cannot read are not in that count.
+			// Chain nodes announce changes of alarms, but not of counts. If sectors are at risk without an alarm, as during a
+			// restart, no notice will tell us when that ends. So we store no version, and keep polling. An alarm with the
+			// step `attach` or an `outage` is left out of the sum. It is about sectors that only the miner software cannot
+			// read, and `atRisk` does not count those.
 			const sectorsInAlarms = report.alarms
 				.filter(
 					({ code, facts }) =>

@@ -93,7 +93,7 @@ export class PrecheckCursors {
 	/** How many sectors the recent passes have reached. Undefined if there were none, as when pre-checks are off. */
 	coverage(state: MinerState): PrecheckCoverage | undefined {
 		const cursors = this.of(state.miner);
-		// Two passes of a deadline can be this far apart, because a pass may fall anywhere in the lead time.
+		// A pass may fall anywhere in the `precheckLeadEpochs` before a challenge, so two passes can be this far apart.
 		const epochs = state.current.provingPeriod + limits.precheckLeadEpochs;
 		const isRecent = (pass: Pass | null): pass is Pass => pass !== null && state.head.height - pass.at <= epochs;
 		if (!cursors.values().some(({ pass }) => isRecent(pass))) return undefined;

@@ -3,6 +3,9 @@
  * repair it. One chain node does this for each miner. It does not keep the results: the storage nodes remember the
  * failures, and report them to every chain node in their inventories.
  *
+ * A "pass" is one round through a deadline's live sectors. The "lead time" is the last `limits.precheckLeadEpochs`
+ * before a challenge, in which each deadline should get a complete pass.
+ *
  * Invariant: a pass through a deadline stops at the challenge, because the real proof then reads the same sectors. The
  * next pass continues at that position, so a rate that is too low delays a sector's check but does not omit it.
  *
@@ -155,6 +158,7 @@ export class Precheck {
 			const isSmallNext = position === 0 && sectors <= share;
 			if (isPaused && !isSmallNext) return [];
 			const pass = cursors.get(deadline.index)?.pass;
+			// The epochs since the latest pass ended. Infinite if there is none, or if it is unfinished.
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
 			const needsRecheck = position < RECHECKED_DEADLINES && (pass?.at ?? 0) < this.#options.recheckEpoch(state.miner);
 			const lacksPassInLead = epochsLeft <= lead && age + epochsLeft > lead;
@@ -163,6 +167,8 @@ export class Precheck {
 			const canRepeatInTime = epochsLeft <= NEAR_EPOCHS && epochsLeft > passEpochs;
 			if (canRepeatInTime && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead + 1 }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
+			// An unfinished pass ranks with the repeats. A routine pass ranks after them, and `1 / age` puts the oldest
+			// first.
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});
 	}
@@ -194,6 +200,7 @@ export class Precheck {
 		const resumed = last?.pass.whole === false && !wasInterrupted ? last : undefined;
 		const from = (last?.next ?? 0) % live;
 		const done = resumed?.pass.checked ?? 0;
+		// A batch ends early at the deadline's last sector, where the position wraps around, and at the end of the pass.
 		const size = Math.max(0, Math.min(Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE), live - from, live - done));
 		const [result] = await Promise.all([
 			health.check(miner, sectorsAt(deadline, from, size), { signal }).catch(expected),

@@ -1,8 +1,8 @@
 /**
  * Explains why a sector has no usable copy, and chooses what the operator should do about it.
  *
- * Invariant: the advice is about the copy that was last usable, and begins with the widest cause: the roster, then the
- * node, then the path, and only then the sector's files.
+ * Invariant: the advice is about the copy that was last usable. The causes are tested from the outside in: the roster,
+ * the node, the path, and only then the sector's files. Repairing a file would not help while its node is down.
  *
  * Example: sector 7 was last usable on a:/disk1. If a is down, the advice is to start it. If a is up and /disk1 is
  * unavailable, it is to restore the mount. If only the files are gone, it is `sectors repair` or a backup.
@@ -135,7 +135,8 @@ export function explainUnseen({
 }: SectorLocations): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
 	const node = inventories.find(({ isListing }) => isListing)?.member.name;
 	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
-	// Releases up to 0.5 do not report `inUse`, so a path that has sectors of this miner is ruled out separately.
+	// `inUse` marks a path that has sectors of any miner. Releases up to 0.5 do not report it, so the paths with sectors
+	// of this miner are ruled out separately.
 	const own = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
 	const empty = inventories
 		.flatMap((inventory) =>

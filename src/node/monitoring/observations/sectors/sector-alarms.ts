@@ -44,7 +44,10 @@ export function riskSubject({ summary: { miner } }: MinerSectors, place: Place |
 	return place === null ? miner : `${miner} ${placeText(place)}`;
 }
 
-/** `isCertain` is false if a restart or a move of files would look the same, or if a view may still work. */
+/**
+ * With `isCertain`, miner-watch.ts raises the alarm without a delay. It is false if a restart or a move of files would
+ * look the same, or if another node may still read the sectors through a mount or proxy storage.
+ */
 export function riskAlarm(
 	situation: MinerSectors,
 	{ place, count, first, deadlines, viewed }: Risk,
@@ -99,6 +102,7 @@ export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): 
 /** The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. */
 export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
+	// Only the figures of an ordinary risk apply. Its cause and its fix are replaced below.
 	const { step: _step, code: _error, ...figures } = facts;
 	const { node = '', path } = risk.place ?? {};
 	const store = `${path ?? 'a storage path'} on ${node}`;
@@ -130,6 +134,8 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		state.deadlines[index]?.partitions.some((one) => one.faulty.intersect(named).size > 0) === true;
 	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
 	const areAllDeclared = faulty === recovering;
+	// Declared sectors wait for their next proof, so count to its close. Otherwise count to the next cutoff for a
+	// declaration.
 	const { deadline, epochsLeft } = areAllDeclared
 		? soonest(
 				summary,
@@ -144,9 +150,11 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const first = Iterator.from(named).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
 	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	// A sector without a usable copy that is neither at risk nor arriving needs no proof: it is faulty and undeclared.
 	const lost = summary.noHolder - summary.atRisk - (summary.arriving ?? 0);
 	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
 	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
+	// `unusable` covers only the first few faults. If there are more, the summary's count is used instead.
 	const toFix = named.size > first.length ? lost : unusable.length;
 	const isFixable = unusable.length > 0 && !areAllDeclared && copies.inventories.length > 0;
 	let fix: Fix | undefined;

@@ -40,7 +40,7 @@ export class ViewChecks {
 	/** The disks whose views do not count, by their inventory and their position in its paths. */
 	#unviewable: ReadonlyMap<Inventory, ReadonlyMap<number, OwnDisk>> = new Map();
 
-	/** Call after each poll. Returns true if other views count now. */
+	/** Call after each poll. Returns true if the set of disks whose views do not count has changed. */
 	update(inventories: readonly Inventory[]): boolean {
 		const outages = new Map<string, Outage>();
 		const unviewable = new Map<Inventory, Map<number, OwnDisk>>();

@@ -106,7 +106,10 @@ export const LOCATE = query(
 	),
 );
 
-/** Live sectors with no or one usable copy, or those that only the node `lose` can serve. Releases before 0.4 ignore `deadline`. */
+/**
+ * Live sectors with no or one usable copy, or those that would be lost with the machine of the member `lose`. Releases
+ * before 0.4 ignore `deadline`.
+ */
 export const SELECT = query(
 	'select',
 	MINER_NODES,

@@ -35,10 +35,12 @@ export interface ProveResult {
 	readonly totalMs: number;
 }
 
+// In protobuf, each value follows a tag: the field's number, and then three bits for the wire type. Type 0 is an
+// integer, and type 2 is a string, bytes or a nested message. The field numbers below are those of proving.proto.
 const varint = (field: number): number => field << 3;
 const delimited = (field: number): number => (field << 3) | 2;
 
-/** Throws `request-invalid`. */
+/** A ProveRequest wraps a SubmitProofRequest in its field 1, `submit`. Throws `request-invalid`. */
 export function decodeProveRequest(message: Uint8Array): ProveRequest {
 	try {
 		const reader = protobuf.Reader.create(message);
@@ -84,6 +86,7 @@ function readSubmit(reader: protobuf.Reader): ProveRequest {
 	return request;
 }
 
+/** A ProveResponse wraps the result in its field 1. `fork` begins that nested message, and `ldelim` ends it. */
 export function encodeProveResponse({ jobId, status, proof, errorMessage, totalMs }: ProveResult): Buffer {
 	const writer = protobuf.Writer.create().uint32(delimited(1)).fork();
 	writer.uint32(delimited(1)).string(jobId).uint32(varint(2)).uint32(status);

@@ -21,6 +21,7 @@ const RANDOMNESS_BYTES = 32;
 
 /** The signal aborts when the caller leaves. Only a bug makes a call reject. */
 export function curioProver(ports: CurioPorts): (message: Buffer, signal: AbortSignal) => Promise<ProveResult> {
+	// Limits the partitions that are proven at once. A WinningPoSt never waits here.
 	const room = new Semaphore(limits.curioPartitions);
 	return (message, signal) => {
 		ports.onRequest?.();
@@ -75,7 +76,8 @@ async function prove(
 	const seed = hex32(toHex(randomness.subarray(0, RANDOMNESS_BYTES + 1)));
 	const wanted = { source: 'curio', proofType, miner: actorId(minerId), randomness: seed, vanilla };
 	if (kind === 'WINNING_POST') return service.proveWinning(wanted, signal);
-	// Curio gives up a partition after five errors, so a call waits unless it would take the streams that a block needs.
+	// Curio gives up a partition after five errors, so a call that finds no room waits instead of failing. But each
+	// waiting call holds a gRPC stream. Further calls are therefore refused, which keeps some streams free for blocks.
 	if (limits.curioPartitions + room.queued >= limits.curioWindowCalls) {
 		throw new PosterError('request-too-many', `${limits.curioWindowCalls} WindowPoSt calls are already open`, {
 			advice: 'Divide the Curio machines among several nodes with [curio].',

@@ -23,7 +23,9 @@ export interface CurioServer extends AsyncDisposable {
 	readonly address: string;
 }
 
+/** The flow-control window of HTTP/2; see `widenWindow`. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
+/** Node's diagnostics channel for new HTTP/2 streams. It lets us reach the sessions inside the gRPC library. */
 const STREAM_START = 'http2.server.stream.start';
 
 /** Disposing the server lets its calls finish briefly, then cancels them. Rejects `port-in-use` or `config-invalid`. */

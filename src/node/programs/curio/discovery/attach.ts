@@ -8,8 +8,13 @@ import { withLogin } from '../login.ts';
 
 const CURIO_ADDRESS = '127.0.0.1:9820';
 
-/** The costs are those of `TypeDetails` in Curio's `tasks/window` and `tasks/winning`. Neither task can be preempted. */
+/**
+ * Curio reserves 1 CPU thread and 1 GiB for each partition that waits for the mesh, and needs the same for a block
+ * (`TypeDetails` in its `tasks/window` and `tasks/winning`). Neither task can be preempted, so open partitions can keep
+ * a block from starting. The last step warns of that.
+ */
 export function attach(findings: Findings): Attachment {
+	// The number of open partitions that fill this machine.
 	const fullAt = Math.min(availableParallelism(), Math.floor(totalmem() / 2 ** 30), limits.curioWindowCalls);
 	return {
 		sections: { curio: { listen: CURIO_ADDRESS, ...findings.get('layerSettings') } },

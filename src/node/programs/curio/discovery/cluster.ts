@@ -86,6 +86,7 @@ export async function findCurioCluster(
 	if (secret === undefined)
 		findings.notes.push(`Sectors on other Curio machines cannot be read without StorageRPCSecret. ${SAVE_LAYER}`);
 	const others = await otherMachines(first, findings);
+	// The machines that run WindowPoSt come first, so that they stay if the list is cut to `MAX_MACHINES`.
 	const machines = [first, ...others].sort((a, b) => Number(b.proves) - Number(a.proves));
 	await noteUnknownStores(machines, findings);
 	return {
@@ -95,7 +96,10 @@ export async function findCurioCluster(
 	};
 }
 
-/** A node pages for a dead machine that alone serves sectors only if the machines tell which stores they have. */
+/**
+ * The mesh pages for a dead Curio machine if no other machine serves its sectors. To know that, it needs each machine's
+ * stores. This adds a note for the operator if no machine reports any.
+ */
 async function noteUnknownStores(machines: readonly Machine[], findings: Findings): Promise<void> {
 	if (machines.length === 1) return;
 	const { signal } = new AbortController();

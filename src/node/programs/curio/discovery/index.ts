@@ -59,7 +59,10 @@ function areMissing(search: Search): boolean {
 	return search.attach === 'curio' || curioAddresses(search.env, search.processes).length > 0;
 }
 
-/** With an adapter, the entry takes the settings from [curio], so that there is only one copy to maintain. */
+/**
+ * Adds the settings from the layers to the [[miner_software]] entry. With --attach they go into [curio] instead, from
+ * which the entry takes them, so that the operator has only one copy to maintain.
+ */
 async function findInstances(found: readonly Software[], search: Search): Promise<Software[]> {
 	const settings = search.attach === undefined ? search.findings.get('layerSettings') : undefined;
 	return found.map((software) => ({ ...software, settings }));

@@ -32,6 +32,7 @@ const Layer = z.object({
 	fees: z.object({ maxwindowpostgasfee: feeLimit.optional(), maximizefeecap: z.boolean().optional() }).optional(),
 });
 
+/** The proving settings that `init` does not copy. It lists them in a note. */
 const NOT_TAKEN = /^(proving\.|cuzk\.|subsystems\.\w*win(dow|ning)post)/i;
 
 /** lotus-miner also has [Addresses], [Fees], [Proving] and [Subsystems], but with other keys or beside other sections. */

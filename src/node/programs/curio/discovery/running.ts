@@ -10,7 +10,8 @@ import { addCurioPaths, curioAddresses, findCurioCluster } from './cluster.ts';
 
 export async function askApi(search: Search): Promise<void> {
 	const { findings, attach = 'curio', env, processes, isFirstNode } = search;
-	// A further node needs only its storage paths from Curio.
+	// Curio is not asked if --attach names another program. A node that joins an existing mesh needs only its storage
+	// paths from Curio, so it does not ask if it already has those.
 	if (attach !== 'curio' || (!isFirstNode && findings.get('storage') !== undefined)) return;
 	const layers = findings.all('software').find(({ program }) => program === 'curio');
 	const addresses = curioAddresses(env, processes);
@@ -36,7 +37,11 @@ export async function askApi(search: Search): Promise<void> {
 	findings.add({ origin: 'Curio', clusterAdmin: admin });
 }
 
-/** The miners of all paths in --from add up, so the running program replaces only those of its own saved settings. */
+/**
+ * The saved layers may be out of date, so the miners of the running cluster replace theirs. Miners from other paths in
+ * --from stay. For example, the layers name f01000 and f01001, and a Lotus repo adds f02000. If the cluster has only
+ * f01000, the result is f01000 and f02000.
+ */
 function replaceSavedMiners(
 	{ findings, hasGivenMiners }: Search,
 	saved: readonly ActorId[],

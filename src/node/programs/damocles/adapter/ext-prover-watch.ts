@@ -1,12 +1,14 @@
-/** What a node knows of Damocles ext-provers. No config names them, so each one announces itself while it runs. */
+/**
+ * Tracks the ext-provers that use this node. An ext-prover is a `poster-node ext-prover` process, which
+ * damocles-manager starts as its child and which passes its requests on to this node. Our config does not name it, so
+ * it announces itself every few seconds while it runs.
+ */
 
 import type { Adapter } from '../../../../compat/adapter-list.ts';
 import type { CompatPorts } from '../../../../compat/ports.ts';
 import { limits } from '../../../../domain/limits.ts';
 
-/**
- * An ext-prover that never announces itself stays listed for this long after a request, which exceeds a proving period.
- */
+/** A client that never announces itself stays listed for 25 hours after a request, which exceeds a proving period. */
 export const EXT_PROVER_FORGET_MS = 90_000_000;
 
 type Kind = 'window' | 'winning';
@@ -31,6 +33,7 @@ export class ExtProverWatch {
 		this.#ports.adapters.requested(adapter);
 	}
 
+	/** Called periodically. Forgets idle clients that never announced themselves, and reports those that fell silent. */
 	check(): void {
 		const { adapters, clock } = this.#ports;
 		for (const [adapter, requestedMs] of this.#requestedMs) {

@@ -1,6 +1,9 @@
 /**
- * The line protocol of a Damocles ext-prover (pkg/extproc in damocles-manager). Damocles never restarts its child, so
- * no request may end this one. The paths in a request are never opened: the mesh locates the sectors itself.
+ * The line protocol of `poster-node ext-prover`, which Damocles runs as a child process (pkg/extproc in
+ * damocles-manager). Each request is one JSON line on stdin, and each response one on stdout.
+ *
+ * Damocles never restarts its child, so a bad request must not end the process. The paths in a request are never
+ * opened: the mesh locates the sectors itself.
  */
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
@@ -65,7 +68,10 @@ export async function serveExtProver(options: ExtProverOptions): Promise<void> {
 	await Promise.all(running);
 }
 
-/** Damocles never repeats a failed request (modules/poster/runner.go), so a node may restart any number of times. */
+/**
+ * Damocles never repeats a failed request (modules/poster/runner.go), so a restart of the node would lose the proof. We
+ * therefore retry after `TRANSIENT` errors until the proof would be too late.
+ */
 export async function retryUntilLate<T>(
 	stage: Stage,
 	ask: () => Promise<T>,
@@ -89,7 +95,8 @@ export async function retryUntilLate<T>(
 
 async function answer({ stage, prove }: ExtProverOptions, line: string): Promise<object> {
 	const request = LINE.safeParse(parseJson(line)).data;
-	// Damocles writes the id first and starts at 1. It logs a response with id 0 and ignores it.
+	// A malformed or truncated line still needs a response. Damocles writes the id first, so we look for it there. The
+	// fallback 0 does no harm: Damocles starts its ids at 1, and only logs such a response.
 	const id = request?.id ?? Number(/^\{\s*"id":\s*(\d{1,15})\b/.exec(line)?.[1] ?? 0);
 	try {
 		if (request === undefined) {

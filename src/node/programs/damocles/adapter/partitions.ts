@@ -6,7 +6,8 @@ import { proofShape } from '../../../../domain/proof.ts';
 import type { ProofService, WindowProof } from '../../../../ports/proof-service.ts';
 
 /**
- * Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21.
+ * The most partitions that we accept in one request. That is more than a message can hold: the chain allows three, and
+ * allowed ten before network version 21.
  */
 const DAMOCLES_PARTITIONS = 16;
 
@@ -14,7 +15,10 @@ export interface WindowBatch extends SectorChallenge {
 	readonly sectors: readonly ManifestSector[];
 }
 
-/** Groups sectors as the verifier does: without the substitutes for faulty sectors, ascending, in full partitions. */
+/**
+ * Groups the sectors as the verifier does: each once, ascending, in full partitions. A request can repeat a sector,
+ * because Damocles puts a good one in the place of each faulty one.
+ */
 export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSector[][] {
 	const unique = [...new Map(sectors.map((sector) => [sector.number, sector])).values()];
 	unique.sort((a, b) => a.number - b.number);
@@ -26,8 +30,10 @@ export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSe
 
 /**
  * Proves the partitions in parallel and concatenates their proofs, because a message holds exactly one `PoStProof`.
- * It reports the skipped sectors of all partitions together, so that one more request suffices. Damocles then regroups
- * the sectors, so after the first skip the other partitions run only until they are gathered.
+ *
+ * If a sector is skipped, Damocles regroups the remaining sectors and asks again, so the other proofs would be wasted.
+ * After the first skip, each other partition therefore runs only until its vanilla proofs are gathered. That finds the
+ * skips of all partitions, so that one more request suffices.
  */
 export async function proveBatch(service: ProofService, batch: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
 	const skip = Promise.withResolvers<void>();

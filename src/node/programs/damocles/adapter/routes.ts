@@ -18,8 +18,10 @@ export function watchExtProvers(
 	extProverRoutes(control, (kind) => {
 		const isFirst = !hasAdapters();
 		extProvers.announced(kind);
+		// The task below polls only while the node has adapters, so the first one must wake it.
 		if (isFirst) tasks.changed();
 	});
+	// These routes are served elsewhere. This middleware only notes each request.
 	for (const kind of Announcement.shape.kind.options) {
 		control.routes.use(`/${kind}-post`, (_context, next) => {
 			extProvers.requested(kind);

@@ -13,6 +13,10 @@ export const bytes32 = z
 export const WINDOW_NAMES = SIZES.map((size) => `StackedDrgWindow${size}V1_2`);
 const WINNING_NAMES = SIZES.map((size) => `StackedDrgWinning${size}V1`);
 
+/**
+ * Turns a name into the chain's `RegisteredPoStProof`. In the order of `SIZES`, the WindowPoSt V1_1 types have the
+ * numbers 10 to 14, and the WinningPoSt types 0 to 4.
+ */
 export const windowType = z
 	.enum(WINDOW_NAMES, 'expected a WindowPoSt proof type such as StackedDrgWindow32GiBV1_2')
 	.transform((name) => 10 + WINDOW_NAMES.indexOf(name));
@@ -20,5 +24,7 @@ export const winningType = z
 	.enum(WINNING_NAMES, 'expected a WinningPoSt proof type')
 	.transform((name) => WINNING_NAMES.indexOf(name));
 
-/** Damocles starts 10 epochs after the challenge, which leaves 70. */
+/**
+ * The time until the deadline closes. Damocles starts 10 epochs after the challenge, which leaves 70 epochs of 30 s.
+ */
 export const BUDGET_MS = 2_100_000;

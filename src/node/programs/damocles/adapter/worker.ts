@@ -16,7 +16,7 @@ import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
 
 /** Interval between heartbeats of a Damocles job. The manager gives up after 15 s by default. */
 const DAMOCLES_HEARTBEAT_MS = 3_000;
-/** Failed Damocles jobs that a node remembers, so that their further tries count. */
+/** The most entries in `#failed`. */
 const DAMOCLES_FAILED_JOBS = 1024;
 const JOBS = z.array(z.object({ Id: z.string().max(256), Input: z.unknown().optional() })).nullish();
 const SECTOR = z
@@ -41,9 +41,12 @@ export class DamoclesWorker {
 	readonly #adapter: Adapter;
 	/** The number of partitions of each running job. */
 	readonly #jobs = new Map<string, number>();
+	/** The jobs whose proof has failed here. Their tries are no longer reset, so that the manager can give up on them. */
 	readonly #failed = new Map<string, true>();
 	readonly #runs = new OpenCalls();
+	/** Aborts when `close` begins, so that no new job is taken. */
 	readonly #closing = new AbortController();
+	/** Aborts once `close` has given the running jobs time to finish, and cancels the rest. */
 	readonly #closed = new AbortController();
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
@@ -78,15 +81,16 @@ export class DamoclesWorker {
 			if (job === undefined) return;
 			this.#ports.adapters.requested(this.#adapter);
 			if (!this.#failed.has(job.Id)) await this.#returnTry(job.Id);
-			// Missed heartbeats and `wdpost reset` offer a running job again.
+			// After missed heartbeats or `wdpost reset`, the manager can offer us a job that we are still proving.
 			if (this.#jobs.has(job.Id)) return;
 			this.#runs.add(this.#run(job.Id, job.Input));
 		}
 	}
 
 	/**
-	 * The manager counts each allocation against `JobMaxTry`, which is 2 by default, so two restarts would lose the
-	 * deadline. A reset clears the count, and a heartbeat takes the job back (job_mgr_kv.go).
+	 * Makes this allocation cost the job no try. The manager counts each one against `JobMaxTry`, which is 2 by default,
+	 * so two restarts of this node would lose the deadline. A reset clears the count but also releases the job, so a
+	 * heartbeat then takes it back (job_mgr_kv.go).
 	 */
 	async #returnTry(job: string): Promise<void> {
 		const { signal } = this.#closed;
@@ -104,6 +108,7 @@ export class DamoclesWorker {
 		const ending = new AbortController();
 		const signal = AbortSignal.any([ending.signal, this.#closed.signal]);
 		const cancel = clock.after(limits.damoclesJobMs, () => ending.abort(new Error('the job outlasted its deadline')));
+		// The job counts as one partition until `#prove` has parsed it.
 		this.#jobs.set(job, 1);
 		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
 		try {

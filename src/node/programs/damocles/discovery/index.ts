@@ -16,6 +16,7 @@ import { isWorkerConfig, readDamoclesWorker } from './worker-config.ts';
 
 /** internal/global.go */
 const DAMOCLES_REPO: Repo = {
+	// Linux cuts the name of a process to 15 characters.
 	namedBy: 'damocles-manage',
 	usual: '~/.damocles-manager',
 	flags: ['home'],
@@ -80,11 +81,14 @@ async function runningPosters({ processes }: Search): Promise<Software[]> {
 	return posters;
 }
 
-/** Only the manager's command line has its address. The config file may be a copy from another machine. */
+/**
+ * Adds the API address of the manager that runs with this config. Only its command line has that address. There may be
+ * no such process, because the config file can be a copy from another machine.
+ */
 function withAddress(software: Software, { processes }: Search): Software {
 	const home = dirname(software.configFile ?? '');
 	const servers = serversOf(processes, 'damocles-manage');
-	// The home of another user's manager may be unknown.
+	// We may be unable to read the home of another user's manager, so those with an unknown home are candidates too.
 	const possible = [home, undefined].flatMap((path) => servers.filter((one) => repoOf(one, DAMOCLES_REPO) === path));
 	const server = possible.find(isPoster) ?? possible[0];
 	if (server === undefined) return software;

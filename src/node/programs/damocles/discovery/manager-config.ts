@@ -12,7 +12,7 @@ import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../../common/for
 import { keysLostInSlot, paramsOf, proverOf } from './processors.ts';
 import { winningOf } from './winning.ts';
 
-/** Damocles also takes this for a timeout of 0. */
+/** The default of `ReadyTimeoutSecs`. Damocles also uses it if the setting is 0. */
 const READY_SECS = 5;
 
 const ExtProver = z
@@ -46,6 +46,7 @@ const ManagerConfig = z
 	})
 	.partial();
 
+/** The proving settings that `init` does not copy. It lists them in a note. */
 const NOT_TAKEN = /^(common\.(proving\.|persiststores\.plugin)|miners\.(post|proof)\.)/i;
 
 /** Returns undefined if the file is neither of the two. */
@@ -60,6 +61,7 @@ export async function readDamoclesManager(
 	if (Object.keys(config).length === 0) return file.endsWith('.cfg') && existsSync(file) ? { origin: file } : undefined;
 	const { common, miners = [], wdpost = [], winpost = [] } = config;
 	const keys = keysOf(table);
+	// An entry without `Bin` becomes a built-in slot, which has no use for some of its settings.
 	const lost = wdpost.some(({ bin }) => bin === undefined)
 		? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k)))
 		: [];

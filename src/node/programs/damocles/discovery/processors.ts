@@ -1,4 +1,10 @@
-/** Turns the WindowPoSt processors of Damocles into slots and external provers. */
+/**
+ * Lets `init` carry the provers of Damocles over into our [prover] section. A "processor" is an entry of its config
+ * that describes a child process for proofs. One with `bin` runs the operator's own program, and becomes an external
+ * prover. One without runs the stock prover of Damocles, and is replaced by built-in slots.
+ *
+ * Example: an entry without `bin` has CUDA_VISIBLE_DEVICES = "0,1". It becomes two GPU slots, for the devices 0 and 1.
+ */
 import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { parseList } from '../../../../input/values.ts';
@@ -19,7 +25,7 @@ export interface Processor {
 /** What a built-in slot takes from the environment of the stock prover. */
 const TAKEN_VARIABLES = /\.(CUDA_VISIBLE_DEVICES|TMPDIR|FIL_PROOFS_PARAMETER_CACHE)$/;
 
-/** Takes the dotted keys of an entry without a program. */
+/** Given the dotted keys of an entry without `bin`, returns those that its built-in slot cannot take over. */
 export function keysLostInSlot(keys: readonly string[]): string[] {
 	return keys.filter((key) => /\.(envs\.|concurrent$|weight$)/i.test(key) && !TAKEN_VARIABLES.test(key));
 }
@@ -48,8 +54,8 @@ export function isFile(path: string): boolean {
 }
 
 /**
- * An entry without a program runs the stock prover, so a built-in slot replaces it. `gpus` are the devices of such an
- * entry if it has options and names no device.
+ * Undefined if the entries give neither a slot nor an external prover. `folder` is that of the config file. `gpus` are
+ * this machine's devices, which an entry gets if it has options but names no device.
  */
 export function proverOf(
 	all: readonly Processor[],
@@ -66,18 +72,23 @@ export function proverOf(
 		return [{ bin: programPath(bin, folder, env), protocol: 'damocles', args, env: envs, ...limits, ...options }];
 	});
 	const locks = slots.map((slot) => slot['lock_dir']);
-	// Two GPUs cannot share a lock.
+	// Our config does not allow two GPUs with the same `lock_dir`, so a slot keeps it only if no other has that one.
 	const own = slots.map(({ lock_dir: lock, ...slot }) =>
 		lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock) ? { ...slot, lock_dir: lock } : slot,
 	);
 	return own.length + external.length === 0 ? undefined : { slots: own, external };
 }
 
-/** bellperson locks a GPU through a file in TMPDIR. With the same lock, both systems can run during a migration. */
+/**
+ * The built-in slots that replace an entry without `bin`. Damocles locks a GPU through bellperson's file in TMPDIR. A
+ * slot uses the same directory, so that both systems can share the card during a migration.
+ */
 function slotsOf({ envs, options }: Processor, gpus: readonly number[]): Table[] {
 	const { CUDA_VISIBLE_DEVICES: visible, TMPDIR: lock = '' } = envs;
 	const named = parseList(visible ?? '').flatMap((device) => (/^\d+$/.test(device) ? Number(device) : []));
+	// The entry has nothing to carry over.
 	if (named.length === 0 && Object.keys(options).length === 0) return [];
+	// An empty value or -1 hides every GPU from CUDA, so such an entry proves on the CPU.
 	const devices = named.length > 0 || visible === '' || visible === '-1' ? named : gpus;
 	if (devices.length === 0) return [{ kind: 'cpu', ...options }];
 	return devices.map((device) => ({ kind: 'gpu', device, ...(existsSync(lock) && { lock_dir: lock }), ...options }));

@@ -8,7 +8,10 @@ import { callsMesh, isFile, type Processor, programPath } from './processors.ts'
 const STOCK_PROGRAM = 'damocles-worker';
 const STOCK_ARGS = ['processor', 'winning_post'];
 
-/** Undefined without an entry. A node has one WinningPoSt worker, which takes the entry with the highest weight. */
+/**
+ * Returns undefined without an entry, and an empty section if our built-in worker should prove the blocks. A node has
+ * only one WinningPoSt worker, so of several entries it takes the one with the highest weight.
+ */
 export function winningOf(
 	all: readonly Processor[],
 	file: string,

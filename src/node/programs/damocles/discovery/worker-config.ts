@@ -35,6 +35,7 @@ const WorkerConfig = z.object({
 });
 
 const PLANS = [undefined, 'sealer', 'snapup', 'rebuild', 'unseal', 'wdpost', 'niporep'];
+/** The proving settings that `init` does not copy. It lists them in a note. */
 const NOT_TAKEN =
 	/^processors\.(limit.*\.window_post$|window_post\.(numa_preferred|locks|auto_restart|inherit_envs|cgroup\.group_name))/;
 
@@ -44,7 +45,11 @@ export function isWorkerConfig({ table }: ForeignFile): boolean {
 	return hasSection || keysOf(table).some((key) => key.startsWith('sealing.allowed_'));
 }
 
-/** The miners of all threads count. Only the threads with the plan `wdpost` restrict the slots. */
+/**
+ * Each [[sealing_thread]] of a worker has a "plan", its kind of work, and can be limited to some miners and sector
+ * sizes. We learn the operator's miners from all threads. But only those with the plan `wdpost` prove, so only their
+ * limits are copied to our slots.
+ */
 export async function readDamoclesWorker(
 	foreign: ForeignFile,
 	findings: Findings,
@@ -85,7 +90,7 @@ export async function readDamoclesWorker(
 	};
 }
 
-/** A thread's keys replace those of [sealing]. The hot config in its location replaces both. */
+/** A thread's keys replace those of [sealing]. The config.toml in its `location`, its "hot config", replaces both. */
 async function effectiveThread(
 	{ location, plan, sealing }: Thread,
 	common: Sealing,
@@ -96,7 +101,7 @@ async function effectiveThread(
 	return { ...common, ...sealing, ...hot.sealing, plan: hot.plan ?? plan };
 }
 
-/** Undefined stands for everything, which a missing or empty list allows. */
+/** The union of the threads' lists. A missing or empty list allows everything, and the result is then undefined. */
 function allowedByAny<T>(lists: readonly (readonly T[] | undefined)[]): T[] | undefined {
 	if (lists.length === 0 || lists.some((list) => !list?.length)) return undefined;
 	return [...new Set(lists.flatMap((list) => list ?? []))];

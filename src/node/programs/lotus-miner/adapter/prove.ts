@@ -40,6 +40,7 @@ const RANDOMNESS = z
 	.regex(/^[A-Za-z0-9+/]{43}=$/, 'expected 32 bytes in base64')
 	.transform((text) => {
 		const bytes = Buffer.from(text, 'base64');
+		// Clearing the top two bits makes the randomness a field element.
 		bytes.writeUInt8(bytes.readUInt8(31) & 0x3f, 31);
 		return hex32(bytes.toString('hex'));
 	});
@@ -63,7 +64,10 @@ export async function generateWindow(context: ProveContext, params: unknown, sig
 	};
 }
 
-/** A skipped sector becomes faulty, so it is reported only if the miner's own machines cannot read it either. */
+/**
+ * Proves from the mesh's storage if that has every sector, and otherwise from vanilla proofs that are read through
+ * lotus-miner. A skipped sector becomes faulty, so it is reported only if lotus-miner cannot read it either.
+ */
 async function proveWindow(
 	context: ProveContext,
 	challenge: SectorChallenge,
@@ -84,6 +88,8 @@ async function proveWindow(
 	const { lacking = [], held = [] } = Object.groupBy(sectors, ({ number }) =>
 		missing.has(number) ? 'lacking' : 'held',
 	);
+	// A request with ready vanilla proofs needs them for all sectors. Those that the mesh lacks are read first: if one
+	// fails, we report the skips without reading the rest.
 	const vanilla: Uint8Array[] = [];
 	for (const group of [lacking, held]) {
 		const { proofs, failures } = await readSectors(reader, challenge, group, signal);
@@ -127,7 +133,7 @@ async function proveOrRead(
 		return first ?? (await proving);
 	} finally {
 		done.abort();
-		// An equal request would join this one until it has ended.
+		// Equal requests share one proof. Wait until the cancelled one has ended, so that the next does not join it.
 		await Promise.allSettled([proving]);
 	}
 }

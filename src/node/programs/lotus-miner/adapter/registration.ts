@@ -1,6 +1,10 @@
 /**
  * Keeps one worker registered with a lotus-miner while the mesh can prove for it. The rules follow from Lotus's
  * storage/sealer/sched_post.go, which reads `Info` once and then calls `Session` every 10 s.
+ *
+ * Lotus uses its own prover, its "fallback", only while it has no enabled worker. So a worker that cannot prove must
+ * leave. Each registration has a random session id, and the worker leaves by setting `session` to `CLOSED_SESSION`,
+ * which Lotus sees at its next check. worker.ts calls `update` periodically, which registers it again when it can work.
  */
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
@@ -33,18 +37,25 @@ export class Registration {
 	/** False after `lotus-worker stop` or `SetEnabled(false)`. */
 	enabled = true;
 	readonly #ports: CompatPorts;
+	/** The id of lotus-miner's own process, which changes when it restarts. It is unrelated to `session`. */
 	#minerSession = '';
 	#proofType: PoStProofType | undefined;
+	/** The number of proof calls in progress. */
 	#calls = 0;
+	/** When the miner last checked the current session, or else when that session began. */
 	#heartbeatMs = 0;
+	/** When `update` last found a slot for this miner. */
 	#hadProverMs = 0;
+	/** Two checks of this session were so far apart that Lotus has probably disabled the worker in between. */
 	#missedCheck = false;
 	/** When the miner last checked a registered session. */
 	#checkedMs = Number.NEGATIVE_INFINITY;
 	#isConnecting = false;
+	/** Ends the wait in `leave`. */
 	#onLeft: (() => void) | undefined;
-	/** The last deadline that the mesh handed back. */
+	/** The last deadline that the mesh has failed and handed back to Lotus. Its randomness identifies a deadline. */
 	#handedBack: { readonly session: string; readonly randomness: string; readonly error: PosterError } | undefined;
+	/** The worker does not register before `untilMs`, so that Lotus's own prover can finish this deadline. */
 	#yielded: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
@@ -73,7 +84,8 @@ export class Registration {
 			return session;
 		}
 		this.#onLeft?.();
-		// An error only disables the worker. Lotus panics if it retries a running call on a worker that it has removed.
+		// Lotus panics if it retries a running call on a worker that it has removed. So while calls run, we answer with an
+		// error, which only disables the worker.
 		if (this.#calls > 0) throw new Error('this session has ended and is finishing its proofs');
 		return CLOSED_SESSION;
 	}
@@ -89,7 +101,11 @@ export class Registration {
 		await promise.finally(clock.after(waitMs, resolve));
 	}
 
-	/** Leaves a deadline to Lotus's own prover and throws the reason. Returns if it has none, or has had its time. */
+	/**
+	 * Called when this node cannot reach sectors that Lotus may be able to read. It ends the session and throws `reason`,
+	 * so that Lotus proves the deadline itself. If Lotus has no prover, or still asks for this deadline after
+	 * `limits.lotusYieldMs`, it returns instead, and the caller reports the sectors as skipped.
+	 */
 	yieldDeadline(randomness: string, reason: PosterError): void {
 		if (!this.hasFallback) return;
 		const now = this.#ports.clock.now();
@@ -101,9 +117,13 @@ export class Registration {
 	}
 
 	/**
-	 * Ends the session if the mesh has handed a deadline back. If no slot was on offer, the worker returns with the next
-	 * offer, because that shows a repair. If the mesh failed despite an offer, or twice, an offer shows nothing. The worker
-	 * then stays away, because one more failed call would make Lotus discard the proofs that it has made itself.
+	 * Called when a WindowPoSt call has failed. It ends the session if the mesh has no prover, or has handed the deadline
+	 * back to Lotus (proving/requests/hand-back.ts, whose errors have `yieldMs`).
+	 *
+	 * If the mesh had no working slot, the worker may return as soon as it has one, because that shows a repair. But if
+	 * it failed although it had one (`request-timeout`), or has failed this deadline in two sessions, a slot proves
+	 * nothing. The worker then stays away for `yieldMs`, because one more failed call would make Lotus discard the proofs
+	 * that it has made itself.
 	 */
 	onFailure(session: string, randomness: string, error: unknown): void {
 		if (!isPosterError(error) || session === CLOSED_SESSION) return;
@@ -164,7 +184,11 @@ export class Registration {
 		return this.#calls > 0 || (slots === 0 && now - this.#hadProverMs < retryMs);
 	}
 
-	/** Any enabled worker switches Lotus's own prover off (storage/sealer/manager_post.go:21,82). */
+	/**
+	 * Ends the session and throws unless the mesh can prove. Any enabled worker switches Lotus's own prover off
+	 * (storage/sealer/manager_post.go:21,82). So if Lotus has one, a slot's latest proof must also have verified in time.
+	 * If it has none, any slot is better than no worker.
+	 */
 	#requireProver(miner: ActorId, slots: number): void {
 		if (slots === 0) {
 			this.session = CLOSED_SESSION;

@@ -7,7 +7,10 @@ export const TASK_TYPES = { window: 'post/v0/windowproof', winning: 'post/v0/win
 
 export const WORKER_PREFIX = 'poster-node-';
 
-/** Lotus defines 20 seal proof types. For a type without an entry, it would demand up to 190 GiB per partition. */
+/**
+ * Lotus looks up a task's resources by seal proof type, and would demand up to 190 GiB per partition for a type without
+ * an entry. It defines 20 types, so this many entries leave room for new ones.
+ */
 const SEAL_PROOFS = 40;
 const ONE_CORE = {
 	MinMemory: 0,

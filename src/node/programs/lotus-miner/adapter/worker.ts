@@ -79,7 +79,8 @@ function handlerOf(workers: readonly Worker[]): Handler {
 		if (match === null || request.method !== 'POST') return NOT_FOUND;
 		const [, path, session] = match;
 		const worker = workers.find((candidate) => path === undefined || candidate.path === path);
-		// The miner still checks a worker that an earlier config registered. Its token must not reach another miner.
+		// A lotus-miner still checks a worker that an earlier config registered. We cannot verify its token without showing
+		// it to another miner. So we skip that, and answer only that the session is closed.
 		if (worker === undefined)
 			return answerRpc(request, ['admin'], { Session: () => CLOSED_SESSION }, signal, UNCHECKED_REQUEST_BYTES);
 		const { registration, methods } = worker;

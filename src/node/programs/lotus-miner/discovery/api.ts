@@ -8,7 +8,7 @@ import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';
 import { type Call, connect } from '../../common/connect.ts';
 import type { Endpoint, Findings, Source } from '../../common/findings.ts';
 
-/** The client's errors call every server a full node. */
+/** Like `connect`, but its errors say "lotus-miner" where the shared client says "the full node". */
 async function connectMiner(endpoint: Endpoint): Promise<Call> {
 	const call = await connect(endpoint, 'v0');
 	return (method, params, read) =>

@@ -9,7 +9,10 @@ import type { MinerProcess } from '../../common/processes.ts';
 import { repoOf, repoPath } from '../../common/repos.ts';
 import { DAEMON_REPO, readFolder } from './repo.ts';
 
-/** A config names a repo's token by its file. A search takes the token itself, because a later read could find another. */
+/**
+ * How an endpoint carries the token of a repo. `file` gives its path, to be written into our config. `value` gives the
+ * token itself, for use right away: the file could be replaced after `inRepo` has checked it.
+ */
 type TokenForm = 'file' | 'value';
 
 /** The full nodes of FULLNODE_API_INFO and of the Lotus daemon's repo. */

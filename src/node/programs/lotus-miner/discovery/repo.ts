@@ -50,7 +50,10 @@ const LotusConfig = z.object({
 		.optional(),
 });
 
-/** The running node reads `DisableBuiltin…` from the repo. */
+/**
+ * The proving settings that `init` does not copy, and lists in a note. `DisableBuiltin…` is not among them, because the
+ * running node reads it from the repo.
+ */
 const NOT_TAKEN = /^(proving\.(?!disablebuiltin)|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
 
 export async function readFolder(folder: string, findings: Findings): Promise<PathContent | undefined> {
@@ -66,7 +69,10 @@ export async function readToml(
 	return source && { sources: [source] };
 }
 
-/** Returns undefined if the directory is not a repo. */
+/**
+ * A miner's config or a storage.json marks the repo of a miner or a worker. Any other repo is taken for a daemon's,
+ * whose API is a full node. Returns undefined if the directory is not a repo.
+ */
 async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignFile): Promise<Source | undefined> {
 	const config = decodeAsGo(foreign, LotusConfig);
 	const tokenFile = join(repo, 'token');

@@ -16,7 +16,10 @@ import { askMiner, askMinerId } from './api.ts';
 import { daemonsOf, localFullNodes } from './daemon.ts';
 import { LOTUS_MINER_REPO } from './repo.ts';
 
-/** A lotus-miner's files do not name its miner. The API in a worker's repo counts only if nothing else tells. */
+/**
+ * A lotus-miner's repo does not name its miner. So we ask its API, and if that fails, list its sector files. The API in
+ * any other repo, such as a worker's, is asked only if no source is a miner's repo or names a miner.
+ */
 export async function findMiners(sources: readonly Source[], findings: Findings): Promise<Source[]> {
 	const isMinerRepo = ({ software }: Source): boolean => software?.program === 'lotus';
 	const asksAll = !sources.some((source) => isMinerRepo(source) || source.miners?.length);
@@ -30,7 +33,7 @@ export async function findMiners(sources: readonly Source[], findings: Findings)
 		}),
 	);
 	const unknown = repos.filter((repo, i) => isMinerRepo(repo) && !answers[i]?.miners?.length);
-	// A single repo leaves the search to the other sources of `init`.
+	// With several sources, a miner would be left out unnoticed. With only one, later steps of `init` may still find it.
 	if (unknown.length > 0 && sources.length > 1) {
 		throw new PosterError(
 			'config-miner',
@@ -44,7 +47,9 @@ export async function findMiners(sources: readonly Source[], findings: Findings)
 	return answers.filter((answer) => answer !== undefined);
 }
 
-/** A lotus-miner whose daemon is on another machine names it only in its own environment. */
+/**
+ * Adds the full nodes of the running lotus-miner. One on another machine is named only in that process's environment.
+ */
 export async function readProcesses({ findings, processes }: Search): Promise<void> {
 	const taken = findings.get('repos') ?? [];
 	const origin = 'the running lotus-miner';
@@ -83,6 +88,7 @@ export async function findIndexes(findings: Findings, paths: readonly string[]):
 	return indexes;
 }
 
+/** Adds what a [[miner_software]] entry needs: the miner, its full nodes, and its API address without the token. */
 export async function completeInstance(software: Software, { env, findings, processes }: Search): Promise<Software> {
 	const { repo, api: [api] = [] } = software;
 	const answer = api && (await askMinerId(api).catch(expected));
