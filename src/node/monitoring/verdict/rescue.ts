@@ -75,7 +75,7 @@ function lacksCapacity(path: MinerPath, causes: readonly Incident[], stopping: r
  * - The software skips sectors that the mesh can read. Standby is enough, because it sends their proofs first.
  */
 function prefersStandby(path: MinerPath): boolean {
-	if (path.attached().length > 0 || hasSoftwareOutage(path)) return false;
+	if (path.requesters().length > 0 || hasSoftwareOutage(path)) return false;
 	const lacksSectors = (path.summary?.atRisk ?? 0) > 0;
 	return lacksSectors || path.situation.hasSkipped(path.miner);
 }
