@@ -1,11 +1,11 @@
 /** Small fixed plans for standby, which the oracle judges like seeds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SWEPT, sweep } from '../../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../../support/sweep.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { type CallerKind, type Layout, range, type SoftwareMachine } from '../layout.ts';
 import { play } from '../play.ts';
-import { DEADLINES, FIRST_CHALLENGE } from './plan.ts';
+import { DEADLINES, drawStandbyPlan, FIRST_CHALLENGE } from './plan.ts';
 
 const PARTS: Partial<Record<CallerKind, readonly SoftwareMachine[]>> = {
 	lotus: [
@@ -54,5 +54,18 @@ for (const [caller, place, from, to] of sweep(2, [
 		const layout = layoutOf(caller, FIRST_CHALLENGE - 10);
 		const { findings } = await play({ seed: 1, layout, faults: [fault], repair: 'by itself' });
 		assert.deepEqual(findings, []);
+	});
+}
+
+// Release 0.12 loses proven sectors in each of these plans. Few seeds draw such a race.
+for (const [seed, place, what] of [
+	[1673, 'stopped caller', 'lotus-miner restarts between two probes'],
+	[11797, 'power-cut program-first', 'Curio boots before our node'],
+	[7857, 'killed server-2', 'the mesh has proven only a part of a batch with skips'],
+] as const) {
+	test(`standby keeps its proven sectors if ${what}`, LONG, async () => {
+		const plan = drawStandbyPlan(seed);
+		assert.equal(plan.faults[0].place, place, 'the draw has changed, so this case needs a new seed');
+		assert.deepEqual((await play(plan)).findings, []);
 	});
 }
