@@ -11,25 +11,27 @@ import { setupsIn } from '../../programs/common/setup.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { History } from '../observations/history/history.ts';
 import { meshIsSlower } from '../observations/history/mesh-lead.ts';
+import type { MemberDirectory } from '../observations/members/members.ts';
 import { findSoftware } from '../observations/miner-software/find-software.ts';
 import { MinerNotes } from '../observations/miner-software/miner-notes.ts';
 import { probedMachines } from '../observations/miner-software/probes/machines.ts';
-import { isDown, sharedSkips } from '../observations/miner-software/probes/outages.ts';
+import { outageOf } from '../observations/miner-software/probes/outages.ts';
 import { skipAlarm } from '../observations/miner-software/skips/skip-alarm.ts';
 import { SkipWatch } from '../observations/miner-software/skips/skip-watch.ts';
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import type { ReportedAlarm } from '../observations/sectors/sector-alarms.ts';
 import { sendsFirstText } from './explain.ts';
-import { type FaultSources, LAST_FAULTS, lastFault } from './last-fault.ts';
+import { type FaultSources, LAST_FAULTS, lastFault, type Observed } from './last-fault.ts';
 import { explainsSkips, soundnessOf } from './soundness.ts';
 
 /** The core gets the facts with each head, so a few updates per epoch are enough. */
 const UPDATES_PER_EPOCH = 6;
 
-interface Sources extends FaultSources, Needs<'roster' | 'tasks'> {
+interface Sources extends FaultSources, Needs<'values' | 'roster' | 'tasks'> {
+	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly chain: Chain;
-	readonly health: FaultSources['health'] & Pick<Health, 'check'>;
+	readonly health: FaultSources['health'] & Pick<Health, 'check' | 'summaries'>;
 	readonly history: History;
 	readonly modes: MinerModes;
 	/** The sector watch adds these to each miner's report. */
@@ -48,36 +50,48 @@ export function watchStandbyFacts(sources: Sources): void {
 	tasks.onChange('standby-facts', pauseMs, () => {
 		// A node that has just started takes its peers for dead, and lacks what they have seen meanwhile.
 		if (!core.hasSynced(true) || !modes.isKnown || core.epoch() < 0) return;
-		const entries = roster().miners.filter((entry) => softwareProves(modes.of(entry).mode));
+		const miners = roster().miners.flatMap((entry) => (softwareProves(modes.of(entry).mode) ? entry.miner : []));
 		const standby = modes.minersIn('standby', roster());
 		modes.software.clear();
 		skipAlarms.clear();
-		const known = faults.list();
-		for (const miner of known.keys()) if (!entries.some((one) => one.miner === miner)) faults.set(miner, null);
+		faults.keepOnly(miners);
 		const comingProofs = standby.length > 0 ? findComingProofs(sources) : new Map();
-		for (const { miner } of entries) {
-			faults.set(miner, lastFault(sources, miner, known.get(miner)) ?? null);
+		for (const miner of miners) {
+			const now = observe(sources, miner);
+			faults.set(miner, lastFault(sources, now, faults.list().get(miner)) ?? null);
 			// A task of its own, because a look at a skip reads the chain and the disks. After a failed read, it is repeated.
 			// The full node has its own alarms.
 			void tasks.run(`standby-facts/skips/${minerAddress(miner)}`, async (signal) => {
 				await skips.check(miner, signal).catch(expected);
 			});
 			const isStandby = standby.includes(miner);
-			addSkipAlarm(sources, miner, { isStandby, isMeshSlower });
-			if (isStandby) modes.software.set(miner, { ...softwareView(sources, miner), comingProofs });
+			if (isStandby) modes.software.set(miner, { ...softwareView(sources, now), comingProofs });
+			if (now.skips.length === 0 || now.summary === undefined) continue;
+			const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
+			const situation = { ...now, summary: now.summary, program: now.program.name };
+			skipAlarms.set(miner, skipAlarm({ ...situation, standby: isStandby ? timing : undefined }));
 		}
 	});
 }
 
-function softwareView(sources: Sources, miner: ActorId): SoftwareView {
-	const { members, values } = sources;
-	const { program, setup } = findSoftware(members.list(), setupsIn(values), miner);
+function observe({ members, values, health }: Sources, miner: ActorId): Observed {
+	return {
+		...findSoftware(members.list(), setupsIn(values), miner),
+		miner,
+		summary: health.summaries().find(({ minerId }) => minerId === miner),
+		machines: probedMachines(values, members.list(), miner),
+		outage: outageOf(values, miner),
+		skips: skipsConcerning(values, members, miner),
+	};
+}
+
+function softwareView(sources: Sources, { miner, program, setup, outage }: Observed): SoftwareView {
 	return {
 		partitionsPerMessage: program.partitionsPerMessage,
-		unreadable: sharedSkips(values, miner).certain.union(setup.unindexed),
-		soundSince: soundnessOf(values, members.list(), miner).since,
+		unreadable: outage?.certain.union(setup.unindexed) ?? setup.unindexed,
+		soundSince: soundnessOf(sources.values, sources.members.list(), miner).since,
 		sendsFirstText: sendsFirstText(sources, miner),
-		isDown: isDown(values, miner),
+		isDown: outage?.isDown ?? false,
 	};
 }
 
@@ -101,23 +115,4 @@ function findComingProofs({ core, health, members }: Sources): ReadonlyMap<WorkI
 		proofs.set(item.id, Math.max(lacking, sectors.size - held.size));
 	}
 	return proofs;
-}
-
-function addSkipAlarm(
-	{ health, members, values, skipAlarms }: Sources,
-	miner: ActorId,
-	{ isStandby, isMeshSlower }: { readonly isStandby: boolean; readonly isMeshSlower: (miner: ActorId) => boolean },
-): void {
-	const skips = skipsConcerning(values, members, miner);
-	const summary = health.summaries().find(({ minerId }) => minerId === miner);
-	if (skips.length === 0 || summary === undefined) return;
-	const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
-	const alarm = skipAlarm({
-		summary,
-		program: findSoftware(members.list(), setupsIn(values), miner).program.name,
-		machines: probedMachines(values, members.list(), miner),
-		skips,
-		standby: isStandby ? timing : undefined,
-	});
-	skipAlarms.set(miner, alarm);
 }

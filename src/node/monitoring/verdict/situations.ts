@@ -20,7 +20,7 @@ import type { MemberDirectory } from '../observations/members/members.ts';
 import { rescueMeansIn } from '../observations/members/rescue-means.ts';
 import { usualMargin } from '../observations/miner-software/deadlines/usual-time.ts';
 import { probedMachines } from '../observations/miner-software/probes/machines.ts';
-import { sharedSkips } from '../observations/miner-software/probes/outages.ts';
+import { outageOf } from '../observations/miner-software/probes/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probes/probe-results.ts';
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
 import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
@@ -86,7 +86,7 @@ export function situations(
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
 			probedMachines: (miner) => probedMachines(values, listed, miner),
-			skippedSectors: (miner) => sharedSkips(values, miner).count,
+			skippedSectors: (miner) => outageOf(values, miner)?.count ?? 0,
 			hasSkipped: (miner) => skipsConcerning(values, members, miner).length > 0,
 			isMeshSlower,
 			summaries,

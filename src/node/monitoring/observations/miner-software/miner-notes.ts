@@ -43,6 +43,10 @@ export class MinerNotes<T> {
 		return new Map(this.#known.entries().flatMap(([miner, one]) => (one ? [[miner, one] as const] : [])));
 	}
 
+	keepOnly(miners: readonly ActorId[]): void {
+		for (const miner of this.list().keys()) if (!miners.includes(miner)) this.set(miner, null);
+	}
+
 	/** Null deletes the note. */
 	set(miner: ActorId, note: T | null): void {
 		if (isDeepStrictEqual(note, this.#known.get(miner) ?? null)) return;

@@ -99,9 +99,9 @@ export class RecoveryWatch {
 	updateAlarms(miners: readonly ActorId[]): void {
 		const { alarms, health } = this.#sources;
 		for (const miner of this.#checkedEpochs.keys()) if (!miners.includes(miner)) this.#checkedEpochs.delete(miner);
+		this.#overdue.keepOnly(miners);
 		const raised = new Map<string, Facts<'recovery-undeclared'>>();
 		for (const [miner, entries] of this.#overdue.list()) {
-			if (!miners.includes(miner)) this.#store(miner, []);
 			const state = health.state(miner);
 			if (state === undefined) continue;
 			for (const { deadline } of entries)

@@ -81,6 +81,23 @@ test('standby waits again although a member that saw the outage has died', LONG,
 	assert.equal(await sentByMesh(world), 0);
 });
 
+for (const [owners, sent] of sweep(1, [
+	['Curio and the mesh', 0],
+	['Curio', 1],
+] as const)) {
+	test(`if a storage server has long been dead for ${owners}, standby sends ${sent} proofs`, SWEPT, async () => {
+		const miners = [{ id: 1000, mode: 'standby', deadlines: { 1: [0, 2, 4], 9: [1, 3, 5] } }] as const;
+		const softwareMachines = [
+			{ name: 'gpu', stores: ['/a'], proves: 'window' },
+			{ name: 'store', stores: ['/b'] },
+		] as const;
+		using world = await start('curio', [ONE, TWO], { miners, softwareMachines, startEpoch: challenge - 45 });
+		world.callers[0].part('store').kill();
+		if (owners !== 'Curio') world.machine('two').switchOff();
+		assert.equal(await sentByMesh(world), sent);
+	});
+}
+
 test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves the rest of it', LONG, async () => {
 	const softwareMachines = [
 		{ name: 'store', stores: ['/b'] },
@@ -97,6 +114,19 @@ test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves 
 	assert.deepEqual((await world.verdicts())[0].rescue.proofs, { ready: 1, due: 1 });
 	await node.cli(...command.split(' '));
 	assert.equal(await sentByMesh(world), 3);
+});
+
+test('the advised rescue keeps the batch of a slow lotus-miner that uses the mesh only for blocks', LONG, async () => {
+	const config = { lotus_worker: { window: false } };
+	const one = { ...ONE, hasAdapter: true, config, proveMs: EPOCH_MS, disks: { '/a': { 1000: [0, 1, 2, 3] } } };
+	const two = { ...TWO, disks: { '/b': { 1000: [4, 5] } } };
+	using world = await start('lotus', [one, two], { hasWinning: true, proveMs: 73 * EPOCH_MS });
+	await world.machine('one').cli('mode', 'f01000', 'shadow');
+	world.machine('two').kill();
+	await world.runTo(close - 17);
+	const [{ rescue }] = await world.verdicts();
+	assert.equal((await world.machine('one').cli(...rescue.command.split(' ').slice(1))).code, 0);
+	assert.equal(await sentByMesh(world), 0);
 });
 
 test('a member that stops with the sectors of a waiting partition does not make standby void it', LONG, async () => {

@@ -9,6 +9,7 @@
 import type { ChainView, ChallengeView } from '../../../../../core/api.ts';
 import type { CoreReader } from '../../../../../core/reader.ts';
 import { standbySendEpoch } from '../../../../../domain/standby.ts';
+import type { WorkItem } from '../../../../../domain/work.ts';
 import type { ProvingSoftware } from '../find-software.ts';
 import type { Interruption } from './interruptions.ts';
 import type { RequestLog } from './request-log.ts';
@@ -17,7 +18,13 @@ import type { RequestLog } from './request-log.ts';
 export interface Watched extends ProvingSoftware {
 	readonly view: ChainView;
 	readonly interruption: Interruption | undefined;
+	/** From `lastActiveClose`. */
+	readonly activeClose: number;
+	/** From `lastBusyEpoch`. */
+	readonly busyEpoch: number;
 }
+
+type MeshPost = ReturnType<CoreReader['outcomeOf']> & { readonly item: WorkItem };
 
 /** The close of the latest deadline in the view that the software has requested or landed, or -Infinity. */
 export function lastActiveClose(
@@ -35,9 +42,15 @@ export function lastActiveClose(
 }
 
 /** The last epoch with an open request, or 0. For software that serves many miners, any miner's request counts. */
-export function lastBusyEpoch(requests: RequestLog, { view, program }: Watched): number {
+export function lastBusyEpoch(requests: RequestLog, view: ChainView, { program }: ProvingSoftware): number {
 	const own = requests.list().filter(({ item }) => program.servesMany || item.miner === view.miner);
 	return Math.max(0, ...own.map(({ epoch }) => epoch));
+}
+
+/** What has become of the mesh's own proofs for the miner's recent deadlines. */
+export function meshPosts(core: CoreReader, miner: WorkItem['miner']): MeshPost[] {
+	const partitions = core.partitions().filter(({ item }) => item.kind === 'post' && item.miner === miner);
+	return partitions.map((partition) => ({ item: partition.item, ...core.outcomeOf(partition) }));
 }
 
 /** The open deadline, if one of its partitions lacks a proof. */

@@ -94,7 +94,7 @@ export class DeadlineWatch {
 		this.#sources = sources;
 		this.#requests = new RequestLog(sources.core, sources.history);
 		this.#late = new LateProofs(sources);
-		this.#silent = new SilentSoftware(sources, this.#requests);
+		this.#silent = new SilentSoftware(sources);
 		this.#standby = new StandbyWatch(sources);
 	}
 
@@ -130,30 +130,31 @@ export class DeadlineWatch {
 		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
 		const all = notActive.length > 0 ? members.list() : [];
 		const waiting = this.#requests.list().flatMap(({ item, state }) => (state === 'open' ? item.miner : []));
-		interruptions.update(notActive, all, new Set(waiting));
+		const software = new Map(views.map(({ miner }) => [miner, findSoftware(all, setupsIn(values), miner)]));
+		interruptions.update(notActive, all, { waiting, software });
 		this.#late.update(core.epoch());
-		const watched = new Map(
-			views.map((view) => {
-				const software = findSoftware(all, setupsIn(values), view.miner);
-				interruptions.noteSession(view.miner, software.setup.session);
-				const interruption = interruptions.last(view.miner);
-				return [view.miner, { view, interruption, ...software }];
-			}),
-		);
-		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {
-			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
-		}
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
-		this.#standby.update([...watched.values()], notActive);
-		const silent = [...watched.values()].filter((one) => this.#check(one));
+		const watched = views.map((view) => this.#watch(view, software.get(view.miner) as ProvingSoftware));
+		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {
+			for (const miner of known.keys()) if (!software.has(miner)) known.delete(miner);
+		}
+		this.#standby.update(watched, notActive);
+		const silent = watched.filter((one) => this.#check(one));
 		this.#silent.update(watched, silent, notActive);
+	}
+
+	#watch(view: ChainView, software: ProvingSoftware): Watched {
+		const interruption = this.#sources.interruptions.last(view.miner);
+		const activeClose = lastActiveClose(this.#sources.core, this.#requests, view);
+		const busyEpoch = lastBusyEpoch(this.#requests, view, software);
+		return { ...software, view, interruption, activeClose, busyEpoch };
 	}
 
 	/**
 	 * Updates the explanation of the open deadline. Returns true if the program is overdue and has made no step for it.
 	 */
 	#check(watched: Watched): boolean {
-		const { view, program, setup, offers } = watched;
+		const { view, program, setup, offers, activeClose, busyEpoch } = watched;
 		const { miner, epoch, baseFee } = view;
 		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
 		const areAdaptersDown = offers.length > 0 && offers.every(({ member }) => member.state !== 'up');
@@ -187,7 +188,6 @@ export class DeadlineWatch {
 		const { lateEpoch, returnEpoch, isCatchingUp } = this.#late.check(watched, open);
 		const lateEpochs = challenge.close - allowForLanding(lateEpoch, seen);
 		const isLate = challenge.close - epoch <= lateEpochs;
-		const busyEpoch = lastBusyEpoch(this.#requests, watched);
 		const unreadable = this.#unreadableSectors(challenge, setup);
 		const mayHaveLostCall = this.#mayHaveLostCall(watched, challenge);
 		const finding = diagnose({
@@ -211,8 +211,7 @@ export class DeadlineWatch {
 		// A program that has made no step at all will not make one for its next deadline either. `requests-missing` reports
 		// that and outlasts the deadline, so the finding does not also raise an early `deadline-at-risk`.
 		const hasMadeNoStep = !mayHaveLostCall && stepEpoch === undefined;
-		const hasBeenActive = (): boolean => lastActiveClose(this.#sources.core, this.#requests, view) >= challenge.close;
-		const isSilent = finding.isStopped && hasMadeNoStep && !hasBeenActive();
+		const isSilent = finding.isStopped && hasMadeNoStep && activeClose < challenge.close;
 		seen.explanation = {
 			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
 			// A full node that lags hides proofs that have landed. So an alarm that is earlier than the default applies only
@@ -241,11 +240,8 @@ export class DeadlineWatch {
 		const { health } = this.#sources;
 		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
 		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
-		const due = partitions.map(sectorsToProve);
-		return Math.max(
-			atRisk,
-			due.reduce((sum, sectors) => sum + sectors.intersect(unindexed).size, 0),
-		);
+		const missing = partitions.reduce((sum, one) => sum + sectorsToProve(one).intersect(unindexed).size, 0);
+		return Math.max(atRisk, missing);
 	}
 
 	#unwatchedMachines(watched: Watched): string[] {

@@ -1,6 +1,7 @@
 /**
- * Remembers when the software of each miner was last unable to prove, because its next proofs then come later. Standby
- * asks here too (standby/last-fault.ts).
+ * Remembers when the software of each miner was last unable to prove at all, because its next proofs then come later.
+ * That is narrower than standby's faults (standby/last-fault.ts), which include it. The restart of one of several
+ * machines, or a lost store, can cause a skip, but must not delay the page for a late proof.
  *
  * Invariant: an interruption needs evidence. That is a failed probe, a new process, a request without a prover, or the
  * operator's mute for a time in which no probe could see the program. A restart of this node alone delays no page.
@@ -13,7 +14,8 @@ import { limits } from '../../../../../domain/limits.ts';
 import { isGranted } from '../../../../../domain/roster.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Member } from '../../members/members.ts';
-import { isDown } from '../probes/outages.ts';
+import type { ProvingSoftware } from '../find-software.ts';
+import { outageOf } from '../probes/outages.ts';
 import { passedProbesIn } from '../probes/probe-results.ts';
 import type { Outage } from './expectation.ts';
 
@@ -37,60 +39,50 @@ interface InterruptionSources extends Needs<'core' | 'values'> {
 	readonly announcement: () => Announcement;
 }
 
+interface Signs {
+	/** The miners whose program has an open request to the mesh. */
+	readonly waiting: readonly ActorId[];
+	readonly software: ReadonlyMap<ActorId, ProvingSoftware>;
+}
+
 export class Interruptions {
 	readonly #sources: InterruptionSources;
-	/** Has an entry for each miner that this run has watched. */
-	readonly #last = new Map<ActorId, Interruption | undefined>();
-	readonly #sessions = new Map<ActorId, string>();
+	/** Has an entry for each watched miner. `session` is the last one in its setup, which needs no written record. */
+	readonly #known = new Map<ActorId, { last: Interruption | undefined; session?: string | undefined }>();
 
 	constructor(sources: InterruptionSources) {
 		this.#sources = sources;
 	}
 
 	last(miner: ActorId): Interruption | undefined {
-		return this.#last.get(miner);
+		return this.#known.get(miner)?.last;
 	}
 
-	/** A quick restart can fall between two probes. The program's session id still shows it. */
-	noteSession(miner: ActorId, session: string | undefined): void {
-		if (session === undefined) return;
-		const before = this.#sessions.get(miner) ?? session;
-		this.#sessions.set(miner, session);
-		const { core, announcement } = this.#sources;
-		const last = this.#last.get(miner);
-		const wasProbed = last !== undefined && core.epoch() - last.until <= limits.restartEpochs;
-		if (session !== before && !wasProbed)
-			this.#last.set(
-				miner,
-				extended(last, core.epoch(), { isAnnounced: announcement() === 'in-force', restarts: true }),
-			);
-	}
-
-	/** Call this several times per epoch. The programs of the `waiting` miners have an open request to the mesh. */
-	update(miners: readonly ActorId[], members: readonly Member[], waiting: ReadonlySet<ActorId>): void {
+	/** Call this several times per epoch. */
+	update(miners: readonly ActorId[], members: readonly Member[], { waiting, software }: Signs): void {
 		const { core, values } = this.#sources;
 		const epoch = core.epoch();
 		if (epoch < 0) return;
-		for (const known of [this.#last, this.#sessions]) {
-			for (const miner of known.keys()) if (!miners.includes(miner)) known.delete(miner);
-		}
+		for (const miner of this.#known.keys()) if (!miners.includes(miner)) this.#known.delete(miner);
 		const announcement = this.#sources.announcement();
 		const isAnnounced = announcement === 'in-force';
 		const hasPassed = passedProbesIn(values);
 		for (const miner of miners) {
-			const isSeen = (): boolean =>
-				members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
-			const last = this.#last.has(miner) ? this.#last.get(miner) : beforeStart(announcement, epoch);
+			const isSeen = members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
+			const { last, session: before } = this.#known.get(miner) ?? { last: beforeStart(announcement, epoch) };
+			const session = software.get(miner)?.setup.session ?? before;
+			const isDown = outageOf(values, miner)?.isDown ?? false;
 			const lacksProver =
-				waiting.has(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
-			const isInterrupted = isDown(values, miner) || lacksProver || (isAnnounced && !isSeen());
-			const restarts = isDown(values, miner) && !isSeen();
+				waiting.includes(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
+			const isInterrupted = isDown || lacksProver || (isAnnounced && !isSeen);
+			// A quick restart can fall between two probes. The program's session id still shows it.
+			const isUnseenRestart = before !== undefined && session !== before && !isInterrupted && !isRecent(last, epoch);
+			const restarts = isUnseenRestart || (isDown && !isSeen);
 			// A pass stays published until the second failed probe, so it shows nothing at the start of an interruption.
-			const wasRunning = last?.isOver === false && epoch > last.from + 1 && isSeen();
-			this.#last.set(
-				miner,
-				isInterrupted ? extended(last, epoch, { isAnnounced, restarts, wasRunning }) : last && ended(last, epoch),
-			);
+			const wasRunning = last?.isOver === false && epoch > last.from + 1 && isSeen;
+			const found = { isAnnounced, restarts, wasRunning };
+			const next = isInterrupted || isUnseenRestart ? extended(last, epoch, found) : last && ended(last, epoch);
+			this.#known.set(miner, { last: next, session });
 		}
 	}
 }
@@ -102,12 +94,16 @@ function beforeStart(announcement: Announcement, epoch: number): Interruption | 
 }
 
 /** The parts of a machine come up one by one, so failures that follow each other closely are one interruption. */
+function isRecent(last: Interruption | undefined, epoch: number): boolean {
+	return last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
+}
+
 function extended(
 	last: Interruption | undefined,
 	epoch: number,
 	found: Pick<Interruption, 'isAnnounced' | 'restarts' | 'wasRunning'>,
 ): Interruption {
-	const isSame = last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
+	const isSame = last !== undefined && isRecent(last, epoch);
 	if (!isSame) return { ...found, from: epoch, until: epoch, previousUntil: last?.until ?? -Infinity, isOver: false };
 	const previousUntil = last.isOver ? last.until : last.previousUntil;
 	const wasRunning = last.wasRunning === true || found.wasRunning === true;

@@ -19,6 +19,7 @@ import type { MemberDirectory } from '../../members/members.ts';
 import { rescueMeansIn } from '../../members/rescue-means.ts';
 import { MinerNotes, noteType } from '../miner-notes.ts';
 import { skipsConcerning } from '../skips/skipped-stores.ts';
+import { meshPosts } from './activity.ts';
 
 const Landing = z.object({
 	deadline: z.int(),
@@ -90,13 +91,10 @@ export class RescueWatch {
 	}
 
 	#firstLanding(miner: ActorId, sinceEpoch: number): Landing | null {
-		const { core } = this.#node;
-		const partitions = core
-			.partitions()
-			.filter(({ item }) => item.kind === 'post' && item.miner === miner && item.close > sinceEpoch)
-			.map((partition) => ({ item: partition.item, ...core.outcomeOf(partition) }))
-			.filter(({ rejected }) => !rejected);
-		for (const [close, all] of Map.groupBy(partitions, ({ item }) => item.close)) {
+		const posts = meshPosts(this.#node.core, miner).filter(
+			({ item, rejected }) => item.close > sinceEpoch && !rejected,
+		);
+		for (const [close, all] of Map.groupBy(posts, ({ item }) => item.close)) {
 			const ours = all.find(({ message }) => message !== null);
 			if (ours === undefined || !all.every(({ posted }) => posted)) continue;
 			const skipped = all.reduce((sum, { message }) => sum + (message?.skipped ?? 0), 0);

@@ -18,9 +18,8 @@ import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
 import { provingOff } from '../find-software.ts';
 import { MinerNotes, noteType } from '../miner-notes.ts';
-import { lastActiveClose, lastBusyEpoch, unprovenIn, type Watched } from './activity.ts';
+import { unprovenIn, type Watched } from './activity.ts';
 import { STALL_EPOCHS } from './progress.ts';
-import type { RequestLog } from './request-log.ts';
 
 const SilentProgram = z.object({
 	/** The miner software. Stored notes have this key. */
@@ -34,17 +33,13 @@ const SilentProgram = z.object({
 });
 type SilentProgram = z.infer<typeof SilentProgram>;
 
-type ByMiner<T> = ReadonlyMap<ActorId, T>;
-
 export class SilentSoftware {
-	readonly #node: Needs<'core' | 'alarms'>;
-	readonly #requests: RequestLog;
-	/** One entry for each miner whose software is silent. `#begin` adds them, and `#endResolved` removes them. */
+	readonly #node: Needs<'alarms'>;
+	/** One entry for each miner whose software is silent. `#begin` adds them, and `#endIfResolved` removes them. */
 	readonly #silences: MinerNotes<SilentProgram>;
 
-	constructor(node: Needs<'core' | 'values' | 'alarms'>, requests: RequestLog) {
+	constructor(node: Needs<'core' | 'values' | 'alarms'>) {
 		this.#node = node;
-		this.#requests = requests;
 		this.#silences = new MinerNotes(node, noteType('silent-caller', SilentProgram));
 	}
 
@@ -56,74 +51,56 @@ export class SilentSoftware {
 	 * `silent` are the watched miners whose open deadline is overdue without any request. `notActive` also has the miners
 	 * whose chain state is unknown for now, and those keep their alarm.
 	 */
-	update(watched: ByMiner<Watched>, silent: readonly Watched[], notActive: readonly ActorId[]): void {
-		if (silent.length + this.#silences.list().size > 0) {
-			const activeCloses = new Map(
-				watched.values().map(({ view }) => [view.miner, lastActiveClose(this.#node.core, this.#requests, view)]),
-			);
-			this.#endResolved(watched, activeCloses, notActive);
-			for (const one of silent) this.#begin(one, watched, activeCloses);
-		}
+	update(watched: readonly Watched[], silent: readonly Watched[], notActive: readonly ActorId[]): void {
+		this.#silences.keepOnly(notActive);
+		for (const one of watched) this.#endIfResolved(one, watched);
+		for (const one of silent) this.#begin(one, watched);
 		const missing = [...this.#silences.list()].map(([miner, silence]) => {
-			const view = watched.get(miner)?.view;
+			const view = watched.find((one) => one.view.miner === miner)?.view;
 			return [minerAddress(miner), silenceFacts(miner, silence, view && unprovenIn(view))] as const;
 		});
 		// A switched-off WindowPoSt names the cause of a silence, so its alarm replaces the other.
-		this.#node.alarms.replace('requests-missing', new Map([...missing, ...watched.values().flatMap(switchedOffAlarm)]));
+		this.#node.alarms.replace('requests-missing', new Map([...missing, ...watched.flatMap(switchedOffAlarm)]));
 	}
 
-	#endResolved(watched: ByMiner<Watched>, activeCloses: ByMiner<number>, notActive: readonly ActorId[]): void {
-		for (const [miner, silence] of this.#silences.list()) {
-			const own = watched.get(miner);
-			if (own === undefined) {
-				if (!notActive.includes(miner)) this.#silences.set(miner, null);
-				continue;
-			}
-			// If we only inferred this silence from another miner's, activity for any miner of the software ends it.
-			const isInferred = silence.miner !== minerAddress(miner);
-			const hasEnded = isActiveSince(silence.close, isInferred ? withSameSoftware(own, watched) : [own], activeCloses);
-			this.#silences.set(miner, hasEnded ? null : { ...silence, isStandby: own.view.mode?.mode === 'standby' });
-		}
+	#endIfResolved(own: Watched, watched: readonly Watched[]): void {
+		const { miner, mode } = own.view;
+		const silence = this.#silences.list().get(miner);
+		if (silence === undefined) return;
+		// If we only inferred this silence from another miner's, activity for any miner of the software ends it.
+		const witnesses = silence.miner === minerAddress(miner) ? [own] : withSameSoftware(own, watched);
+		const hasEnded = witnesses.some(({ activeClose }) => activeClose >= silence.close);
+		this.#silences.set(miner, hasEnded ? null : { ...silence, isStandby: mode?.mode === 'standby' });
 	}
 
 	/** Software that requests nothing for any miner has stopped for all, also for those whose deadline comes later. */
-	#begin(own: Watched, watched: ByMiner<Watched>, activeCloses: ByMiner<number>): void {
+	#begin(own: Watched, watched: readonly Watched[]): void {
 		const { miner: id, deadline, close } = (unprovenIn(own.view) as ChallengeView).challenge;
 		const miner = minerAddress(id);
 		const kind = own.offers[0]?.caller;
 		if (kind === undefined) return;
 		const all = withSameSoftware(own, watched);
-		const isIdle = own.view.epoch - lastBusyEpoch(this.#requests, own) >= STALL_EPOCHS;
+		const isIdle = own.view.epoch - own.busyEpoch >= STALL_EPOCHS;
 		const known = this.#silences.list();
-		const hasStoppedForAll = isIdle && !isActiveSince(close, all, activeCloses);
+		const hasStoppedForAll = isIdle && all.every(({ activeClose }) => activeClose < close);
 		for (const { view } of hasStoppedForAll ? all : [own]) {
 			// An entry keeps its first deadline. Only a miner's own silence replaces one that was inferred.
 			const isRecorded = view === own.view ? known.get(id)?.miner === miner : known.has(view.miner);
 			if (isRecorded) continue;
-			this.#silences.set(view.miner, {
-				caller: kind,
-				miner,
-				deadline,
-				close,
-				isStandby: view.mode?.mode === 'standby',
-			});
+			const isStandby = view.mode?.mode === 'standby';
+			this.#silences.set(view.miner, { caller: kind, miner, deadline, close, isStandby });
 		}
 	}
 }
 
 /** The miner and those that the same process serves. */
-function withSameSoftware(own: Watched, watched: ByMiner<Watched>): readonly Watched[] {
+function withSameSoftware(own: Watched, watched: readonly Watched[]): readonly Watched[] {
 	const [first] = own.offers;
 	const isShared = ({ program, offers: [offer] }: Watched): boolean => {
 		if (offer === undefined || !program.servesMany) return false;
 		return offer.member === first?.member && offer.name === first.name;
 	};
-	return [...watched.values()].filter((one) => one === own || isShared(one));
-}
-
-/** True if the software has worked for one of these miners on a deadline that closes at `close` or later. */
-function isActiveSince(close: number, miners: readonly Watched[], activeCloses: ByMiner<number>): boolean {
-	return miners.some(({ view }) => (activeCloses.get(view.miner) ?? -Infinity) >= close);
+	return watched.filter((one) => one === own || isShared(one));
 }
 
 function switchedOffAlarm(watched: Watched): (readonly [string, Facts<'requests-missing'>])[] {

@@ -2,6 +2,9 @@
  * Raises `standby-sending` when the mesh sends a proof for a miner in standby mode. The power is safe then, but
  * whatever has stopped the proofs of the miner software may also have stopped its blocks and recoveries.
  *
+ * Its note only keeps that alarm open, and never decides what is sent. It records a missed proof, which a program that
+ * hangs can cause without any fault that a probe shows.
+ *
  * Invariant: while the miner stays in standby mode, the alarm lasts until its software proves a whole deadline again.
  * So one outage sends one notification. If a probe has found the outage, the alarm belongs to that page and ends with it.
  *
@@ -11,15 +14,13 @@
 
 import { z } from 'zod';
 import { minerAddress } from '../../../../../codec/chain/address.ts';
-import type { ChainView } from '../../../../../core/api.ts';
 import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
-import type { Challenge } from '../../../../../domain/work.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Program } from '../../../../programs/common/program.ts';
 import { MinerNotes, noteType } from '../miner-notes.ts';
-import { hasFailedProbe } from '../probes/outages.ts';
-import type { Watched } from './activity.ts';
+import { outageOf } from '../probes/outages.ts';
+import { meshPosts, type Watched } from './activity.ts';
 import { type RescueSources, RescueWatch } from './rescue-watch.ts';
 
 /** After a rescue, the messages of active mode can still be on their way for this long. The operator knows about those. */
@@ -44,10 +45,11 @@ export class StandbyWatch {
 	readonly #rescues: RescueWatch;
 	/** One entry for each miner with the alarm. It is written at the mesh's first message. */
 	readonly #outages: MinerNotes<Outage>;
-	/** The opening of each miner's last deadline that its software proved alone. */
-	readonly #provenOpens = new Map<ActorId, number>();
-	/** The epoch in which this node first saw each miner in standby mode. Leaving that mode deletes the entry. */
-	readonly #standbyEpochs = new Map<ActorId, number>();
+	/**
+	 * By miner in standby mode: the epoch in which this node first saw that mode, and the opening of the last deadline that
+	 * its software proved alone.
+	 */
+	readonly #seen = new Map<ActorId, { readonly standbyEpoch: number; provenOpen?: number }>();
 
 	constructor(node: RescueSources & Needs<'alarms'>) {
 		this.#rescues = new RescueWatch(node);
@@ -61,43 +63,41 @@ export class StandbyWatch {
 
 	/** `miners` are all that are not known to be active. One whose chain state is unknown for now keeps its alarm. */
 	update(watched: readonly Watched[], miners: readonly ActorId[]): void {
-		for (const miner of [...this.#outages.list().keys(), ...this.#standbyEpochs.keys()]) {
-			if (!miners.includes(miner)) this.#forget(miner);
-		}
-		for (const one of watched) {
-			const { miner, mode } = one.view;
-			if (mode?.mode === 'standby') this.#check(one, mode.beforeCloseEpochs);
-			else this.#forget(miner);
-		}
+		const left = watched.flatMap(({ view }) => (view.mode?.mode === 'standby' ? [] : view.miner));
+		const kept = miners.filter((miner) => !left.includes(miner));
+		this.#outages.keepOnly(kept);
+		for (const miner of this.#seen.keys()) if (!kept.includes(miner)) this.#seen.delete(miner);
+		for (const one of watched) if (one.view.mode?.mode === 'standby') this.#check(one, one.view.mode.beforeCloseEpochs);
 		const alarms = [...this.#outages.list()].map(([miner, outage]) => outageFacts(miner, outage, watched));
 		const outages = alarms.map((facts) => [facts.miner, facts] as const);
 		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
 	}
 
 	#check({ view, program, interruption }: Watched, beforeCloseEpochs: number): void {
-		this.#followProbes(view);
-		const standbyEpoch = this.#standbyEpochs.get(view.miner) ?? view.epoch;
-		this.#standbyEpochs.set(view.miner, standbyEpoch);
-		if (view.epoch - standbyEpoch < MODE_CHANGE_EPOCHS) return;
+		const hasFailedProbe = outageOf(this.#node.values, view.miner) !== undefined;
+		this.#followProbes(view.miner, hasFailedProbe);
+		const seen = this.#seen.get(view.miner) ?? { standbyEpoch: view.epoch };
+		this.#seen.set(view.miner, seen);
+		if (view.epoch - seen.standbyEpoch < MODE_CHANGE_EPOCHS) return;
 		const open = view.challenges.find(({ due, posted }) => due.length > 0 && posted !== null);
 		if (open === undefined) return;
 		const { challenge, due, posted } = open;
 		const { miner, deadline, close } = challenge;
 		const outage = this.#outages.list().get(miner);
-		const isDecided = outage?.close === close || this.#provenOpens.get(miner) === challenge.open;
+		const isDecided = outage?.close === close || seen.provenOpen === challenge.open;
 		// The outage explains a late proof for the deadline during which it was repaired.
-		const wasRepaired =
-			!hasFailedProbe(this.#node.values, miner) && (interruption?.until ?? -Infinity) >= challenge.challenge;
+		const wasRepaired = !hasFailedProbe && (interruption?.until ?? -Infinity) >= challenge.challenge;
 		if (isDecided) return;
 		// If the mesh borrows the software's key, an early message can look like ours. Unless the mesh sends first, it is
 		// the software's.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
 		const sendsFirst = this.#node.core.sendsFirst(challenge);
-		const sent = isLate || sendsFirst ? this.#partitionsWithMessage(challenge) : [];
+		const posts = isLate || sendsFirst ? meshPosts(this.#node.core, miner) : [];
+		const sent = posts.flatMap(({ item, message }) => (item.close === close && message ? item.partition : []));
 		// A program that the mesh has overtaken had no chance to prove in time. Only its probes can tell that it is down.
 		const hasMissed = sendsFirst ? view.software?.isDown === true : isLate;
 		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
-			this.#provenOpens.set(miner, challenge.open);
+			seen.provenOpen = challenge.open;
 			this.#outages.set(miner, null);
 		} else if (hasMissed && !wasRepaired && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
 			const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
@@ -105,23 +105,10 @@ export class StandbyWatch {
 		}
 	}
 
-	#followProbes({ miner }: ChainView): void {
+	#followProbes(miner: ActorId, hasFailedProbe: boolean): void {
 		const outage = this.#outages.list().get(miner);
-		if (outage === undefined) return;
-		if (hasFailedProbe(this.#node.values, miner)) {
-			this.#outages.set(miner, { ...outage, isProbed: true });
-		} else if (outage.isProbed) {
-			this.#outages.set(miner, null);
-		}
-	}
-
-	#partitionsWithMessage({ miner, close }: Challenge): readonly number[] {
-		const { core } = this.#node;
-		return core
-			.partitions()
-			.filter(({ item }) => item.kind === 'post' && item.miner === miner && item.close === close)
-			.filter((partition) => core.outcomeOf(partition).message !== null)
-			.map(({ item }) => item.partition);
+		if (outage && hasFailedProbe) this.#outages.set(miner, { ...outage, isProbed: true });
+		else if (outage?.isProbed) this.#outages.set(miner, null);
 	}
 
 	/**
@@ -130,14 +117,8 @@ export class StandbyWatch {
 	 */
 	#sharedOutage(miner: ActorId, { name, servesMany }: Program): Outage | undefined {
 		if (!servesMany) return undefined;
-		const provenOpen = this.#provenOpens.get(miner) ?? -Infinity;
+		const provenOpen = this.#seen.get(miner)?.provenOpen ?? -Infinity;
 		return [...this.#outages.list().values()].find((other) => other.program === name && provenOpen < other.firstClose);
-	}
-
-	#forget(miner: ActorId): void {
-		this.#outages.set(miner, null);
-		this.#provenOpens.delete(miner);
-		this.#standbyEpochs.delete(miner);
 	}
 }
 

@@ -3,6 +3,9 @@
  *
  * Invariant: a machine that does not answer keeps its tasks and its stores, also across a restart of this node. They
  * tell what its outage costs.
+ *
+ * This is the only memory of when a single machine has stopped or started. Any member with the record keeps it, also
+ * without a full node, and standby compares their lists (standby/soundness.ts).
  */
 
 import type { RpcTarget } from '../../../../../compat/rpc-client.ts';

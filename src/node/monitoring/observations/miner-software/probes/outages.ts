@@ -1,4 +1,7 @@
-/** Shares for which miners the software cannot do all its work. Standby acts on this before any alarm is raised. */
+/**
+ * Shares for which miners the software cannot do all its work right now. Standby acts on this before any alarm is
+ * raised. Nothing here outlasts the repair.
+ */
 
 import { z } from 'zod';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
@@ -14,7 +17,7 @@ const POSSIBLE_RUNS = 1_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Those sectors, and all others that it may skip. Only releases before 0.13 read this. */
+	/** Those sectors, and all others that it may skip. Releases 0.11 and 0.12 send these first. */
 	possible: bitfield(Number.MAX_SAFE_INTEGER),
 	/** It skips at most this many. `possible` has more if it was simplified to fit. */
 	count: z.int(),
@@ -33,17 +36,6 @@ const OUTAGES: ValueType<Skips> = {
 	renew: true,
 };
 
-type Values = Pick<SharedValues, 'list'>;
-
-export function hasFailedProbe(values: Values, miner: ActorId): boolean {
-	return values.list(OUTAGES).some(({ subject }) => subject === String(miner));
-}
-
-/** True while the probes show that the miner's software can send no proof at all. */
-export function isDown(values: Values, miner: ActorId): boolean {
-	return hasFailedProbe(values, miner) && sharedSkips(values, miner).count === 0;
-}
-
 /** Fits the sets into one statement. That can only remove sectors from `certain`, and only add some to `possible`. */
 export function skipsOf(certain: Bitfield, possible = certain): Skips {
 	const { bounds, size } = possible;
@@ -55,13 +47,17 @@ export function skipsOf(certain: Bitfield, possible = certain): Skips {
 	};
 }
 
-/** What a miner's running software will skip, because a machine that it needs is down. */
-export function sharedSkips(values: Values, miner: ActorId): Omit<Skips, 'possible'> {
+export interface ProbedOutage extends Omit<Skips, 'possible'> {
+	/** The software can send no proof at all. Otherwise it runs, and will skip sectors. */
+	readonly isDown: boolean;
+}
+
+/** Combines what all members report. Undefined if no probe fails. */
+export function outageOf(values: Pick<SharedValues, 'list'>, miner: ActorId): ProbedOutage | undefined {
 	const all = values.list(OUTAGES).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
-	return {
-		certain: unionOf(all.map(({ certain }) => certain)),
-		count: Math.max(0, ...all.map(({ count }) => count)),
-	};
+	if (all.length === 0) return undefined;
+	const count = Math.max(...all.map((skips) => skips.count));
+	return { certain: unionOf(all.map(({ certain }) => certain)), count, isDown: count === 0 };
 }
 
 export function publishOutages(

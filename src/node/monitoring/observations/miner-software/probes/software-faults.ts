@@ -14,7 +14,6 @@ import type { ActorId } from '../../../../../domain/ids.ts';
 import type { SOFTWARE } from '../../../../../domain/path.ts';
 import type { Problem } from '../../../../programs/common/probe-api.ts';
 import type { KnownProgram } from '../../../../programs/common/program.ts';
-import type { ProvingSoftware } from '../find-software.ts';
 import type { ProbedWorker } from './machine-workers.ts';
 import type { Probe, Server } from './probe.ts';
 
@@ -105,21 +104,6 @@ export function fullNodeState(
 	const isOurLinkBroken = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
 	const mayWork = isOurLinkBroken || fullNodes.some(({ isRefusing }) => isRefusing);
 	return { state: mayWork ? 'unknown' : 'down', faults };
-}
-
-/** A running program that proves only through workers fails without one, like a machine that does not answer. */
-export function withWorkers(
-	process: PartState,
-	host: string,
-	{ program, setup }: Pick<ProvingSoftware, 'program' | 'setup'>,
-	needed: readonly ('window' | 'winning')[],
-): PartState {
-	if (process.state !== 'works') return process;
-	const problems = needed.flatMap((kind) => program.missingWorker?.(setup, kind) ?? []);
-	const faults = problems.map((problem) => ({ ...problem, host, isSelfReported: true }));
-	if (faults.length === 0) return process;
-	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
-	return lacksWindow ? { state: 'down', faults } : { state: 'works', faults, minesBlocks: false };
 }
 
 /** Adds the workers that this node has seen before, and that do not answer now. */

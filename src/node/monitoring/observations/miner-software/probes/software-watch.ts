@@ -26,39 +26,27 @@ import type { MinerModes } from '../../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import { findSoftware } from '../find-software.ts';
 import { MachineWatch } from './machine-watch.ts';
+import { probeWorkers, workersOf } from './machine-workers.ts';
 import { publishOutages, type Skips, skipsOf } from './outages.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
 import { blockFacts, minersIn, outageFacts, type Result, skipFacts, warningFacts } from './software-alarms.ts';
 import { type Fault, fullNodeState, type Part, processState } from './software-faults.ts';
 import { type SectorSources, UnservedSectors } from './unserved-sectors.ts';
-import { takeWorkerLists } from './worker-lists.ts';
-import { WorkerWatch } from './worker-watch.ts';
+import { type ListPorts, takeWorkerLists } from './worker-lists.ts';
+import { withWorkers } from './worker-watch.ts';
 
 /** A head must stay for at least this long to count as stalled, because a test chain has short epochs and can pause. */
 const STALL_MIN_MS = 60_000;
 /** The key among the shared passes for the miners that have a machine which mines blocks. */
 const MINING = 'mining';
 
-type Ports = Needs<
-	| 'home'
-	| 'machine'
-	| 'control'
-	| 'log'
-	| 'settings'
-	| 'clock'
-	| 'http'
-	| 'roster'
-	| 'core'
-	| 'tasks'
-	| 'values'
-	| 'alarms'
-> & {
+interface Ports extends ListPorts, Needs<'machine' | 'settings' | 'clock' | 'http' | 'alarms'> {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly adapters: Pick<AdapterList, 'setDaemonFaults'>;
 	readonly health: SectorSources;
 	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
-};
+}
 
 type Alarms = Map<string, Facts<'miner-software-down'>>;
 
@@ -85,16 +73,13 @@ export function watchSoftware(ports: Ports): void {
 class SoftwareWatch {
 	readonly #ports: Ports;
 	readonly #machines: MachineWatch;
-	readonly #workers: WorkerWatch;
 	readonly #unserved: UnservedSectors;
 	/** By host: a full node's head, and when we first saw it. */
 	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
-	/** By host: the miners that a machine named in its last answer. They tell whom its outage affects. */
-	readonly #miners = new Map<string, readonly ActorId[]>();
+	/** By host: a machine's last answer. It tells which miners its outage affects, and whether that stops their blocks. */
+	readonly #answers = new Map<string, Server>();
 	/** The hosts that this run has ever seen ready for WindowPoSt. An outage names them first. */
 	readonly #provingHosts = new Set<string>();
-	/** The hosts that mined blocks when they last answered. */
-	readonly #miningHosts = new Set<string>();
 	/** The alarms that the previous round found, whether it raised them or not. Only these can be raised now. */
 	#lastAlarms: Alarms = new Map();
 	/** The results of the previous round. Their passes are published for one more round. */
@@ -103,7 +88,6 @@ class SoftwareWatch {
 	constructor(ports: Ports) {
 		this.#ports = ports;
 		this.#machines = new MachineWatch(ports);
-		this.#workers = new WorkerWatch(ports, (miner) => this.#needsWindow(miner));
 		this.#unserved = new UnservedSectors(ports);
 	}
 
@@ -136,21 +120,25 @@ class SoftwareWatch {
 	}
 
 	async #probeAll(signal: AbortSignal): Promise<Result[]> {
-		const { settings, http, core } = this.#ports;
+		const { settings, http, core, health } = this.#ports;
 		// The chain moves on while a slow server answers, so the heads are compared with the epoch from before the calls.
 		const epoch = core.epoch();
 		const heads: Heads = new Map();
 		const probes = minerSoftwareOf(settings.current).map(async (record) => {
+			const listed = workersOf(record, this.#ports, health.summaries());
 			const [{ machines, fullNodes }, workers] = await Promise.all([
 				probeProgram(record, http, signal, heads),
-				this.#workers.probe(record, signal),
+				probeWorkers(PROGRAMS[record.program], listed.workers, http, signal),
 			]);
-			for (const machine of machines) this.#recordTasks(machine);
+			for (const machine of machines.filter(({ problem }) => problem === undefined)) {
+				this.#answers.set(machine.host, machine);
+				if (machine.idle === undefined) this.#provingHosts.add(machine.host);
+			}
 			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
-			const probe = { machines, fullNodes: judged };
-			if (record.miners === null) return { results: this.#resultsOf(record, probe) };
-			const described = await this.#machines.describe(record, machines, workers, signal);
-			const round = this.#workers.addTo({ results: this.#resultsOf(record, probe), machines: described }, workers);
+			const results = this.#resultsOf(record, { machines, fullNodes: judged });
+			if (record.miners === null) return { results };
+			const described = await this.#machines.describe(record, machines, { ...listed, workers }, signal);
+			const round = withWorkers(this.#ports, { results, machines: described }, workers);
 			return {
 				results: await Array.fromAsync(round.results, (result) => this.#unserved.addTo(result, described, signal)),
 				cluster: { miners: [...record.miners], machines: round.machines },
@@ -167,13 +155,6 @@ class SoftwareWatch {
 			skipped.set(miner, skipsOf(unionOf(faults.flatMap((fault) => fault.skipped ?? []))));
 		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.skips);
 		return skipped;
-	}
-
-	#recordTasks({ host, problem, idle, minesBlocks }: Server): void {
-		if (problem !== undefined) return;
-		if (idle === undefined) this.#provingHosts.add(host);
-		if (minesBlocks) this.#miningHosts.add(host);
-		else this.#miningHosts.delete(host);
 	}
 
 	/**
@@ -199,7 +180,7 @@ class SoftwareWatch {
 	}
 
 	#resultsOf(record: MinerSoftware, probe: Probe): Result[] {
-		const { roster } = this.#ports;
+		const { roster, modes } = this.#ports;
 		const { name } = PROGRAMS[record.program];
 		const miners = record.miners ?? this.#impliedMiners(record, probe);
 		const entries = roster().miners.filter(({ miner }) => miners.includes(miner));
@@ -207,28 +188,22 @@ class SoftwareWatch {
 		const fullNode = fullNodeState(PROGRAMS[record.program], probe);
 		const results: Result[] = [];
 		for (const entry of entries) {
-			const common = { record, subject, miner: entry.miner };
-			const process = processState(name, probe, entry.miner, this.#needsWindow(entry.miner));
+			const needsWindow = modes.isKnown && modes.of(entry).mode !== 'active';
+			const common = { record, subject, miner: entry.miner, needsWindow };
+			const process = processState(name, probe, entry.miner, needsWindow);
 			if (process !== undefined) results.push({ ...common, ...process, part: 'caller-process' });
 			if (fullNode !== undefined) results.push({ ...common, ...fullNode, part: 'caller-full-node' });
 		}
 		return results;
 	}
 
-	#needsWindow(miner: ActorId): boolean {
-		const { roster, modes } = this.#ports;
-		const entry = roster().miners.find((one) => one.miner === miner);
-		return modes.isKnown && entry !== undefined && modes.of(entry).mode !== 'active';
-	}
-
 	/** An implied record names no miners. It covers those of its program that no written record of this node probes. */
 	#impliedMiners({ program }: MinerSoftware, { machines: [machine] }: Probe): readonly ActorId[] {
 		const { settings, roster, core, members, values } = this.#ports;
 		if (machine === undefined) return [];
-		if (machine.miners !== undefined) this.#miners.set(machine.host, machine.miners);
 		const possible = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
 		const written = settings.current.minerSoftware?.flatMap(({ api, miners }) => (api.length > 0 ? miners : []));
-		return (this.#miners.get(machine.host) ?? possible).filter((miner) => {
+		return (this.#answers.get(machine.host)?.miners ?? possible).filter((miner) => {
 			if (written?.includes(miner)) return false;
 			const { kind } = findSoftware(members.list(), setupsIn(values), miner);
 			return kind === undefined || kind === program;
@@ -269,7 +244,7 @@ class SoftwareWatch {
 	 */
 	#stopsBlocks({ host, isRefusing, isSelfReported }: Fault, { miner, minesBlocks }: Result): boolean {
 		if (isSelfReported) return minesBlocks === false;
-		if (isRefusing || !this.#miningHosts.has(host)) return false;
+		if (isRefusing || !this.#answers.get(host)?.minesBlocks) return false;
 		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
 	}
 

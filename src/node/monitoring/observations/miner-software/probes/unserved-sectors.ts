@@ -45,11 +45,7 @@ export class UnservedSectors {
 		const { part, state, miner } = result;
 		if (part !== 'caller-process' || result.faults.length === 0) return result;
 		const { members, values, health } = this.#ports;
-		const ofOthers = probedMachines(
-			values,
-			members.list().filter(({ self }) => !self),
-			miner,
-		);
+		const ofOthers = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
 		const { skips, stores } = await this.#find(miner, [...own, ...ofOthers], signal);
 		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
 		const faults = result.faults.filter(({ onlyStores, host }) => !onlyStores || hosts.includes(host));

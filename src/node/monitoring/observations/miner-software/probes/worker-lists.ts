@@ -24,9 +24,9 @@ import {
 const LISTS_BYTES = 4 * 1024 * 1024;
 const Lists = z.array(WorkerList).max(limits.queryItems);
 
-type Ports = Needs<'home' | 'control' | 'log' | 'core' | 'roster' | 'tasks' | 'values'>;
+export type ListPorts = Needs<'home' | 'control' | 'log' | 'core' | 'roster' | 'tasks' | 'values'>;
 
-export function takeWorkerLists(ports: Ports) {
+export function takeWorkerLists(ports: ListPorts) {
 	const { control, tasks, values } = ports;
 	void tasks.run('software-workers', () => shareSavedLists(ports));
 	return serve(control, {
@@ -42,11 +42,11 @@ export function takeWorkerLists(ports: Ports) {
 	});
 }
 
-function inRoster(lists: readonly WorkerList[], { roster }: Ports): WorkerList[] {
+function inRoster(lists: readonly WorkerList[], { roster }: ListPorts): WorkerList[] {
 	return lists.filter(({ miner }) => minerIds(roster()).includes(miner as ActorId));
 }
 
-async function shareSavedLists(ports: Ports): Promise<void> {
+async function shareSavedLists(ports: ListPorts): Promise<void> {
 	const { home, log, core, values } = ports;
 	// A statement is renewed only by the run that has published it.
 	for (const { author, subject, value } of values.list(WORKER_LISTS))

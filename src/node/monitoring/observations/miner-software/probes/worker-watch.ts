@@ -6,20 +6,18 @@
  * Example: gpu-1 is the only WindowPoSt worker of a program without its own prover. If it dies, the program counts as
  * down. If an adapter takes those proofs, and gpu-1 is stopped so that the program forgets it, it is retired.
  */
-import type { ActorId } from '../../../../../domain/ids.ts';
-import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import type { Health } from '../../sectors/api.ts';
 import { offersFor } from '../find-software.ts';
-import { type ProbedWorkers, probeWorkers, withProbedWorkers, workersOf } from './machine-workers.ts';
+import { type ProbedWorker, withProbedWorkers } from './machine-workers.ts';
 import { probedMachines, type SharedMachine } from './machines.ts';
 import type { Result } from './software-alarms.ts';
-import { withDeadWorkers, withWorkers } from './software-faults.ts';
+import { withDeadWorkers } from './software-faults.ts';
 
-type Ports = Needs<'http' | 'machine' | 'values'> & {
+type Ports = Needs<'values'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly health: Pick<Health, 'summaries'>;
 };
@@ -30,51 +28,38 @@ interface Round {
 	readonly machines: SharedMachine[];
 }
 
-export class WorkerWatch {
-	readonly #ports: Ports;
-	readonly #needsWindow: (miner: ActorId) => boolean;
+export function withWorkers(ports: Ports, { results, machines }: Round, workers: readonly ProbedWorker[]): Round {
+	const watched = workers.filter(({ address }) => machines.some((one) => one.address === address));
+	const judged = results.map((result) => {
+		if (result.part !== 'caller-process') return result;
+		return { ...result, ...withDeadWorkers(withMissingWorkers(ports, result, machines), watched) };
+	});
+	// A PoSt worker that the program has forgotten, and does not miss, is retired.
+	const faults = judged.flatMap((result) => (result.part === 'caller-process' ? result.faults : []));
+	const isMissed = faults.some(({ isSelfReported }) => isSelfReported);
+	const retired = watched.flatMap(({ address, isDetached }) => (isDetached && !isMissed ? address : []));
+	return {
+		results: judged,
+		machines: machines.map((one) => (retired.includes(one.address) ? { ...one, workerFor: [] } : one)),
+	};
+}
 
-	constructor(ports: Ports, needsWindow: (miner: ActorId) => boolean) {
-		this.#ports = ports;
-		this.#needsWindow = needsWindow;
-	}
-
-	async probe(record: MinerSoftware, signal: AbortSignal): Promise<ProbedWorkers> {
-		const { localStores, workers } = workersOf(record, this.#ports, this.#ports.health.summaries());
-		return { localStores, workers: await probeWorkers(PROGRAMS[record.program], workers, this.#ports.http, signal) };
-	}
-
-	addTo({ results, machines }: Round, { workers }: ProbedWorkers): Round {
-		const watched = workers.filter(({ address }) => machines.some((one) => one.address === address));
-		const judged = results.map((result) => {
-			if (result.part !== 'caller-process') return result;
-			return { ...result, ...withDeadWorkers(this.#withMissingWorkers(result, machines), watched) };
-		});
-		// A PoSt worker that the program has forgotten, and does not miss, is retired.
-		const isMissed = judged.some(
-			({ part, faults }) => part === 'caller-process' && faults.some((one) => one.isSelfReported),
-		);
-		const retired = watched.flatMap(({ address, isDetached }) => (isDetached && !isMissed ? address : []));
-		return {
-			results: judged,
-			machines: machines.map((one) => (retired.includes(one.address) ? { ...one, workerFor: [] } : one)),
-		};
-	}
-
-	#withMissingWorkers(result: Result, own: readonly SharedMachine[]): Result {
-		const { record, miner } = result;
-		const program = PROGRAMS[record.program];
-		if (program.missingWorker === undefined) return result;
-		const { members, values, health } = this.#ports;
-		const all = members.list();
-		const setups = setupsIn(values);
-		const offers = offersFor(all, setups, miner);
-		const kinds = this.#needsWindow(miner) ? (['window', 'winning'] as const) : (['winning'] as const);
-		const needed = kinds.filter((kind) => !offers.some((offer) => offer[kind]));
-		const others = all.filter(({ self }) => !self);
-		const machines = [...own, ...probedMachines(values, others, miner)];
-		const sectors = health.summaries().find(({ minerId }) => minerId === miner);
-		const setup = withProbedWorkers(setups(record.program, miner), machines, sectors);
-		return { ...result, ...withWorkers(result, (own[0] as SharedMachine).address, { program, setup }, needed) };
-	}
+/** A running program that proves only through workers fails without one, like a machine that does not answer. */
+function withMissingWorkers({ members, values, health }: Ports, result: Result, own: readonly SharedMachine[]): Result {
+	const { record, miner, state, needsWindow } = result;
+	const { missingWorker } = PROGRAMS[record.program];
+	if (missingWorker === undefined || state !== 'works') return result;
+	const setups = setupsIn(values);
+	const offers = offersFor(members.list(), setups, miner);
+	const kinds = needsWindow ? (['window', 'winning'] as const) : (['winning'] as const);
+	const needed = kinds.filter((kind) => !offers.some((offer) => offer[kind]));
+	const ofOthers = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
+	const sectors = health.summaries().find(({ minerId }) => minerId === miner);
+	const setup = withProbedWorkers(setups(record.program, miner), [...own, ...ofOthers], sectors);
+	const faults = needed
+		.flatMap((kind) => missingWorker(setup, kind) ?? [])
+		.map((problem) => ({ ...problem, host: (own[0] as SharedMachine).address, isSelfReported: true }));
+	if (faults.length === 0) return result;
+	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
+	return lacksWindow ? { ...result, faults, state: 'down' } : { ...result, faults, minesBlocks: false };
 }

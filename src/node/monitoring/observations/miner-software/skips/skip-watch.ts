@@ -20,6 +20,7 @@ import type { History } from '../../history/history.ts';
 import { rowKey } from '../../history/row.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import type { DeadlineSectors, Health, MinerState, Stores } from '../../sectors/api.ts';
+import { meshPosts } from '../deadlines/activity.ts';
 import { type LandedProof, type LandedProofs, readLandedProofs } from './landed-proofs.ts';
 import { ended, keyOfStore, type MinerSkip, recordSkips, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
 
@@ -89,11 +90,7 @@ export class SkipWatch {
 	/** Both may have sent a proof. The mesh's has landed if it has as many skips as the chain shows. */
 	#isFromProgram(miner: ActorId, close: number, { partition, skipped }: LandedProof): boolean {
 		const { core } = this.#sources;
-		const outcomes = core
-			.partitions()
-			.filter(({ item }) => item.kind === 'post' && item.miner === miner)
-			.filter(({ item }) => item.close === close && item.partition === partition)
-			.map((one) => core.outcomeOf(one));
+		const outcomes = meshPosts(core, miner).filter(({ item }) => item.close === close && item.partition === partition);
 		// A node that has missed the deadline does not know the mesh's messages. To be safe, it blames the program for a skip.
 		if (outcomes.length === 0) return skipped.size > 0 || sendsNothing(core.chainView(miner)?.mode?.mode);
 		return !outcomes.some(({ message }) => message?.signer && message.skipped === skipped.size);
