@@ -42,12 +42,12 @@ export interface SoftwareView {
 	readonly partitionsPerMessage: number;
 	/** It runs, but cannot read these sectors, so its proofs will skip them. */
 	readonly unreadable: Bitfield;
-	/** It is known to have been sound after this epoch (monitoring/standby/soundness.ts). Infinity while it is not. */
+	/** It is known to have been sound after this epoch (monitoring/standby/soundness.ts). Huge while it is not. */
 	readonly soundSince?: number;
 	/** Explains that to the operator, while it makes standby send first. */
 	readonly sendsFirstText?: string | undefined;
 	/** The proofs that healthy slots will make before the safety margin, with the most sectors that each may skip. */
-	readonly comingProofs?: ReadonlyMap<WorkId, number>;
+	readonly comingProofs?: readonly { readonly work: WorkId; readonly mostSkips: number }[];
 	/** Its probes show that it can send no proof at all. */
 	readonly isDown?: boolean;
 }

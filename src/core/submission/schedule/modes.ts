@@ -133,7 +133,7 @@ function maySkip({ software }: ChainView, { challenge }: Partition['item']): boo
 function canReplace(state: StandbyContext, partition: Partition, { unreadable, comingProofs }: SoftwareView): boolean {
 	if (bestResult(state, partition) !== null)
 		return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
-	const mostSkips = comingProofs?.get(partition.item.id);
+	const mostSkips = comingProofs?.find(({ work }) => work === partition.item.id)?.mostSkips;
 	if (mostSkips !== undefined && !hasManySkips(partition, { size: mostSkips })) return true;
 	// A partition that the software cannot prove either needs no replacement.
 	const readable = manifestOf(state, partition)?.subtract(unreadable);

@@ -28,6 +28,8 @@ import { explainsSkips, soundnessOf } from './soundness.ts';
 /** The core gets the facts with each head, so a few updates per epoch are enough. */
 const UPDATES_PER_EPOCH = 6;
 
+type ComingProofs = NonNullable<SoftwareView['comingProofs']>;
+
 interface Sources extends FaultSources, Needs<'values' | 'roster' | 'tasks'> {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly chain: Chain;
@@ -55,7 +57,7 @@ export function watchStandbyFacts(sources: Sources): void {
 		modes.software.clear();
 		skipAlarms.clear();
 		faults.keepOnly(miners);
-		const comingProofs = standby.length > 0 ? findComingProofs(sources) : new Map();
+		const timely = standby.length > 0 ? core.timelyProofs(Infinity) : [];
 		for (const miner of miners) {
 			const now = observe(sources, miner);
 			faults.set(miner, lastFault(sources, now, faults.list().get(miner)) ?? null);
@@ -65,7 +67,7 @@ export function watchStandbyFacts(sources: Sources): void {
 				await skips.check(miner, signal).catch(expected);
 			});
 			const isStandby = standby.includes(miner);
-			if (isStandby) modes.software.set(miner, { ...softwareView(sources, now), comingProofs });
+			if (isStandby) modes.software.set(miner, softwareView(sources, now, timely));
 			if (now.skips.length === 0 || now.summary === undefined) continue;
 			const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
 			const situation = { ...now, summary: now.summary, program: now.program.name };
@@ -85,11 +87,15 @@ function observe({ members, values, health }: Sources, miner: ActorId): Observed
 	};
 }
 
-function softwareView(sources: Sources, { miner, program, setup, outage }: Observed): SoftwareView {
+function softwareView(sources: Sources, now: Observed, timely: readonly WorkId[]): SoftwareView {
+	const { miner, program, setup, outage } = now;
+	const { since } = soundnessOf(sources.values, sources.members.list(), miner);
 	return {
 		partitionsPerMessage: program.partitionsPerMessage,
 		unreadable: outage?.certain.union(setup.unindexed) ?? setup.unindexed,
-		soundSince: soundnessOf(sources.values, sources.members.list(), miner).since,
+		// The flight recorder stores each view, and takes only whole numbers.
+		soundSince: Math.max(Number.MIN_SAFE_INTEGER, Math.min(since, Number.MAX_SAFE_INTEGER)),
+		comingProofs: timely.flatMap((work) => comingProof(sources, now, work)),
 		sendsFirstText: sendsFirstText(sources, miner),
 		isDown: outage?.isDown ?? false,
 	};
@@ -102,17 +108,14 @@ function softwareView(sources: Sources, { miner, program, setup, outage }: Obser
  * The summary is one poll old. The loss of a disk or a member can make standby send first before the next poll, and void
  * the very partition that needed it. So the holdings of the running members must list the sectors too.
  */
-function findComingProofs({ core, health, members }: Sources): ReadonlyMap<WorkId, number> {
-	const proofs = new Map<WorkId, number>();
+function comingProof({ core, members }: Sources, { miner, summary }: Observed, work: WorkId): ComingProofs {
+	const partition = core.partition(work);
+	if (partition?.item.miner !== miner) return [];
+	const deadline = summary?.deadlines[partition.item.deadline];
+	const sectors = core.sectorsOf(partition);
+	if (deadline === undefined || sectors === null) return [];
 	const running = members.list().filter(({ state }) => state !== 'down');
-	for (const partition of core.timelyProofs(Infinity).flatMap((work) => core.partition(work) ?? [])) {
-		const { item } = partition;
-		const deadline = health.summaries().find(({ minerId }) => minerId === item.miner)?.deadlines[item.deadline];
-		const sectors = core.sectorsOf(partition);
-		if (deadline === undefined || sectors === null) continue;
-		const held = unionOf(running.flatMap(({ id }) => core.holdingsOf(id, item.miner)?.intersect(sectors) ?? []));
-		const lacking = deadline.atRisk + (deadline.arriving ?? 0) + (deadline.onlyProxied ?? 0);
-		proofs.set(item.id, Math.max(lacking, sectors.size - held.size));
-	}
-	return proofs;
+	const held = unionOf(running.flatMap(({ id }) => core.holdingsOf(id, miner)?.intersect(sectors) ?? []));
+	const lacking = deadline.atRisk + (deadline.arriving ?? 0) + (deadline.onlyProxied ?? 0);
+	return [{ work, mostSkips: Math.max(lacking, sectors.size - held.size) }];
 }

@@ -151,9 +151,12 @@ test('standby mode waits only for software that was sound before the challenge',
 
 test('an unproven neighbour holds a proof back, unless the mesh will prove it in time and can read it', () => {
 	const { id } = new SubmitBench().state.partitions.values().find(({ item }) => item.partition === 1).item;
-	const prepared = (...coming) =>
-		submitter([0])(NOW, software(3, { soundSince: Infinity, comingProofs: new Map(coming) }));
-	assert.deepEqual([prepared(), prepared([id, 1]), prepared([id, 0])], [[], [], [0]]);
+	const prepared = (...skips) =>
+		submitter([0])(
+			NOW,
+			software(3, { soundSince: NOW, comingProofs: skips.map((mostSkips) => ({ work: id, mostSkips })) }),
+		);
+	assert.deepEqual([prepared(), prepared(1), prepared(0)], [[], [], [0]]);
 });
 
 test('after a message that voids a batch, the rest of it does not wait for sound software', () => {

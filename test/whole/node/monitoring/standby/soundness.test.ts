@@ -27,6 +27,8 @@ async function sentByMesh(world: World): Promise<number> {
 	const { chain } = world;
 	await world.until('the proofs', () => chain.hasLanded(1000, 1), close - chain.height);
 	assert.deepEqual(chain.faults(1000), []);
+	// What standby tells the core must be plain data, or the recorder pauses.
+	assert.ok(!world.logs.some(({ message }) => message.includes('flight recorder cannot write')));
 	return chain.call('Filecoin.MpoolGetNonce', chain.senderOf(1000));
 }
 
