@@ -31,5 +31,8 @@ export interface ApiAnswer {
 	readonly hasFullNode?: boolean;
 }
 
-/** Rejects like `RpcClient.call` if the machine does not answer. */
+/**
+ * Asks one machine of the miner software whether it can work. Each program implements this, and monitoring calls it in
+ * rounds (software-watch.ts). Rejects like `RpcClient.call` if the machine does not answer.
+ */
 export type ProbeApi = (target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal) => Promise<ApiAnswer>;

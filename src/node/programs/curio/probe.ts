@@ -6,7 +6,10 @@ import type { ProbeApi } from '../common/probe-api.ts';
 import { CurioInfo } from './info.ts';
 import { withLogin } from './login.ts';
 
-/** A machine writes its start time before its API listens, and again if its miners change (cmd/curio/tasks/tasks.go:499). */
+/**
+ * `StartupTime` serves as the machine's session, whose change shows a restart. A machine writes it before its API
+ * listens, and again if its miners change (cmd/curio/tasks/tasks.go:499).
+ */
 const Info = CurioInfo.omit({ HostPort: true }).extend({ StartupTime: z.object({ Time: z.string() }).optional() });
 const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
 

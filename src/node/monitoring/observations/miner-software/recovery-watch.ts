@@ -131,6 +131,7 @@ export class RecoveryWatch {
 			deadline,
 			sectors: healthy.slice(0, NAMED_SECTORS),
 			hasMore: healthy.length > NAMED_SECTORS,
+			// A new outage gets a number that is unique for the miner and the deadline, and the same on every chain node.
 			outage: related?.outage ?? miner * deadlines.length + deadline,
 		};
 		this.#store(miner, [...entries.filter((entry) => entry.deadline !== deadline), found]);

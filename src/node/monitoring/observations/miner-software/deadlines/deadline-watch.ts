@@ -183,6 +183,7 @@ export class DeadlineWatch {
 		];
 		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
 		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		// The program may get this proof without the mesh, in which case a missing request shows nothing.
 		const mayBypass = offers.length === 0 || (program.choosesWorker && hadOtherProver);
 		if (unproven.every(({ pending }) => pending !== undefined)) seen.allSentEpoch ??= epoch;
 		const { lateEpoch, returnEpoch, isCatchingUp } = this.#late.check(watched, open);

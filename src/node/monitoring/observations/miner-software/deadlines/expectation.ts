@@ -55,7 +55,8 @@ export class Expectation {
 	/** When the proofs are ready. `returnEpoch` is the end of the program's last outage, which may have hidden a restart. */
 	ready(returnEpoch = -Infinity): number {
 		const warm = returnEpoch + WARM_UP_EPOCHS;
-		// The program abandons the previous deadline at its close, which is the opening of this one.
+		// After a restart, some programs first prove the previous deadline again. They abandon that at its close, which is
+		// the opening of this one.
 		const free = this.#repeatsPrevious ? Math.min(warm + this.workEpochs, this.#open) : warm;
 		return Math.max(this.#start, warm, free) + this.workEpochs;
 	}
@@ -64,15 +65,20 @@ export class Expectation {
 		return this.ready(returnEpoch) > this.ready();
 	}
 
-	/** The last epoch in which the program can return. Other deadlines may need it to begin this one by `beginBy`. */
+	/**
+	 * The last epoch in which the program can return from an outage and still finish before the safety margin. Other
+	 * deadlines may need it to begin this one by `beginBy`.
+	 */
 	latestReturn({ restarts }: Outage, beginBy = Infinity): number {
 		const begin = Math.min(this.#close - limits.marginEpochs - this.workEpochs, beginBy);
 		const latest = Math.max(this.#start, restarts ? begin - WARM_UP_EPOCHS : begin);
+		// A program that repeats the previous deadline can be busy with it until this one opens. If starting only then is
+		// too late, it must return early enough to finish the repeat first.
 		const fitsAfterOpening = this.#open + this.workEpochs <= this.#close - limits.lastEpochs;
 		return this.#repeatsPrevious && !fitsAfterOpening ? latest - this.workEpochs : latest;
 	}
 
-	/** True if the program has returned too late for the forecast. A probe sees its return up to an epoch later. */
+	/** True if the program has returned after `latestReturn`. One epoch is allowed for the probe to notice the return. */
 	hasOverrun(returnEpoch: number, outage: Outage): boolean {
 		return returnEpoch - 1 > this.latestReturn(outage);
 	}

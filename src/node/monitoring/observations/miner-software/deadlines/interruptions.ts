@@ -30,6 +30,7 @@ export interface Interruption extends Outage {
 	/** When the program came back from the failure before its latest one, or -Infinity. */
 	readonly previousUntil: number;
 	readonly isOver: boolean;
+	/** The operator's mute was in force when it began, so it is planned work. */
 	readonly isAnnounced: boolean;
 	/** The program answered a probe while it could not work, for example without its full node. */
 	readonly wasRunning?: boolean;
@@ -87,6 +88,7 @@ export class Interruptions {
 	}
 }
 
+/** If this node finds a mute at its start, it assumes that the program was restarted along with it. */
 function beforeStart(announcement: Announcement, epoch: number): Interruption | undefined {
 	return announcement === 'none'
 		? undefined
@@ -110,7 +112,10 @@ function extended(
 	return { ...last, restarts: last.restarts || found.restarts, wasRunning, until: epoch, previousUntil, isOver: false };
 }
 
-/** It ends with the next head, because our own epoch stalls too while a shared full node is down or syncs. */
+/**
+ * An interruption ends only at the next head. If we share the program's full node, our own epoch stalls while that is
+ * down or syncing, and would date the end too early.
+ */
 function ended(last: Interruption, epoch: number): Interruption {
 	return last.isOver || epoch <= last.until ? last : { ...last, until: epoch - 1, isOver: true };
 }

@@ -66,7 +66,8 @@ export class LateProofs {
 		// An attached program shows each of its steps, so progress.ts finds it stopped without waiting for this time.
 		if (watched.offers.length > 0) return excused;
 		if (mayHaveGivenUp(watched, open, interruption)) return ordinary;
-		// Waiting after an overrun would use up the time for a rescue.
+		// A program that came back too late to keep the safety margin gets no extra time. Waiting for it would use up the
+		// time for a rescue.
 		return expectation.hasOverrun(until, interruption)
 			? { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) }
 			: excused;
@@ -106,10 +107,12 @@ export class LateProofs {
 }
 
 /**
- * Some programs abandon a deadline if their full node fails while they work on it. `maintenance` avoids that time.
+ * Curio and Damocles abandon a deadline if their full node fails while they work on it. Waiting would not help then.
+ * Announced work does not count, because `maintenance` plans it outside that time.
  *
- * A program that was dead throughout takes the deadline up again. But one that was only cut off looks the same. So we
- * rely on that only in standby mode, where the deadline does not depend on someone who answers the page in time.
+ * A program that was dead for the whole interruption takes the deadline up again. But our probes cannot tell it from
+ * one that was only cut off from the network. So we assume that it was dead only in standby mode, where the mesh sends
+ * the proof if we are wrong.
  */
 function mayHaveGivenUp(watched: Watched, { challenge }: ChallengeView, interruption: Interruption): boolean {
 	const { from, isAnnounced, restarts, wasRunning } = interruption;

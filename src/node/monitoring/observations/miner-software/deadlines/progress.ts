@@ -150,6 +150,7 @@ function inMpool(
 		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
 		return { reason, isStopped, advice, step: 'pending', target: from };
 	}
+	// The advised fee limit for the replacement is twice what the message would cost now.
 	const amountFil = filText(roundUp(2n * BigInt(gasLimit) * marketPrice({ baseFee })));
 	const advice = `Replace the message. For later proofs, raise ${program.feeSetting}.`;
 	return { reason, isStopped, advice, step: 'replace', target: from, nonce, amountFil };

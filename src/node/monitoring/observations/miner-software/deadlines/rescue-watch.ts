@@ -1,6 +1,8 @@
 /**
  * Tells the operator that a rescue has worked. The page about the miner software cannot, because it stays open.
  *
+ * In a "rescue", the operator switches a miner to active mode because its software has failed.
+ *
  * Invariant: the warning begins when a whole deadline is on chain, and lasts until the miner's mode is set again. So one
  * rescue sends one message, and `status` keeps showing the way back.
  *
@@ -63,7 +65,10 @@ export class RescueWatch {
 		]);
 	}
 
-	/** The commands run beside an operator key, or else with a spare key on a chain node. */
+	/**
+	 * Whether the commands in the advice need sudo. That depends on where the operator will run them: on a member that
+	 * has an operator key, or else with a spare key on a chain node.
+	 */
 	#needsSudo(): boolean {
 		const { core, values } = this.#node;
 		const meansOf = rescueMeansIn(values);

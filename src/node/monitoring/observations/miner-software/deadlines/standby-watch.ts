@@ -105,6 +105,7 @@ export class StandbyWatch {
 		}
 	}
 
+	/** Once a probe has seen the outage too, the alarm ends as soon as the probes pass again. */
 	#followProbes(miner: ActorId, hasFailedProbe: boolean): void {
 		const outage = this.#outages.list().get(miner);
 		if (outage && hasFailedProbe) this.#outages.set(miner, { ...outage, isProbed: true });

@@ -37,7 +37,7 @@ export interface Landing {
 	readonly marginEpochs: number;
 }
 
-/** A promise needs the `slow` time, which nearly all deadlines have met. An estimate takes the `median`. */
+/** `slow` is the time that nearly all deadlines have met, for plans that must hold. `median` is for an estimate. */
 export type Pace = 'slow' | 'median';
 
 /** The deadline for which comparable ones are wanted. */
@@ -97,6 +97,7 @@ function findLandings(history: Pick<History, 'get'>, search: Search): readonly L
 	const searched = RECENT_PERIODS * sizes.length;
 	const landings: Landing[] = [];
 	for (let back = 1; back <= searched && landings.length < RECENT_DEADLINES; back++) {
+		// `searched` is a whole number of periods. Adding it only keeps the index from becoming negative.
 		const deadline = (before.deadline + searched - back) % sizes.length;
 		const close = before.close - back * windowEpochs;
 		const size = sizes[deadline] ?? 0;
@@ -122,7 +123,7 @@ export function lateEpochsLeft(landings: readonly Landing[], deadline: number): 
 	return Math.max(usual - LATE_EPOCHS, limits.atRiskEpochs);
 }
 
-/** The `slow` margin. There must be a landing. */
+/** The epochs that were left in the slowest recent deadline, apart from one outlier. `landings` must not be empty. */
 export function usualOf(landings: readonly Landing[], deadline: number): number {
 	const slowest = slowestFirst(landings)[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
 	// One deadline can be slow every day, for example because its sectors are on a slow disk.

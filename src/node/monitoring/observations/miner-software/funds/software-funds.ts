@@ -91,6 +91,10 @@ export class SoftwareFunds {
 		return { ...fault, advice, component: 'caller-sender', miner: minerAddress(view.miner) };
 	}
 
+	/**
+	 * The software can pay now. Returns null, which ends the alarm, unless it could not pay during the open deadline and
+	 * may have given up on those proofs.
+	 */
 	#afterRepair(view: ChainView, program: Program): Facts<'sender-refused'> | null {
 		const unsent = unsentIn(view, program);
 		const unpaidEpoch = this.#unpaidEpochs.get(view.miner) ?? -Infinity;
@@ -99,7 +103,8 @@ export class SoftwareFunds {
 		const { sender, miner } = last.facts;
 		const { deadline } = unsent.challenge;
 		const advice = `Check that ${program.name} has finished the proofs. ${unsent.advice}`;
-		// The operator may have done both steps at once. The proofs then land before the next check.
+		// At the first check after the repair, the operator may already have made the software send again. So we keep the
+		// old alarm, and raise the second only if the proofs are still missing later.
 		if (last.epoch === unpaidEpoch || this.#mayStillProve(view, unsent.challenge)) {
 			const reason = `${program.name} can pay again. This alarm ends when the proofs of deadline ${deadline} have landed.`;
 			return { ...last.facts, reason, advice };

@@ -110,8 +110,8 @@ export function probeWorkers(
 }
 
 /**
- * Completes a setup that no admin token has filled in, with what the probes of the workers show. A hidden worker may
- * replace the others, so nothing follows from their probes then.
+ * Without an admin token, the setup does not say how many PoSt workers run. This fills that in from our own probes. The
+ * number stays unknown if the program has a worker that we cannot probe, because that one may replace the others.
  */
 export function withProbedWorkers(
 	setup: ProgramSetup,

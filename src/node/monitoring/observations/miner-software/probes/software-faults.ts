@@ -17,6 +17,9 @@ import type { KnownProgram } from '../../../../programs/common/program.ts';
 import type { ProbedWorker } from './machine-workers.ts';
 import type { Probe, Server } from './probe.ts';
 
+/**
+ * `caller-process` for the software's machines, or `caller-full-node`. In such keys, "caller" is the miner software.
+ */
 export type Part = (typeof SOFTWARE)[number];
 
 export interface Fault extends Problem {
@@ -108,7 +111,8 @@ export function fullNodeState(
 
 /** Adds the workers that this node has seen before, and that do not answer now. */
 export function withDeadWorkers(process: PartState, dead: readonly ProbedWorker[]): PartState {
-	// If the program lacks a PoSt worker, that fault names them already. Otherwise, one that it has forgotten is retired.
+	// A dead PoSt worker needs no fault for its proofs in two cases. If the program has no such worker left, that fault
+	// already names it. If the program has forgotten it and works without it, it was retired. Only its stores count then.
 	const isNamed = process.faults.some(({ isSelfReported }) => isSelfReported);
 	const faults = dead.flatMap(({ address, problem, proofs, isDetached = false }) =>
 		problem === undefined ? [] : { ...problem, host: address, onlyStores: isNamed || isDetached || !proofs?.length },

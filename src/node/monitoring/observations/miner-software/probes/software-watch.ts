@@ -149,6 +149,7 @@ class SoftwareWatch {
 		return all.flatMap(({ results }) => results);
 	}
 
+	/** The outages to publish (outages.ts). An entry without sectors means that the software sends no proofs at all. */
 	#skippedByMiner(results: readonly Result[]): Map<ActorId, Skips> {
 		const skipped = new Map<ActorId, Skips>();
 		for (const { miner, faults } of results.filter((result) => this.#isOutage(result)))

@@ -1,6 +1,8 @@
 /**
  * Finds the order in which the machines of a stopped program can start without losing a sector.
  *
+ * A "prover" here is a machine of that program which makes WindowPoSt, and not a member of the mesh.
+ *
  * Invariant: a prover that starts in an open deadline reads at once, and skips the stores that no machine serves yet. So
  * an order is safe only if every store is served by the time the first prover runs.
  *
@@ -49,7 +51,7 @@ export function withStartOrder(result: Result, own: readonly SharedMachine[], un
 		const process = isWorker ? `the ${workers?.name}` : name;
 		sentences.push(`First make sure that ${process} runs on ${hosts}, or the proofs will skip the sectors there.`);
 	}
-	// The other provers lack a store of this one.
+	// The order among the provers matters only if another one would skip a store by starting first.
 	if (safeFirst !== undefined && down.some((one) => one.proves && !firstProver([one, ...before], unserved)))
 		sentences.push(`Of the machines that make WindowPoSt, ${safeFirst.address} must run first.`);
 	const hasStorageWorkers = own.some(({ workerFor, stores }) => workerFor !== undefined && stores?.length);

@@ -36,6 +36,7 @@ export function withWorkers(ports: Ports, { results, machines }: Round, workers:
 	});
 	// A PoSt worker that the program has forgotten, and does not miss, is retired.
 	const faults = judged.flatMap((result) => (result.part === 'caller-process' ? result.faults : []));
+	// If the program has forgotten a PoSt worker and has all the workers that it needs, that one was retired.
 	const isMissed = faults.some(({ isSelfReported }) => isSelfReported);
 	const retired = watched.flatMap(({ address, isDetached }) => (isDetached && !isMissed ? address : []));
 	return {
@@ -44,7 +45,10 @@ export function withWorkers(ports: Ports, { results, machines }: Round, workers:
 	};
 }
 
-/** A running program that proves only through workers fails without one, like a machine that does not answer. */
+/**
+ * A running program that proves only through workers fails without one, like a machine that does not answer. These
+ * faults are marked `isSelfReported`, which is how `withWorkers` and `withDeadWorkers` recognize them.
+ */
 function withMissingWorkers({ members, values, health }: Ports, result: Result, own: readonly SharedMachine[]): Result {
 	const { record, miner, state, needsWindow } = result;
 	const { missingWorker } = PROGRAMS[record.program];
@@ -60,6 +64,7 @@ function withMissingWorkers({ members, values, health }: Ports, result: Result, 
 		.flatMap((kind) => missingWorker(setup, kind) ?? [])
 		.map((problem) => ({ ...problem, host: (own[0] as SharedMachine).address, isSelfReported: true }));
 	if (faults.length === 0) return result;
+	// Of these faults, only a missing WindowPoSt worker spares the blocks.
 	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
 	return lacksWindow ? { ...result, faults, state: 'down' } : { ...result, faults, minesBlocks: false };
 }

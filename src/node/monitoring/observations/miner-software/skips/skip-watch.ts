@@ -87,7 +87,10 @@ export class SkipWatch {
 		return changes;
 	}
 
-	/** Both may have sent a proof. The mesh's has landed if it has as many skips as the chain shows. */
+	/**
+	 * The program and the mesh may both have sent a proof, and the miner's state does not say whose has landed. We take
+	 * it for the mesh's if that skips as many sectors as the chain shows.
+	 */
 	#isFromProgram(miner: ActorId, close: number, { partition, skipped }: LandedProof): boolean {
 		const { core } = this.#sources;
 		const outcomes = meshPosts(core, miner).filter(({ item }) => item.close === close && item.partition === partition);
@@ -96,6 +99,7 @@ export class SkipWatch {
 		return !outcomes.some(({ message }) => message?.signer && message.skipped === skipped.size);
 	}
 
+	/** One new skip for each store in which the mesh can read a sector that these proofs have skipped. */
 	async #unexplainedSkips(
 		{ miner, head }: MinerState,
 		deadline: DeadlineSectors,
@@ -123,6 +127,7 @@ export class SkipWatch {
 		}));
 	}
 
+	/** Ends the earlier skips of each store from which these proofs have read sectors and skipped none. */
 	async #provenAgain(
 		miner: ActorId,
 		close: number,
@@ -130,7 +135,8 @@ export class SkipWatch {
 		signal: AbortSignal,
 	): Promise<MinerSkip[]> {
 		const { core, health, members, values } = this.#sources;
-		// The program lands nothing for a miner that has become active. Its proofs for the others then have to do.
+		// Normally only a proof for the same miner ends a skip. But the program lands none for a miner that has become
+		// active, so its proofs for other miners count then.
 		const canEnd = (skip: MinerSkip): boolean =>
 			skip.miner === miner || !softwareProves(core.chainView(skip.miner)?.mode?.mode);
 		const earlier = skipsConcerning(values, members, miner).filter((skip) => skip.close < close && canEnd(skip));
