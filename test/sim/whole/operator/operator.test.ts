@@ -18,6 +18,7 @@ for (const one of sweep(1, [30, 1, 22]).map(drawCase)) {
 		const { outcome, detail, allowed } = await PLAYERS[one.task](trial);
 		assert.deepEqual([outcome, trial.pages.findings], ['held', []], detail);
 		assert.ok(Number.isFinite(allowed.until), detail);
-		assert.ok(await trial.loses(allowed.from, allowed.until + FIVE_MINUTES_EPOCHS + 1, allowed.rescues), detail);
+		// A page gives one time for both of its remedies. The repair takes longer than the rescue, so it sets that time.
+		assert.ok(await trial.loses(allowed.from, allowed.until + FIVE_MINUTES_EPOCHS + 1), detail);
 	});
 }

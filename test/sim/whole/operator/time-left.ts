@@ -58,5 +58,5 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 	// A page gives one time, which must hold for each of its remedies.
 	if (used.length > 0 && end > pagedAt && (await trial.loses(begin, actedAt)))
 		return { outcome: 'lost', detail: `${detail}; a repair instead was too late` };
-	return { outcome: 'held', detail, allowed: { from: begin, until: end, rescues: used } };
+	return { outcome: 'held', detail, allowed: { from: begin, until: end } };
 }

@@ -9,8 +9,8 @@ export interface Result {
 	/** `untested` means that the case gave the operator no promise to act on. */
 	readonly outcome: 'held' | 'untested' | 'lost' | 'error';
 	readonly detail: string;
-	/** The epochs of the outage that the advice allowed, if it gave a time, and the rescues that it printed. */
-	readonly allowed?: { readonly from: number; readonly until: number; readonly rescues?: readonly string[] };
+	/** The epochs of the outage that the advice allowed, if it gave a time. */
+	readonly allowed?: { readonly from: number; readonly until: number };
 }
 
 export class Trial {
@@ -40,15 +40,14 @@ export class Trial {
 
 	/**
 	 * Whether sectors are lost if the case's part is off between these epochs. Advice cannot count on luck, so proofs take
-	 * their slowest ordinary time, and no stage of a boot comes early. Any rescues are typed in place of the repair.
+	 * their slowest ordinary time, and no stage of a boot comes early.
 	 */
-	loses(from: number, until: number, rescues: readonly string[] = []): Promise<boolean> {
+	loses(from: number, until: number): Promise<boolean> {
 		const steps = async (provider: Provider): Promise<boolean> => {
 			await provider.runTo(from);
 			const outage = Outage.begin(provider, this.case.part);
 			await provider.runTo(until);
-			for (const line of rescues) await provider.type(line);
-			if (rescues.length === 0) await outage.endAt(until, false);
+			await outage.endAt(until, false);
 			await provider.settle();
 			return provider.faultySectors > 0;
 		};
