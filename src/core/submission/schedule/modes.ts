@@ -74,13 +74,17 @@ export function standbyEpoch(state: StandbyContext, partition: Partition, view: 
 	const { beforeCloseEpochs } = view.mode;
 	const turn = standbyTurn(state, partition, view);
 	const epoch = standbySendEpoch(item, beforeCloseEpochs, turn);
+	const usualEpoch = standbySendEpoch(item, beforeCloseEpochs, 'usual');
+	// A message at the usual time voids the batch too. The turn must not then jump into the past, because monitoring
+	// counts from it, and would page for a proof that has only just been sent.
+	if (turn === 'first' && !maySkip(view, item) && isEpochReached(state, usualEpoch)) return usualEpoch;
 	if (turn !== 'last') return epoch;
 	// A stopped program may be restarted and land its whole batch, so we still wait. If it is not back at the safety
 	// margin, it can hardly start and prove in time. The remaining epochs are then worth more for landing our messages.
 	const isGone = view.software?.isDown === true && !view.pendingPosts?.has(item.partition);
 	const lastEpoch = epoch - signingEpochs(state, partition);
 	const waitEnd = isGone ? Math.min(lastEpoch, item.close - limits.marginEpochs) : lastEpoch;
-	return Math.max(standbySendEpoch(item, beforeCloseEpochs, 'usual'), waitEnd);
+	return Math.max(usualEpoch, waitEnd);
 }
 
 /** True if standby sends a proof of the deadline first because the software may skip, or would if it were not on chain. */
