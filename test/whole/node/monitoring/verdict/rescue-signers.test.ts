@@ -117,6 +117,11 @@ test('a miner with a refused sender changes its mode even if no key can be borro
 	world.chain.fullNodes[0].answers = { WalletHas: { result: false } };
 	assert.match((await node.cli('mode', 'active', '--borrow')).stderr, /cannot borrow a key/);
 	assert.equal((await modeOf(node)).mode, 'active');
+
+	// A second attempt gets a key, and must still know the mode from before the rescue.
+	world.chain.fullNodes[0].answers = {};
+	await run(node, 'poster-node mode active --borrow');
+	assert.partialDeepStrictEqual(await modeOf(node), { borrowed: world.chain.workerOf(MINER), rescuedFrom: 'standby' });
 });
 
 for (const mode of sweep(1, ['shadow', 'standby'] as const)) {
