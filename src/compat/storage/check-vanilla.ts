@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../ports/vanilla.ts';
@@ -25,8 +24,6 @@ export async function vanillaCheck(checker: VanillaChecker, folder: string): Pro
 			join(folder, randomUUID()),
 		);
 		stack.defer(() => session.drop());
-		const verdict = await session.check(sector.number, proof);
-		if (verdict.ok || verdict.code !== 'spool') return verdict;
-		throw new PosterError('spool-io', verdict.detail, { advice: `Free some space in ${folder}.` });
+		return await session.check(sector.number, proof);
 	};
 }

@@ -14,7 +14,7 @@ export {
 	shortEpochMs,
 } from './epoch-clock.ts';
 export { jitter, pseudorandom, rotate } from './jitter.ts';
-export { del, emit, type Facts, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
+export { del, emit, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
 export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
 export { derived, grouped, SortedMap } from './sorted-map.ts';
 export { createRuntime, type Runtime, type StatementOf } from './state.ts';

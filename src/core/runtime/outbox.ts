@@ -4,7 +4,7 @@ import type { NodeId, WorkId } from '../../domain/ids.ts';
 import type { DecisionName, Effect } from '../api.ts';
 import type { Runtime } from './state.ts';
 
-export type Facts = Readonly<Record<string, string | number>>;
+type Facts = Readonly<Record<string, string | number>>;
 
 export function emit(state: Runtime, effect: Effect): void {
 	state.out.after.push(effect);

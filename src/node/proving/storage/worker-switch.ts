@@ -11,17 +11,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { PathWorker } from './path-worker.ts';
 
-export interface WorkerSwitchParts {
+export interface WorkerSwitchParts extends Needs<'clock' | 'log'> {
 	/** `generation` counts the workers, from 0. */
 	readonly open: (paths: readonly string[], generation: number) => VanillaSource;
-	readonly clock: Clock;
-	readonly log: Log;
 	readonly wantedPaths: () => readonly string[];
 	/** The miners whose sectors a successor scans for. */
 	readonly miners: ReadonlySet<ActorId>;

@@ -4,16 +4,13 @@ import { assert, isPosterError, PosterError } from '../../../../domain/errors.ts
 import { actorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { proofShape } from '../../../../domain/proof.ts';
-import type { Clock } from '../../../../ports/clock.ts';
-import type { Log } from '../../../../ports/log.ts';
 import type { ProofService } from '../../../../ports/proof-service.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
+import type { Needs } from '../../../base/node-base.ts';
 import { decodeProveRequest, PROOF_KINDS, type ProveRequest, type ProveResult, STATUS } from './messages.ts';
 
-export interface CurioPorts {
+export interface CurioPorts extends Needs<'clock' | 'log'> {
 	readonly service: ProofService;
-	readonly clock: Clock;
-	readonly log: Log;
 	readonly onRequest?: () => void;
 }
 
