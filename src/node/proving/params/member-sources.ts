@@ -37,24 +37,18 @@ export async function findMemberSources(
 	const ask = async (peer: NodeId): Promise<void> => {
 		try {
 			const list = await queries.ask(peer, PARAMETER_LIST, null, { signal });
-			lists.set(
-				peer,
-				list.filter(({ name }) => files.some((file) => file.name === name)),
-			);
+			const wanted = list.filter(({ name }) => files.some((file) => file.name === name));
+			lists.set(peer, wanted);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 		}
 	};
-	const isSettled = (): boolean =>
-		lists.size === members.length || new Set([...lists.values()].flat().map(({ name }) => name)).size === files.length;
-	for (const end = clock.now() + PARAMS_MEMBER_WAIT_MS; !isSettled() && clock.now() < end; ) {
+	const hasAllFiles = (): boolean => new Set([...lists.values()].flat().map(({ name }) => name)).size === files.length;
+	const endMs = clock.now() + PARAMS_MEMBER_WAIT_MS;
+	while (lists.size !== members.length && !hasAllFiles() && clock.now() < endMs) {
 		await clock.sleep(limits.joinRetryMs, signal);
-		await Promise.all(
-			mesh
-				.peers()
-				.filter((peer) => !lists.has(peer))
-				.map(ask),
-		);
+		const unanswered = mesh.peers().filter((peer) => !lists.has(peer));
+		await Promise.all(unanswered.map(ask));
 	}
 	const listOf = ({ id }: RosterPeer): readonly ListedFile[] => lists.get(id) ?? [];
 	// Release 0.1 serves files but does not list them.

@@ -1,4 +1,8 @@
-/** Determines from the parameter folder which proof types this node can verify and prove. */
+/**
+ * Finds out at a node's start which proof types it can handle. To verify a type, the parameter folder must have a
+ * verifying key (`.vk`) that the worker accepts. To prove it in a built-in slot, it must also have the parameters
+ * (`.params`). `readProofKeys` does this for WindowPoSt, and `readWinningTypes` for WinningPoSt.
+ */
 
 import { join } from 'node:path';
 import { sha256Hex } from '../../../codec/mesh/work-id.ts';
@@ -34,18 +38,13 @@ export async function readProofKeys({ proofs, prover }: Config, verifier: Verifi
 	await requireFolder(folder, option);
 	const keys = await verifier.keys();
 	// Members compare this hash. It excludes WinningPoSt keys, which only some members have.
-	const inUse = keys.filter(({ proofType }) => isWindowProofType(proofType));
-	const digests = inUse.map(({ sha256 }) => sha256).sort();
-	return {
-		keysHash: inUse.length === 0 ? null : sha256Hex(Buffer.from(digests.join(''), 'hex')),
-		...planSlots(
-			{ proofs, prover },
-			{
-				own: prover === undefined || prover.slots.length === 0 ? [] : await provableTypes(folder, option, keys, log),
-				verifiable: windowTypes(keys),
-			},
-		),
-	};
+	const windowKeys = keys.filter(({ proofType }) => isWindowProofType(proofType));
+	const digests = windowKeys.map(({ sha256 }) => sha256).sort();
+	const keysHash = windowKeys.length === 0 ? null : sha256Hex(Buffer.from(digests.join(''), 'hex'));
+	const hasSlots = prover !== undefined && prover.slots.length > 0;
+	const provable = hasSlots ? await provableTypes(folder, option, windowKeys, log) : [];
+	const verifiable = windowKeys.map(({ proofType }) => proofType);
+	return { keysHash, ...planSlots({ proofs, prover }, { own: provable, verifiable }) };
 }
 
 /** The WinningPoSt types that a node supports. */
@@ -119,8 +118,7 @@ async function provableTypes(
 	keys: readonly VerifyingKey[],
 	log: Log,
 ): Promise<readonly PoStProofType[]> {
-	const windows = keys.filter(({ proofType }) => isWindowProofType(proofType));
-	const types = await withParameters(folder, windows, log);
+	const types = await withParameters(folder, keys, log);
 	if (types.length > 0) return types;
 	throw new PosterError(
 		'prover-no-params',
@@ -157,8 +155,4 @@ async function withParameters(
 		}
 	}
 	return types.sort((a, b) => a - b);
-}
-
-function windowTypes(keys: readonly VerifyingKey[]): readonly PoStProofType[] {
-	return keys.map(({ proofType }) => proofType).filter(isWindowProofType);
 }

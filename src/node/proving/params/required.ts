@@ -35,22 +35,28 @@ export function wantedParameters(
 	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
 ): readonly ParameterFile[] {
 	const { slots = [], external = [] } = prover ?? {};
-	const usual = proofs?.sectorSizes ?? [DEFAULT_SIZE];
+	const defaultSizes = proofs?.sectorSizes ?? [DEFAULT_SIZE];
 	/** Only built-in slots need parameters. An external prover has its own, so the node needs only the verifying key. */
-	const own = new Set(slots.flatMap(({ proofTypes }) => proofTypes ?? typesOf('window', sizes ?? usual)));
-	const others = external.flatMap(({ proofTypes }) => proofTypes ?? []);
-	const configured = own.size + others.length > 0 ? [...own, ...others] : typesOf('window', usual);
-	const windows = sizes === undefined ? configured : typesOf('window', sizes);
+	const builtInTypes = new Set(
+		slots.flatMap(({ proofTypes }) => proofTypes ?? typesOf('window', sizes ?? defaultSizes)),
+	);
+	const externalTypes = external.flatMap(({ proofTypes }) => proofTypes ?? []);
+	const slotTypes = [...builtInTypes, ...externalTypes];
+	const configured = slotTypes.length > 0 ? slotTypes : typesOf('window', defaultSizes);
+	const windowTypes = sizes === undefined ? configured : typesOf('window', sizes);
 	const winningTypes =
-		sizes === undefined ? (winning?.proofTypes ?? windows.map(winningTypeOf)) : typesOf('winning', sizes);
-	/** A requested size that the config does not mention is assumed to be for the built-in slots. */
-	const isProven = (type: PoStProofType): boolean => own.has(type) || (slots.length > 0 && !others.includes(type));
-	return [
-		...(kinds.includes('window') ? windows.map((type) => ({ type, isProven: isProven(type) })) : []),
-		...(kinds.includes('winning') ? winningTypes.map((type) => ({ type, isProven: prover !== undefined })) : []),
-	]
-		.filter(({ type }, index, all) => all.findIndex((other) => other.type === type) === index)
-		.flatMap(({ type, isProven: isNeeded }) => parameterFiles([type], proves ?? isNeeded));
+		sizes === undefined ? (winning?.proofTypes ?? windowTypes.map(winningTypeOf)) : typesOf('winning', sizes);
+
+	const windows = kinds.includes('window') ? windowTypes : [];
+	const winnings = kinds.includes('winning') ? winningTypes : [];
+	const isProvenHere = (type: PoStProofType): boolean => {
+		if (!windows.includes(type)) return prover !== undefined;
+		// A requested size that the config does not mention is assumed to be for the built-in slots.
+		return builtInTypes.has(type) || (slots.length > 0 && !externalTypes.includes(type));
+	};
+	return [...new Set([...windows, ...winnings])].flatMap((type) =>
+		parameterFiles([type], proves ?? isProvenHere(type)),
+	);
 }
 
 /** It does not hash the existing files, which would delay every start by minutes. */

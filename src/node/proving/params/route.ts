@@ -30,7 +30,7 @@ export function paramsRoute(control: ControlServer, source: ParamsSource): void 
 		if (transfers >= PARAMS_TRANSFERS) throw busy(transfers);
 		transfers++;
 		let isOver = false;
-		const over = (): void => {
+		const endTransfer = (): void => {
 			if (!isOver) transfers--;
 			isOver = true;
 		};
@@ -38,16 +38,16 @@ export function paramsRoute(control: ControlServer, source: ParamsSource): void 
 			const signal = AbortSignal.any([control.closing, context.req.raw.signal]);
 			const { total, chunks } = await fileOf(source, peer, name, offset, signal);
 			if (offset >= total) {
-				over();
+				endTransfer();
 				return context.body(null, 416, { 'content-range': `bytes */${total}` });
 			}
 			const { outgoing } = context.env as Partial<HttpBindings>;
-			const body = pulledStream(chunks, over, () => outgoing?.destroy());
+			const body = pulledStream(chunks, endTransfer, () => outgoing?.destroy());
 			const headers = { 'content-type': 'application/octet-stream', 'content-length': String(total - offset) };
 			if (offset === 0) return context.body(body, 200, headers);
 			return context.body(body, 206, { ...headers, 'content-range': `bytes ${offset}-${total - 1}/${total}` });
 		} catch (error) {
-			over();
+			endTransfer();
 			throw error;
 		}
 	});
@@ -74,8 +74,8 @@ async function fileOf(
  */
 function pulledStream(
 	chunks: AsyncIterable<Uint8Array>,
-	over: () => void,
-	breakOff: () => void,
+	endTransfer: () => void,
+	destroyConnection: () => void,
 ): ReadableStream<Uint8Array> {
 	const iterator = chunks[Symbol.asyncIterator]();
 	return new ReadableStream<Uint8Array>(
@@ -87,17 +87,17 @@ function pulledStream(
 						controller.enqueue(value);
 						return;
 					}
-					over();
+					endTransfer();
 					controller.close();
 				} catch (error) {
-					over();
+					endTransfer();
 					if (!isPosterError(error)) throw error;
-					breakOff();
+					destroyConnection();
 					controller.close();
 				}
 			},
 			async cancel() {
-				over();
+				endTransfer();
 				await iterator.return?.();
 			},
 		},

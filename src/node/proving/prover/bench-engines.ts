@@ -4,7 +4,8 @@ import type { GpuKernels, ProofEngine, ProofJob, ProverSlot } from '../../../por
 import { kernelsInOrder } from './engine-choice.ts';
 import type { Spread } from './proof-times.ts';
 
-export type EngineChoice = Pick<ProofJob, 'stock' | 'kernels'>;
+/** The engine that a job asks the worker for. An empty request leaves the choice to the worker. */
+export type EngineRequest = Pick<ProofJob, 'stock' | 'kernels'>;
 
 export interface EngineResult {
 	readonly engine: ProofEngine;
@@ -12,7 +13,7 @@ export interface EngineResult {
 	readonly kernels: GpuKernels | null;
 	/** The node would use this engine for real partitions. */
 	readonly selected: boolean;
-	/** Null after an error. */
+	/** The durations of whole proofs. Null after an error. */
 	readonly whole: Spread | null;
 	readonly error: string | null;
 }
@@ -27,28 +28,28 @@ interface Measured {
 export async function warmUp<Proof>(
 	{ gpu }: ProverSlot,
 	usesKernels: boolean,
-	prove: (choice: EngineChoice) => Promise<Proof>,
-): Promise<{ readonly first: Proof; readonly choice: EngineChoice }> {
+	prove: (request: EngineRequest) => Promise<Proof>,
+): Promise<{ readonly first: Proof; readonly request: EngineRequest }> {
 	for (const kernels of usesKernels ? kernelsInOrder(gpu) : []) {
 		try {
-			return { first: await prove({ kernels }), choice: { kernels } };
+			return { first: await prove({ kernels }), request: { kernels } };
 		} catch (error) {
 			if (!isPosterError(error, 'prover-failed', 'prover-crashed')) throw error;
 		}
 	}
-	return { first: await prove({}), choice: {} };
+	return { first: await prove({}), request: {} };
 }
 
 /** Returns the selected engine first. A failure of other kernels becomes a row instead of ending the benchmark. */
 export async function compareEngines(
 	{ gpu }: ProverSlot,
-	{ engine, kernels: used, whole }: Measured,
-	time: (choice: EngineChoice) => Promise<Spread>,
+	{ engine, kernels: selectedKernels, whole }: Measured,
+	time: (request: EngineRequest) => Promise<Spread>,
 ): Promise<readonly EngineResult[]> {
 	if (engine === null) return [];
-	const rows: EngineResult[] = [{ engine, kernels: used, selected: true, whole, error: null }];
+	const rows: EngineResult[] = [{ engine, kernels: selectedKernels, selected: true, whole, error: null }];
 	for (const kernels of gpu?.kernels ?? []) {
-		if (engine === 'own' && kernels === used) continue;
+		if (engine === 'own' && kernels === selectedKernels) continue;
 		const row = { engine: 'own', kernels, selected: false } as const;
 		try {
 			rows.push({ ...row, whole: await time({ kernels }), error: null });

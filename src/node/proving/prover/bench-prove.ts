@@ -1,9 +1,17 @@
 /**
- * Benchmarks each slot while the node is stopped, and saves the timings as its first estimates. Every proof is
- * verified.
+ * `bench prove` times each slot while the node is stopped. `benchProve` measures, and `saveBench` stores the timings,
+ * so that the node can plan its first deadline with them. Every proof is verified.
  *
- * For each slot and proof type, `bench prove` makes a warm-up proof and times the engine that the node would use. Where
- * they apply, it then times the GPU's other kernels, two jobs at once on that GPU, and rust-fil-proofs.
+ * A slot can prove with two engines: the built-in prover (`own`) and rust-fil-proofs (`stock`). A GPU may also have
+ * several sets of kernels, and a spare slot that prepares a second job meanwhile. `benchSlot` times these in turn.
+ *
+ * Example: with 3 repetitions, a GPU slot proves the same synthetic partition 18 times.
+ *
+ *     what is timed                          proofs               field of the result
+ *     the kernels that the node would use    a warm-up, and 3     whole, phases
+ *     its other set of kernels               a warm-up, and 3     engines
+ *     the slot and its spare slot at once    3 each               inFlight
+ *     rust-fil-proofs                        a warm-up, and 3     stock
  */
 import { rm } from 'node:fs/promises';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -15,18 +23,19 @@ import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { openStore } from '../../../io/level/store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { GpuKernels, ProverSlot } from '../../../ports/prover.ts';
+import type { GpuKernels, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import type { Home } from '../../base/home/home.ts';
 import { lockHome } from '../../base/home/lock.ts';
 import { isReserveName } from '../workers/builtin-provers.ts';
 import type { Workers } from '../workers/workers.ts';
-import { compareEngines, type EngineChoice, type EngineResult, stockRow, warmUp } from './bench-engines.ts';
+import { compareEngines, type EngineRequest, type EngineResult, stockRow, warmUp } from './bench-engines.ts';
 import { fitsStock } from './engine-choice.ts';
 import { ProofTimes, type SlotTimes, type Spread, spreadOf } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 
 const HOUR_MS = 3_600_000;
 
+/** A progress report for the command's display. */
 export interface BenchStep {
 	readonly slot: string;
 	readonly proof: string;
@@ -41,6 +50,7 @@ export interface BenchStep {
 	readonly phase: string | null;
 }
 
+/** One slot with one proof type. Here and below, `whole` has the percentiles of the durations of whole proofs. */
 export interface BenchResult extends SlotTimes {
 	readonly proofType: PoStProofType;
 	/** The circuit's sector count. The timings are those of a full partition. */
@@ -96,6 +106,18 @@ export interface BenchOptions {
 	readonly signal: AbortSignal;
 }
 
+/** What all proofs of one slot and proof type share. */
+interface Bench extends BenchOptions {
+	readonly clock: Clock;
+	readonly job: ProofJob;
+	/** The circuit's name, such as `window 32GiB`. */
+	readonly circuit: string;
+	/** The phases that the worker has reported so far, in order of appearance. */
+	readonly phaseOrder: Set<string>;
+}
+
+type TimedProof = ProofOutput & { readonly ms: number; readonly slot: string };
+
 /** Runs one slot and type at a time. Rejects with `bench-refused`, `prover-…` or the signal's reason. */
 export async function benchProve(clock: Clock, options: BenchOptions): Promise<readonly BenchResult[]> {
 	const results: BenchResult[] = [];
@@ -103,93 +125,112 @@ export async function benchProve(clock: Clock, options: BenchOptions): Promise<r
 		if (slot.spareOf !== undefined) continue;
 		for (const proofType of options.proofTypes) {
 			if (!takesSamples(options.slotFilters, slot.name, proofType)) continue;
-			results.push(await benchSlot(clock, slot, proofType, options));
+			const circuit = circuitName(proofType);
+			const job = await options.workers.sample(proofType, options.signal);
+			const bench: Bench = { ...options, clock, job, circuit, phaseOrder: new Set() };
+			try {
+				results.push(await benchSlot(bench, slot, proofType));
+			} finally {
+				await rm(job.spool.path, { force: true });
+			}
 		}
 	}
 	return results;
 }
 
-async function benchSlot(
-	clock: Clock,
+async function benchSlot(bench: Bench, slot: ProverSlot, proofType: PoStProofType): Promise<BenchResult> {
+	const { repetitions, usesKernels = true } = bench;
+	// The warm-up also finds the engine that the node would use. `request` asks for that one again.
+	const { first, request } = await warmUp(slot, usesKernels, (candidate) => proveOnce(bench, slot, candidate, 0));
+	const samples = await proveRepeatedly(bench, slot, request);
+	const { engine = null, kernels = null, device } = samples.at(-1) ?? first;
+	const whole = durationsOf(samples);
+
+	const timeKernels = async (other: EngineRequest) => durationsOf(await warmUpAndRepeat(bench, slot, other));
+	const engines = await compareEngines(slot, { engine, kernels, whole }, timeKernels);
+	const inFlight = engine === 'own' ? await timeWithSpare(bench, slot, request, whole) : null;
+	// rust-fil-proofs runs last, because it would raise the peak memory reported for the built-in prover.
+	const stock = engine === 'own' && fitsStock(slot, proofType) ? await timeStock(bench, slot, whole) : null;
+	return {
+		slot: slot.name,
+		proofType,
+		proof: bench.circuit,
+		sectors: proofShape(proofType).partitionSectors,
+		device,
+		engine,
+		firstMs: first.ms,
+		repetitions,
+		whole,
+		phases: phasesOf(samples, bench.phaseOrder),
+		peakRssMb: Math.max(0, ...samples.map(({ peakRssMb = 0 }) => peakRssMb)) || null,
+		partitionsPerHour: perHour(1, whole.p50Ms),
+		samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
+		inFlight,
+		stock,
+		engines: stock === null ? engines : [...engines, stockRow(kernels !== null, stock.whole)],
+	};
+}
+
+/** Proves in a GPU's slot and its spare slot at once. `alone` has the slot's durations with one job at a time. */
+async function timeWithSpare(
+	bench: Bench,
 	slot: ProverSlot,
-	proofType: PoStProofType,
-	{ workers, repetitions, usesKernels = true, onStep, signal }: BenchOptions,
-): Promise<BenchResult> {
-	const proof = circuitName(proofType);
-	const job = await workers.sample(proofType, signal);
-	/** Phase names in order of appearance. */
-	const order = new Set<string>();
-	/** Makes and verifies one proof. `place` is the slot or its spare. */
-	const one = async (repetition: number, place: ProverSlot = slot, choice: EngineChoice = {}) => {
-		const step = { slot: place.name, proof, repetition, repetitions, stock: false, ...choice };
-		const startedMs = clock.now();
-		const begins = ({ phase, state }: { phase: string; state: string }): void => {
-			if (state !== 'start') return;
-			order.add(phase);
-			onStep({ ...step, phase });
-		};
-		const made = await place.prove({ ...job, stock: false, ...choice }, begins, signal);
-		const ms = clock.now() - startedMs;
-		onStep({ ...step, phase: null });
-		const { ok, detail } = await workers.verifier.verifyPost(job.statement, made.proof, signal);
-		if (!ok) throw refused(place.name, proof, detail);
-		return { ...made, ms, slot: place.name };
+	request: EngineRequest,
+	alone: Spread,
+): Promise<InFlight | null> {
+	const spare = bench.workers.slots.find(({ spareOf }) => spareOf === slot.name);
+	if (spare === undefined) return null;
+	const startedMs = bench.clock.now();
+	const samples = (await Promise.all([slot, spare].map((each) => proveRepeatedly(bench, each, request)))).flat();
+	const tookMs = Math.max(1, bench.clock.now() - startedMs);
+	if (samples.length === 0) return null;
+	return {
+		spare: spare.name,
+		whole: durationsOf(samples),
+		partitionsPerHour: perHour(samples.length, tookMs),
+		speedup: Math.round((100 * samples.length * alone.p50Ms) / tookMs) / 100,
+		samples: samples.map(({ slot, ms, phaseMs }) => ({ slot, ms, phaseMs })),
 	};
-	const inRow = async (place: ProverSlot, choice: EngineChoice = {}) => {
-		const samples: Awaited<ReturnType<typeof one>>[] = [];
-		for (let n = 1; n <= repetitions; n++) samples.push(await one(n, place, choice));
-		return samples;
+}
+
+async function timeStock(bench: Bench, slot: ProverSlot, builtIn: Spread): Promise<StockResult> {
+	const samples = await warmUpAndRepeat(bench, slot, { stock: true });
+	const whole = durationsOf(samples);
+	const ratio = Math.round((100 * builtIn.p50Ms) / Math.max(1, whole.p50Ms)) / 100;
+	return { whole, phases: phasesOf(samples, bench.phaseOrder), ratio };
+}
+
+async function warmUpAndRepeat(bench: Bench, slot: ProverSlot, request: EngineRequest): Promise<TimedProof[]> {
+	await proveOnce(bench, slot, request, 0);
+	return await proveRepeatedly(bench, slot, request);
+}
+
+async function proveRepeatedly(bench: Bench, slot: ProverSlot, request: EngineRequest): Promise<TimedProof[]> {
+	const samples: TimedProof[] = [];
+	for (let n = 1; n <= bench.repetitions; n++) samples.push(await proveOnce(bench, slot, request, n));
+	return samples;
+}
+
+/** Makes and verifies proof number `n`, where 0 is a warm-up. The verification is not timed. */
+async function proveOnce(bench: Bench, slot: ProverSlot, request: EngineRequest, n: number): Promise<TimedProof> {
+	const { clock, workers, job, circuit, repetitions, onStep, signal } = bench;
+	const step = { slot: slot.name, proof: circuit, repetition: n, repetitions, stock: false, ...request };
+	const startedMs = clock.now();
+	const onPhase = ({ phase, state }: ProofPhase): void => {
+		if (state !== 'start') return;
+		bench.phaseOrder.add(phase);
+		onStep({ ...step, phase });
 	};
-	const timeWith = async (choice: EngineChoice) => {
-		await one(0, slot, choice);
-		const samples = await inRow(slot, choice);
-		return { samples, whole: spreadOf(samples.map(({ ms }) => ms)) };
-	};
-	/** Runs last, because it would raise the peak memory reported for the own engine. */
-	const compared = async (own: Spread): Promise<StockResult> => {
-		const { samples, whole } = await timeWith({ stock: true });
-		const ratio = Math.round((100 * own.p50Ms) / Math.max(1, whole.p50Ms)) / 100;
-		return { whole, phases: phasesOf(samples, order), ratio };
-	};
-	try {
-		const { first, choice } = await warmUp(slot, usesKernels, (each) => one(0, slot, each));
-		const samples = await inRow(slot, choice);
-		const { engine = null, kernels = null } = samples.at(-1) ?? first;
-		const whole = spreadOf(samples.map(({ ms }) => ms));
-		const engines = await compareEngines(
-			slot,
-			{ engine, kernels, whole },
-			async (each) => (await timeWith(each)).whole,
-		);
-		const spare = workers.slots.find(({ spareOf }) => spareOf === slot.name);
-		const startedMs = clock.now();
-		const both =
-			engine === 'own' && spare !== undefined
-				? (await Promise.all([slot, spare].map((place) => inRow(place, choice)))).flat()
-				: [];
-		const bothMs = Math.max(1, clock.now() - startedMs);
-		const stock = engine === 'own' && fitsStock(slot, proofType) ? await compared(whole) : null;
-		return {
-			slot: slot.name,
-			proofType,
-			proof,
-			sectors: proofShape(proofType).partitionSectors,
-			device: (samples.at(-1) ?? first).device,
-			engine,
-			firstMs: first.ms,
-			repetitions,
-			whole,
-			phases: phasesOf(samples, order),
-			peakRssMb: Math.max(0, ...samples.map(({ peakRssMb = 0 }) => peakRssMb)) || null,
-			partitionsPerHour: perHour(1, whole.p50Ms),
-			samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
-			inFlight: spare === undefined || both.length === 0 ? null : inFlightOf(spare, both, bothMs, whole),
-			stock,
-			engines: stock === null ? engines : [...engines, stockRow(kernels !== null, stock.whole)],
-		};
-	} finally {
-		await rm(job.spool.path, { force: true });
-	}
+	const output = await slot.prove({ ...job, stock: false, ...request }, onPhase, signal);
+	const ms = clock.now() - startedMs;
+	onStep({ ...step, phase: null });
+	const { ok, detail } = await workers.verifier.verifyPost(job.statement, output.proof, signal);
+	if (!ok) throw invalidProof(slot.name, circuit, detail);
+	return { ...output, ms, slot: slot.name };
+}
+
+function durationsOf(samples: readonly BenchSample[]): Spread {
+	return spreadOf(samples.map(({ ms }) => ms));
 }
 
 function phasesOf(samples: readonly BenchSample[], order: ReadonlySet<string>): Readonly<Record<string, Spread>> {
@@ -197,16 +238,6 @@ function phasesOf(samples: readonly BenchSample[], order: ReadonlySet<string>): 
 	return Object.fromEntries(
 		[...names].map((name) => [name, spreadOf(samples.map(({ phaseMs }) => phaseMs[name] ?? 0))]),
 	);
-}
-
-function inFlightOf(spare: ProverSlot, samples: InFlight['samples'], tookMs: number, alone: Spread): InFlight {
-	return {
-		spare: spare.name,
-		whole: spreadOf(samples.map(({ ms }) => ms)),
-		partitionsPerHour: perHour(samples.length, tookMs),
-		speedup: Math.round((100 * samples.length * alone.p50Ms) / tookMs) / 100,
-		samples: samples.map(({ slot, ms, phaseMs }) => ({ slot, ms, phaseMs })),
-	};
 }
 
 function perHour(proofs: number, tookMs: number): number {
@@ -221,16 +252,17 @@ export async function saveBench(home: Home, results: readonly BenchResult[], log
 		try {
 			const times = await ProofTimes.load(store, log);
 			for (const { slot, proofType, device, engine, samples: alone, inFlight } of results) {
-				const by = { device, ...(engine !== null && { engine }) };
+				const provedBy = { device, ...(engine !== null && { engine }) };
 				// A running node also keeps two jobs in flight, so its estimates must include the wait for the GPU.
 				const samples = [...alone.map((sample) => ({ ...sample, slot })), ...(inFlight?.samples ?? [])];
-				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...by });
+				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...provedBy });
 				// A reserve slot's time must not become the node's estimate.
 				if (isReserveName(slot)) continue;
 				// Beside the timings of each slot, the core keeps one list of durations for the whole node.
 				const key = keys.durations(proofType);
-				const known = await store.get(key);
-				const all = [...(known === undefined ? [] : readNumbers(known)), ...samples.map(({ ms }) => Math.max(1, ms))];
+				const stored = await store.get(key);
+				const earlier = stored === undefined ? [] : readNumbers(stored);
+				const all = [...earlier, ...samples.map(({ ms }) => Math.max(1, ms))];
 				await store.write([{ type: 'put', key, value: writeNumbers(all.slice(-limits.durations)) }]);
 			}
 		} finally {
@@ -241,7 +273,7 @@ export async function saveBench(home: Home, results: readonly BenchResult[], log
 	}
 }
 
-function refused(slot: string, proof: string, detail: string | undefined): PosterError {
+function invalidProof(slot: string, proof: string, detail: string | undefined): PosterError {
 	return new PosterError('bench-refused', `a proof of ${proof} from ${slot} does not verify: ${detail ?? 'wrong'}`, {
 		advice: 'No timings were saved. Check the parameters (`poster-node params verify`), then the prover of that slot.',
 		meta: { slot, proof },

@@ -37,23 +37,23 @@ export interface CardCheckOptions extends Pick<BenchOptions, 'workers' | 'proofT
 /** Proves one partition for each GPU slot, set of kernels and sector size. CPU, reserve and spare slots prove nothing. */
 export async function checkCards(clock: Clock, options: CardCheckOptions): Promise<readonly CardCheck[]> {
 	const { config, workers, proofTypes, slotFilters, onStart, signal } = options;
-	const cards = (config.prover?.slots ?? []).flatMap((slot, index) =>
+	const gpuSlots = (config.prover?.slots ?? []).flatMap((slot, index) =>
 		slot.kind === 'gpu' ? slotName(slot, index) : [],
 	);
 	await using cleanup = new AsyncDisposableStack();
 	const jobs: ProofJob[] = [];
-	for (const type of proofTypes.filter((each) => cards.some((slot) => takesSamples(slotFilters, slot, each)))) {
+	for (const type of proofTypes.filter((each) => gpuSlots.some((slot) => takesSamples(slotFilters, slot, each)))) {
 		// Copies of one sector would leave most of sppark's lanes idle, and so untested.
 		const job = await workers.sample(type, signal, proofShape(type).partitionSectors);
 		cleanup.defer(() => rm(job.spool.path, { force: true }));
 		jobs.push(job);
 	}
 	const checks: CardCheck[] = [];
-	for (const slot of workers.slots.filter(({ name }) => cards.includes(name))) {
+	for (const slot of workers.slots.filter(({ name }) => gpuSlots.includes(name))) {
 		// sppark goes last, because a fault in its kernels also fails the worker's next proof.
-		const sets = config.proofs.engine === 'stock' ? [] : kernelsInOrder(slot.gpu).toReversed();
+		const kernelSets = config.proofs.engine === 'stock' ? [] : kernelsInOrder(slot.gpu).toReversed();
 		const accepted = jobs.filter(({ statement }) => takesSamples(slotFilters, slot.name, statement.proofType));
-		for (const kernels of sets.length > 0 ? sets : [null]) {
+		for (const kernels of kernelSets.length > 0 ? kernelSets : [null]) {
 			for (const job of accepted) {
 				const check = { slot: slot.name, proof: circuitName(job.statement.proofType), kernels };
 				onStart(check);
@@ -73,9 +73,8 @@ async function failureOf(
 	{ workers, signal }: CardCheckOptions,
 ): Promise<string | null> {
 	const limit = { signal, timeoutMs: TIMEOUTS.sampleMostMs };
-	const made = await withTimeout(clock, limit, (until) => slot.prove(job, () => undefined, until), HUNG).catch(
-		expected,
-	);
+	const prove = (until: AbortSignal) => slot.prove(job, () => undefined, until);
+	const made = await withTimeout(clock, limit, prove, HUNG).catch(expected);
 	signal.throwIfAborted();
 	if (made instanceof PosterError) {
 		const { message, cause } = made;

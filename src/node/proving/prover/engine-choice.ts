@@ -176,10 +176,10 @@ export class EngineChoice {
 	/** The sort is stable, so engines with the same record keep their fixed order. */
 	#ranked(): readonly Engine[] {
 		const isTooLarge = ({ name }: Engine): number => Number(this.lacksMemory && name === 'stock');
-		const turns = ({ strikes }: Engine): number => Math.floor(strikes.count / STRIKES_TO_YIELD);
+		const timesYielded = ({ strikes }: Engine): number => Math.floor(strikes.count / STRIKES_TO_YIELD);
 		const hasFailed = ({ finding }: Engine): number => Number(finding.failure !== null);
 		return this.#engines.toSorted(
-			(a, b) => isTooLarge(a) - isTooLarge(b) || turns(a) - turns(b) || hasFailed(a) - hasFailed(b),
+			(a, b) => isTooLarge(a) - isTooLarge(b) || timesYielded(a) - timesYielded(b) || hasFailed(a) - hasFailed(b),
 		);
 	}
 

@@ -2,6 +2,12 @@
  * Gives each job of a built-in slot to its best engine, and to the next one if that fails.
  *
  * The supervisor runs proofs through this file, which records their outcomes in the slot's ranking (engine-choice.ts).
+ *
+ * An engine is the code that computes the SNARK. `stock` is rust-fil-proofs, and all others are variants of the
+ * built-in prover. A trial is a test proof that gives a failed engine another chance, so only that engine gets the job.
+ *
+ * Example: a GPU's ranking is sppark, bellperson, stock. sppark reports an error, so bellperson's kernels get the same
+ * job. They prove it, which shows that the job was sound, and sppark moves to the back.
  */
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -28,6 +34,7 @@ export interface Chooser {
 	hasSpparkFailed: boolean;
 }
 
+/** One job on its way through the engines. `failed` has the errors of those that have tried it. */
 interface Run {
 	readonly chooser: Chooser;
 	readonly job: ProofJob;
@@ -75,11 +82,11 @@ export class EngineRunner implements Runner {
 		const clock = this.#clock;
 		const { choice } = chooser;
 		const run: Run = { chooser, job, onPhase, signal, startedMs: clock.now(), failed: new Map() };
-		const candidate = job.isTrial === true ? choice.dueTrial(clock.now()) : undefined;
+		const onTrial = job.isTrial === true ? choice.dueTrial(clock.now()) : undefined;
 		try {
-			return await this.#inTurn(run, candidate === undefined ? orderFor(job, chooser) : [candidate]);
+			return await this.#tryInOrder(run, onTrial === undefined ? orderFor(job, chooser) : [onTrial]);
 		} catch (error) {
-			if (candidate !== undefined) choice.postpone(candidate, clock.now());
+			if (onTrial !== undefined) choice.postpone(onTrial, clock.now());
 			throw error;
 		} finally {
 			chooser.changed();
@@ -87,27 +94,28 @@ export class EngineRunner implements Runner {
 	}
 
 	/** If no engine succeeds, the first error is the one to report. */
-	async #inTurn(run: Run, order: readonly EngineName[]): Promise<EngineOutput> {
+	async #tryInOrder(run: Run, order: readonly EngineName[]): Promise<EngineOutput> {
 		const { chooser, signal, failed } = run;
 		for (const name of order) {
-			if (!this.#mayFollow(run, name)) continue;
-			const made = await this.#attempt(run, name);
-			if (!(made instanceof PosterError)) return this.#accept(run, name, made);
-			if (!signal.aborted) chooser.choice.lacksMemory = lacksMemory(made);
-			const hasCrashed = made.code === 'prover-crashed';
-			if (hasCrashed) chooser.choice.struck(name, reasonOf(made));
+			if (!this.#isWorthTrying(run, name)) continue;
+			const result = await this.#attempt(run, name);
+			if (!(result instanceof PosterError)) return this.#recordProof(run, name, result);
+			if (!signal.aborted) chooser.choice.lacksMemory = lacksMemory(result);
+			if (result.code === 'prover-crashed') chooser.choice.struck(name, reasonOf(result));
 			else if (isPosterError(signal.reason, HUNG)) chooser.choice.struck(name, 'the proof hung');
 			// After a crash the core retries the job, perhaps in another slot.
-			if (!ENGINE_ERRORS.has(made.meta['code']) || signal.aborted) throw made;
-			failed.set(name, made);
+			if (!ENGINE_ERRORS.has(result.meta['code']) || signal.aborted) throw result;
+			failed.set(name, result);
 		}
 		throw [...failed.values()][0];
 	}
 
 	/** Whether an engine should get a job at which others have failed. */
-	#mayFollow({ chooser, job, failed, startedMs }: Run, name: EngineName): boolean {
-		if (name === 'stock' && [...failed.values()].some(lacksMemory)) return false;
-		if (![...failed.values()].some(({ meta }) => meta['code'] === DEVICE_ERROR)) return true;
+	#isWorthTrying({ chooser, job, failed, startedMs }: Run, name: EngineName): boolean {
+		const errors = [...failed.values()];
+		// rust-fil-proofs needs more memory than any other engine.
+		if (name === 'stock' && errors.some(lacksMemory)) return false;
+		if (!errors.some(({ meta }) => meta['code'] === DEVICE_ERROR)) return true;
 		// The GPU has reported an error. rust-fil-proofs would fail too, because it runs the same kernels. The GPU may be
 		// dead, so untested kernels get the job only while there is still time to move it to another slot.
 		const hasTime = this.#clock.now() - startedMs < (job.spareMs ?? Number.POSITIVE_INFINITY);
@@ -122,38 +130,42 @@ export class EngineRunner implements Runner {
 		const { chooser, job, onPhase, signal } = run;
 		const kernels = kernelsOf(name);
 		const engine = { ...(kernels !== null && { kernels }), blst: name === 'blst', stock: name === 'stock' };
-		const made = await this.#slot.prove({ ...job, ...engine, fallback: false }, onPhase, signal).catch(expected);
-		const code = made instanceof PosterError ? made.meta['code'] : undefined;
+		const result = await this.#slot.prove({ ...job, ...engine, fallback: false }, onPhase, signal).catch(expected);
+		const code = result instanceof PosterError ? result.meta['code'] : undefined;
 		const isAfterEffect = chooser.hasSpparkFailed && code === DEVICE_ERROR;
 		chooser.hasSpparkFailed = name === 'sppark' && code === 'proof-failed';
-		return isAfterEffect ? this.#attempt(run, name) : made;
+		return isAfterEffect ? this.#attempt(run, name) : result;
 	}
 
 	/**
-	 * Records which engine made the proof and which ones failed. `asked` is the engine that the worker was told to use.
+	 * Records which engine made the proof and which ones failed. In the output, `isSelected` says that this engine also
+	 * gets the next job.
 	 */
-	#accept(run: Run, asked: EngineName, made: ProofOutput): EngineOutput {
+	#recordProof(run: Run, requested: EngineName, result: ProofOutput): EngineOutput {
 		const { chooser, job } = run;
 		const { choice } = chooser;
 		const failed = new Map([...run.failed].map(([name, error]) => [name, reasonOf(error)]));
-		// A worker repeats a wrong MSM with blst. One before release 0.5 also falls back to rust-fil-proofs by itself.
-		if (made.alarm !== undefined) failed.set(asked, made.alarm.slice(0, limits.engineReasonChars));
-		else if (asked !== 'stock') chooser.isOverruled = made.engine !== 'own';
-		const name = made.engine === 'own' ? asked : 'stock';
+		// `alarm` says that the requested engine failed, and that the worker finished the proof in another way. It repeats
+		// a wrong MSM with blst, and one before release 0.5 also falls back to rust-fil-proofs.
+		if (result.alarm !== undefined) failed.set(requested, result.alarm.slice(0, limits.engineReasonChars));
+		else if (requested !== 'stock') chooser.isOverruled = result.engine !== 'own';
+		const name = result.engine === 'own' ? requested : 'stock';
 		const [alarm] = failed.values();
-		const output = { ...made, ...(alarm !== undefined && { alarm }) };
-		const pass = (): void => {
-			choice.passed(name, { isSample: job.spareMs === undefined, failed }, this.#clock.now());
+		const output = { ...result, ...(alarm !== undefined && { alarm }) };
+		// Only a real job has `spareMs`.
+		const isSample = job.spareMs === undefined;
+		const recordPass = (): void => {
+			choice.passed(name, { isSample, failed }, this.#clock.now());
 			chooser.changed();
 		};
 		// The worker has verified a proof of the built-in prover. One of rust-fil-proofs demotes nothing until it verifies.
 		if (name !== 'stock') {
-			pass();
+			recordPass();
 			return { ...output, isSelected: name === choice.ranking[0] };
 		}
-		if (job.isTrial === true) choice.postpone(asked, this.#clock.now());
+		if (job.isTrial === true) choice.postpone(requested, this.#clock.now());
 		const isSelected = failed.size > 0 || name === choice.ranking[0];
-		return { ...output, isSelected, ...(choice.ranking.includes(name) && { onValid: pass }) };
+		return { ...output, isSelected, ...(choice.ranking.includes(name) && { onValid: recordPass }) };
 	}
 }
 

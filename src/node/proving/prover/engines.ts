@@ -116,23 +116,28 @@ export class Engines {
 		}
 		const { ranking, reason, failure } = chooser.choice;
 		const [best = 'own'] = ranking;
+		const workerArithmetic = best === 'own' ? (worker.arithmetic ?? null) : null;
 		const engine = {
 			engine: best === 'stock' ? 'stock' : 'own',
 			kernels: kernelsOf(best),
-			arithmetic: best === 'blst' ? best : best === 'own' ? (worker.arithmetic ?? null) : null,
+			arithmetic: best === 'blst' ? best : workerArithmetic,
 		} as const;
 		if (worker.gpu !== undefined && BEFORE_STREAMING.test(worker.identity?.version ?? '')) {
 			const old = 'the worker is from an earlier release, and needs more memory than the node budgets';
 			return { ...engine, reason: `${reason}; ${old}`, fix: UPGRADE };
 		}
+		const failureFix = worker.gpu === undefined ? CPU_FIX : GPU_FIX;
 		return {
 			...engine,
 			reason: ranking.includes('stock') ? reason : `${reason}; rust-fil-proofs does not fit in memory`,
-			fix: failure === null ? null : worker.gpu === undefined ? CPU_FIX : GPU_FIX,
+			fix: failure === null ? null : failureFix,
 		};
 	}
 
-	/** Undefined until the worker has been ready. A restarted worker may be another version, or see another GPU. */
+	/**
+	 * Returns the ranking of the slot's engines, which a GPU's spare slot shares. It is undefined until the worker has
+	 * been ready. A restarted worker may be another version, or see another GPU, and then gets a new ranking.
+	 */
 	#chooser({ name, spareOf }: ProverSlot, worker: BuiltInWorker, proofType: PoStProofType): Chooser | undefined {
 		if (worker.identity === undefined) return undefined;
 		const slot = spareOf ?? name;
@@ -141,18 +146,22 @@ export class Engines {
 		const { arithmetic } = worker;
 		const names = enginesOf(worker, proofType);
 		const conditions = JSON.stringify([version, device, names]);
-		const known = this.#choosers.get(key);
-		if (known?.conditions === conditions) return known;
+		const existing = this.#choosers.get(key);
+		if (existing?.conditions === conditions) return existing;
+
 		const stored = this.#stored.get(key);
-		const isSame =
+		const isSameWorker =
 			stored?.version === version && stored.device === device && (stored.arithmetic ?? arithmetic) === arithmetic;
-		const findings = isSame ? stored.findings : {};
+		const findings = isSameWorker ? stored.findings : {};
 		const choice = new EngineChoice(names, findings, this.#ports.clock.now());
+
+		// The runner calls `changed` after every job. These two hold what it last saw, so that it reports only changes.
 		let [best] = choice.ranking;
 		let failure: string | null | undefined;
 		const changed = (): void => {
 			const before = best;
 			[best] = choice.ranking;
+			// The slot's proof times stay valid as long as its engine stays the same.
 			const keepsTimes = best === before;
 			if (best !== undefined && !keepsTimes) {
 				const facts = { slot, proofType, engine: ENGINE_TITLES[best], reason: choice.reason };
@@ -169,7 +178,7 @@ export class Engines {
 		const chooser = { conditions, choice, changed, stockMs, isOverruled: false, hasSpparkFailed: false };
 		this.#choosers.set(key, chooser);
 		// The alarm of a stored failure must return after a restart, and that of a replaced worker must clear.
-		if (known !== undefined || choice.failure !== null) changed();
+		if (existing !== undefined || choice.failure !== null) changed();
 		return chooser;
 	}
 

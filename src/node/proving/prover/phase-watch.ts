@@ -4,6 +4,9 @@
  * There is no timeout without earlier timings, or after a fallback to the stock engine. Short phases vary widely on a
  * busy machine, so they time out before `TIMEOUTS.hungLeastMs` only if the worker was idle for the second half of the
  * wait.
+ *
+ * Example: a phase usually takes 3 minutes. Each report of the worker restarts the timer, and `hung` is called after 6
+ * minutes without one. If the same job has hung once before, that becomes 12 minutes.
  */
 import type { Clock } from '../../../ports/clock.ts';
 import type { ProofEngine, ProofPhase } from '../../../ports/prover.ts';
@@ -29,7 +32,7 @@ export interface PhaseWatchOptions {
 export class PhaseWatch {
 	readonly #clock: Clock;
 	readonly #options: PhaseWatchOptions;
-	readonly #begun = new Set<string>();
+	readonly #startedPhases = new Set<string>();
 	/** Usual duration of the current phase. */
 	#usualMs: number | undefined;
 	#cancel: () => void = () => undefined;
@@ -47,25 +50,27 @@ export class PhaseWatch {
 		this.#cancel();
 		// The job has lost its worker, and will start again from its first phase.
 		if (state === 'waits') {
-			this.#begun.clear();
+			this.#startedPhases.clear();
 			this.hasFallenBack = false;
 			return;
 		}
 		const { known, attempts, otherPhaseMs } = this.#options;
 		if (state === 'start') this.#usualMs = known(engine)[phase]?.p95Ms ?? otherPhaseMs;
 		// A phase that starts a second time shows that the worker is repeating the proof with another engine.
-		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.hasFallenBack = true;
-		this.#begun.add(phase);
+		if (state === 'start' && engine !== undefined && this.#startedPhases.has(phase)) this.hasFallenBack = true;
+		this.#startedPhases.add(phase);
 		if (this.hasFallenBack) return;
 		if (state === 'end') this.#waitForPhase(phase, otherPhaseMs);
 		if (state === 'end' || this.#usualMs === undefined) return;
 		const timeoutMs = hungAfterMs(this.#usualMs, attempts);
 		const hung = (): void => this.#options.hung(phase);
-		if (timeoutMs >= TIMEOUTS.hungLeastMs || isReading(phase))
-			this.#wait(Math.max(timeoutMs, TIMEOUTS.hungLeastMs), hung);
-		else this.#waitAwake(Math.max(timeoutMs, TIMEOUTS.hungAsleepMs), hung);
+		// While a worker reads, being idle is no sign of a hang: it may be waiting for the disk.
+		const needsFullWait = timeoutMs >= TIMEOUTS.hungLeastMs || isReading(phase);
+		if (needsFullWait) this.#wait(Math.max(timeoutMs, TIMEOUTS.hungLeastMs), hung);
+		else this.#waitWatchingActivity(Math.max(timeoutMs, TIMEOUTS.hungAsleepMs), hung);
 	}
 
+	/** No phase is running, so this limits the wait for the next one to start. */
 	#waitForPhase(after: string, usualMs: number | undefined): void {
 		const { attempts, hung } = this.#options;
 		if (usualMs === undefined) return;
@@ -73,25 +78,26 @@ export class PhaseWatch {
 	}
 
 	/** Reports a hang after `ms` if the worker was idle for the second half of it, and otherwise after `hungLeastMs`. */
-	#waitAwake(ms: number, hung: () => void): void {
+	#waitWatchingActivity(ms: number, hung: () => void): void {
 		const { activity = () => undefined } = this.#options;
 		this.#wait(ms / 2, () => {
 			const before = activity();
 			this.#wait(ms / 2, () => {
-				const slept = before !== undefined && activity() === before;
-				if (slept) hung();
+				const wasIdle = before !== undefined && activity() === before;
+				if (wasIdle) hung();
 				else this.#wait(TIMEOUTS.hungLeastMs - ms, hung);
 			});
 		});
 	}
 
-	#wait(ms: number, hung: () => void): void {
+	/** Calls `then` after `ms`, not counting the time in which the slot is paused. */
+	#wait(ms: number, then: () => void): void {
 		const { pausedMs = () => 0 } = this.#options;
 		const before = pausedMs();
 		this.#cancel = this.#clock.after(ms, () => {
 			const paused = pausedMs() - before;
-			if (paused > 0) this.#wait(paused, hung);
-			else hung();
+			if (paused > 0) this.#wait(paused, then);
+			else then();
 		});
 	}
 

@@ -7,30 +7,30 @@ export type PausedMs = (slot: string) => number;
 
 export class ProofStopwatch {
 	readonly #clock: Clock;
-	readonly #soFarMs: () => number;
+	readonly #totalPausedMs: () => number;
 	#startedMs: number;
-	#pausedMs: number;
-	#waits = false;
+	#pausedAtStartMs: number;
+	#isWaitingForWorker = false;
 
 	/** Starts now. */
 	constructor(clock: Clock, slot: string, pausedMs: PausedMs = () => 0) {
 		this.#clock = clock;
-		this.#soFarMs = () => pausedMs(slot);
+		this.#totalPausedMs = () => pausedMs(slot);
 		this.#startedMs = clock.now();
-		this.#pausedMs = this.#soFarMs();
+		this.#pausedAtStartMs = this.#totalPausedMs();
 	}
 
 	onPhase({ state }: ProofPhase): void {
-		if (this.#waits) {
+		if (this.#isWaitingForWorker) {
 			this.#startedMs = this.#clock.now();
-			this.#pausedMs = this.#soFarMs();
+			this.#pausedAtStartMs = this.#totalPausedMs();
 		}
-		this.#waits = state === 'waits';
+		this.#isWaitingForWorker = state === 'waits';
 	}
 
 	/** Time paused since the start. */
 	get pausedMs(): number {
-		return this.#soFarMs() - this.#pausedMs;
+		return this.#totalPausedMs() - this.#pausedAtStartMs;
 	}
 
 	/** Milliseconds of work. */

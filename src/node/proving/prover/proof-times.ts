@@ -1,6 +1,8 @@
 /**
- * Stores recent proof and phase durations per slot and proof type. Progress estimates, hang detection and `status` use
- * them.
+ * Stores how long each slot's recent proofs and their phases took, by proof type. `learn` adds a proof. The core plans
+ * deadlines with these times (`watch`), the supervisor detects hangs with them (`bounds`), and `status` shows them.
+ *
+ * The times belong to one device and one engine: the built-in prover (`own`) or rust-fil-proofs (`stock`).
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -61,8 +63,8 @@ export interface SlotTimes {
 	readonly phases: Readonly<Record<string, Spread>>;
 }
 
-/** The stored format. Samples are ordered oldest first. */
-const Samples = z.object({
+/** The durations of one slot and proof type as they are stored, oldest first. */
+const History = z.object({
 	slot: z.string(),
 	proofType: z.int(),
 	device: z.string(),
@@ -71,7 +73,7 @@ const Samples = z.object({
 	whole: z.array(z.number()).max(limits.durations),
 	phases: z.record(z.string(), z.array(z.number()).max(limits.durations)),
 });
-type Samples = z.infer<typeof Samples>;
+type History = z.infer<typeof History>;
 
 export interface ProofDone {
 	readonly ms: number;
@@ -80,27 +82,32 @@ export interface ProofDone {
 	readonly engine?: ProofEngine;
 }
 
+/** Consecutive proofs that were far faster than the planning time. See `noteSpeed`. */
+interface FastSeries {
+	/** The fill of the last proof before the series, or 0 if that is unknown. */
+	readonly slowFill: number;
+	proofs: number;
+	/** The longest of their times, scaled to a full partition. */
+	slowestMs: number;
+	startMs?: number;
+}
+
 export type EstimateListener = (slot: string, estimate: ProofEstimate) => void;
 
 export class ProofTimes {
 	readonly #store: Store;
 	readonly #log: Log;
-	readonly #known = new Map<string, Samples>();
-	/**
-	 * For `noteSpeed`, by the same keys: the current series of proofs that were far faster than the planning time. It has
-	 * their count, the longest of their times and the start of the first. `slowFill` is the fill of the last proof before
-	 * the series.
-	 */
-	readonly #fastRuns = new Map<string, { slowFill: number; proofs: number; slowestMs: number; startMs?: number }>();
+	readonly #histories = new Map<string, History>();
+	readonly #fastSeries = new Map<string, FastSeries>();
 	#listener: EstimateListener | undefined;
 
 	/** Loads the timings of earlier runs. */
 	static async load(store: Store, log: Log): Promise<ProofTimes> {
 		const times = new ProofTimes(store, log);
 		for await (const [key, value] of store.entries(PREFIX)) {
-			const known = Samples.safeParse(parseJson(Buffer.from(value).toString('utf8')));
+			const history = History.safeParse(parseJson(Buffer.from(value).toString('utf8')));
 			// Unreadable timings are simply measured again.
-			if (known.success) times.#known.set(key, known.data);
+			if (history.success) times.#histories.set(key, history.data);
 			else log.warn({ key }, 'stored proof times cannot be read');
 		}
 		return times;
@@ -113,7 +120,7 @@ export class ProofTimes {
 
 	async learn(slot: string, proofType: PoStProofType, done: ProofDone): Promise<void> {
 		const { ms, phaseMs, device, engine = null } = done;
-		const last = this.#known.get(keyOf(slot, proofType));
+		const last = this.#histories.get(keyOf(slot, proofType));
 		// Discard the samples of another engine or device.
 		const before = last?.engine === engine && last.device === device ? last : undefined;
 		const phases = Object.entries(phaseMs).slice(0, PROOF_PHASES);
@@ -122,8 +129,8 @@ export class ProofTimes {
 			proofType,
 			device,
 			engine,
-			whole: added(before?.whole, ms),
-			phases: Object.fromEntries(phases.map(([name, took]) => [name, added(before?.phases[name], took)])),
+			whole: withDuration(before?.whole, ms),
+			phases: Object.fromEntries(phases.map(([name, took]) => [name, withDuration(before?.phases[name], took)])),
 		});
 	}
 
@@ -139,53 +146,58 @@ export class ProofTimes {
 	 */
 	async noteSpeed(slot: string, type: PoStProofType, done: Record<'ms' | 'fill' | 'endMs', number>): Promise<void> {
 		const key = keyOf(slot, type);
-		const known = this.#known.get(key);
-		if (known === undefined) return;
+		const history = this.#histories.get(key);
+		if (history === undefined) return;
 		// This also undoes the time that the core has assumed after unfinished proofs.
-		this.#notify(known);
-		// The planning time must be over `slowTimes` as long for a proof to count as fast.
-		const isFast = (ms: number, thanMs = planningMs(known.whole)): boolean => TIMEOUTS.slowTimes * ms < thanMs;
-		const slowFill = isFast(done.ms) ? 0 : done.fill;
-		const run = (isFast(done.ms) && this.#fastRuns.get(key)) || { slowFill, proofs: 0, slowestMs: 1 };
-		this.#fastRuns.set(key, run);
+		this.#notify(history);
+		const plannedMs = planningMs(history.whole);
+		// A proof that is not fast ends the series.
+		const isFast = isFarFaster(done.ms, plannedMs);
+		const ongoing = isFast ? this.#fastSeries.get(key) : undefined;
+		const series = ongoing ?? { slowFill: isFast ? 0 : done.fill, proofs: 0, slowestMs: 1 };
+		this.#fastSeries.set(key, series);
+
 		// A full partition would take between `ms` and `ms / fill`. Within those bounds, assume the slot's best time.
-		const bestMs = Math.min(done.ms / done.fill, ...known.whole);
+		const bestMs = Math.min(done.ms / done.fill, ...history.whole);
 		// A small partition is quick even in a slot that is still slow, so scale it up to the size of the slow one.
-		const fullMs = Math.ceil(Math.max(done.ms, bestMs, (done.ms * run.slowFill) / done.fill));
-		if (!isFast(fullMs)) return;
-		run.startMs ??= done.endMs - done.ms;
-		run.slowestMs = Math.max(run.slowestMs, fullMs);
-		if (++run.proofs < RECOVERY.proofs || done.endMs - run.startMs < RECOVERY.ms) return;
-		await this.#save({ ...known, whole: known.whole.map((ms) => (isFast(run.slowestMs, ms) ? run.slowestMs : ms)) });
+		const fullMs = Math.ceil(Math.max(done.ms, bestMs, (done.ms * series.slowFill) / done.fill));
+		if (!isFarFaster(fullMs, plannedMs)) return;
+
+		series.startMs ??= done.endMs - done.ms;
+		series.slowestMs = Math.max(series.slowestMs, fullMs);
+		series.proofs++;
+		if (series.proofs < RECOVERY.proofs || done.endMs - series.startMs < RECOVERY.ms) return;
+		const whole = history.whole.map((ms) => (isFarFaster(series.slowestMs, ms) ? series.slowestMs : ms));
+		await this.#save({ ...history, whole });
 	}
 
-	async #save(known: Samples): Promise<void> {
-		const key = keyOf(known.slot, known.proofType);
-		this.#known.set(key, known);
-		this.#notify(known);
+	async #save(history: History): Promise<void> {
+		const key = keyOf(history.slot, history.proofType);
+		this.#histories.set(key, history);
+		this.#notify(history);
 		try {
-			await this.#store.write([{ type: 'put', key, value: Buffer.from(JSON.stringify(known)) }]);
+			await this.#store.write([{ type: 'put', key, value: Buffer.from(JSON.stringify(history)) }]);
 		} catch (error) {
 			// The timings stay in memory, and the next proof writes them again.
 			if (!isPosterError(error)) throw error;
-			this.#log.warn({ error, code: error.code, slot: known.slot }, 'proof times could not be stored');
+			this.#log.warn({ error, code: error.code, slot: history.slot }, 'proof times could not be stored');
 		}
 	}
 
 	/** Reports all current estimates, and then each change. */
 	watch(listener: EstimateListener): void {
 		this.#listener = listener;
-		for (const known of this.#known.values()) this.#notify(known);
+		for (const history of this.#histories.values()) this.#notify(history);
 	}
 
-	#notify({ slot, proofType, device, whole }: Samples): void {
+	#notify({ slot, proofType, device, whole }: History): void {
 		this.#listener?.(slot, estimateOf(proofType, device.slice(0, limits.deviceChars), whole));
 	}
 
 	/** The time that the core plans with. Undefined before the first proof of this slot and type. */
 	planningMs(slot: string, proofType: PoStProofType): number | undefined {
-		const known = this.#known.get(keyOf(slot, proofType));
-		return known && planningMs(known.whole);
+		const history = this.#histories.get(keyOf(slot, proofType));
+		return history && planningMs(history.whole);
 	}
 
 	/** Undefined before the first proof of this slot and type. */
@@ -195,7 +207,7 @@ export class ProofTimes {
 
 	/** Empty before the first proof. */
 	phases(slot: string, proofType: PoStProofType): Readonly<Record<string, Spread>> {
-		return spreads(this.#known.get(keyOf(slot, proofType))?.phases ?? {});
+		return spreads(this.#histories.get(keyOf(slot, proofType))?.phases ?? {});
 	}
 
 	/**
@@ -206,38 +218,44 @@ export class ProofTimes {
 	 * in a new process.
 	 */
 	bounds(slot: string, proofType: PoStProofType, engine?: ProofEngine): Readonly<Record<string, Spread>> {
-		const known = this.#known.get(keyOf(slot, proofType));
-		if (known === undefined) return {};
+		const history = this.#histories.get(keyOf(slot, proofType));
+		if (history === undefined) return {};
 		const phases = this.phases(slot, proofType);
-		if (known.engine !== 'own') {
+		if (history.engine !== 'own') {
 			if (engine === 'own') return {};
-			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(known.whole) } : phases;
+			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(history.whole) } : phases;
 		}
-		const slowdown = known.device.endsWith('(sppark)') ? STOCK_SLOWDOWN_SPPARK : STOCK_SLOWDOWN;
-		const whole = spreadOf(known.whole.map((ms) => ms * slowdown));
-		if (engine === 'own') return { ...phases, [LOADING]: whole };
-		const either = ([name, own]: [string, Spread]): [string, Spread] => [name, name === READING ? own : whole];
-		return Object.fromEntries(Object.entries(phases).map(either));
+		const slowdown = history.device.endsWith('(sppark)') ? STOCK_SLOWDOWN_SPPARK : STOCK_SLOWDOWN;
+		const stockProof = spreadOf(history.whole.map((ms) => ms * slowdown));
+		if (engine === 'own') return { ...phases, [LOADING]: stockProof };
+		const bounds = Object.entries(phases).map(
+			([name, usual]) => [name, name === READING ? usual : stockProof] as const,
+		);
+		return Object.fromEntries(bounds);
 	}
 
 	/** Whether the own engine made the latest proof. */
 	isOwn(slot: string, proofType: PoStProofType): boolean {
-		return this.#known.get(keyOf(slot, proofType))?.engine === 'own';
+		return this.#histories.get(keyOf(slot, proofType))?.engine === 'own';
 	}
 
 	latest(slot: string, proofType: PoStProofType): SlotTimes | undefined {
-		const known = this.#known.get(keyOf(slot, proofType));
-		return known && slotTimes(known);
+		const history = this.#histories.get(keyOf(slot, proofType));
+		return history && slotTimes(history);
 	}
 
 	all(): readonly SlotTimes[] {
-		return [...this.#known.values()]
+		return [...this.#histories.values()]
 			.sort((a, b) => (a.slot < b.slot ? -1 : a.slot > b.slot ? 1 : a.proofType - b.proofType))
 			.map(slotTimes);
 	}
 }
 
-function slotTimes({ slot, proofType, device, engine, whole, phases }: Samples): SlotTimes {
+function isFarFaster(ms: number, thanMs: number): boolean {
+	return TIMEOUTS.slowTimes * ms < thanMs;
+}
+
+function slotTimes({ slot, proofType, device, engine, whole, phases }: History): SlotTimes {
 	return { slot, proof: circuitName(proofType), device, engine, whole: spreadOf(whole), phases: spreads(phases) };
 }
 
@@ -245,7 +263,7 @@ function keyOf(slot: string, proofType: PoStProofType): string {
 	return `${PREFIX}${encodeURIComponent(slot)}/${proofType}`;
 }
 
-function added(before: readonly number[] = [], ms: number): number[] {
+function withDuration(before: readonly number[] = [], ms: number): number[] {
 	return [...before, Math.max(1, Math.round(ms))].slice(-limits.durations);
 }
 

@@ -1,4 +1,10 @@
-/** Follows one running proof, and applies the time limits that the supervisor sets for it. */
+/**
+ * Follows one running proof for its slot's supervisor. A proof can be late in two ways: it stops reporting progress
+ * (`watchForHang`), or it advances too slowly (`watchPace`).
+ *
+ * Example of the pace: a phase began at minute 2, and is 25% done at minute 6. So it will end at minute 18, and the
+ * proof cannot end sooner.
+ */
 import type { Clock } from '../../../ports/clock.ts';
 import type { ProofPhase } from '../../../ports/prover.ts';
 import { PhaseWatch, type PhaseWatchOptions } from './phase-watch.ts';
@@ -11,18 +17,19 @@ const PACE_PERMILLE = 100;
 export class ProofWatch implements Disposable {
 	readonly stopwatch: ProofStopwatch;
 	/**
-	 * The supervisor calls this when the proof is cancelled. It is set from `watchPace` until `tooSlow` has been called.
+	 * Judges the pace now instead of at the next timer. The supervisor calls it when the proof is cancelled. It is set
+	 * from `watchPace` until `tooSlow` has been called.
 	 */
 	checkPace: (() => void) | undefined;
 	readonly #clock: Clock;
-	#phases: PhaseWatch | undefined;
+	#hangWatch: PhaseWatch | undefined;
 	#cancelPace: (() => void) | undefined;
 	/**
 	 * Times on the stopwatch: the start of the current phase, the worker's last report, and the phase's predicted end.
 	 */
 	#phaseStartMs = 0;
 	#reportedMs = 0;
-	#predictedMs = 0;
+	#phaseEndMs = 0;
 	/** The job has lost its worker through no fault of its own, and waits for the next. */
 	#isWaiting = false;
 
@@ -38,18 +45,18 @@ export class ProofWatch implements Disposable {
 
 	onPhase(phase: ProofPhase): void {
 		this.stopwatch.onPhase(phase);
-		this.#phases?.onPhase(phase);
+		this.#hangWatch?.onPhase(phase);
 		const { state, permille = 0 } = phase;
 		const { ms } = this.stopwatch;
 		this.#reportedMs = ms;
 		this.#isWaiting = state === 'waits';
 		if (state === 'start') this.#phaseStartMs = ms;
 		const phaseMs = ms - this.#phaseStartMs;
-		this.#predictedMs = permille >= PACE_PERMILLE ? this.#phaseStartMs + (phaseMs * 1000) / permille : ms;
+		this.#phaseEndMs = permille >= PACE_PERMILLE ? this.#phaseStartMs + (phaseMs * 1000) / permille : ms;
 	}
 
 	watchForHang(options: Omit<PhaseWatchOptions, 'pausedMs'>): void {
-		this.#phases = new PhaseWatch(this.#clock, { ...options, pausedMs: () => this.stopwatch.pausedMs });
+		this.#hangWatch = new PhaseWatch(this.#clock, { ...options, pausedMs: () => this.stopwatch.pausedMs });
 	}
 
 	/**
@@ -59,9 +66,10 @@ export class ProofWatch implements Disposable {
 	watchPace(usualMs: number, limitMs: number, tooSlow: (endMs: number) => void): void {
 		const check = (leastMs = usualMs): void => {
 			const { ms } = this.stopwatch;
-			const endMs = Math.max(ms, this.#predictedMs);
+			const endMs = Math.max(ms, this.#phaseEndMs);
 			this.#cancelPace?.();
-			if (this.#isWaiting || ms < TIMEOUTS.paceCheckMs || ms <= leastMs || endMs <= limitMs) {
+			const isTooEarlyToJudge = this.#isWaiting || ms < TIMEOUTS.paceCheckMs || ms <= leastMs;
+			if (isTooEarlyToJudge || endMs <= limitMs) {
 				this.#cancelPace = this.#clock.after(TIMEOUTS.paceCheckMs, () => check());
 				return;
 			}
@@ -73,7 +81,7 @@ export class ProofWatch implements Disposable {
 	}
 
 	[Symbol.dispose](): void {
-		this.#phases?.end();
+		this.#hangWatch?.end();
 		this.#cancelPace?.();
 	}
 }

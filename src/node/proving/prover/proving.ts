@@ -47,7 +47,7 @@ export interface ProvingOptions extends Needs<'times' | 'enqueue'> {
 	readonly progressed: Pick<EventHub, 'emit'>;
 }
 
-interface Made extends Pick<MadeProof, 'verify'> {
+interface LatestProof extends Pick<MadeProof, 'verify'> {
 	readonly work: WorkId;
 	readonly hash: Hex32;
 }
@@ -59,7 +59,7 @@ export class Proving {
 	/** By slot. */
 	readonly #running = new Map<string, { readonly work: WorkId; readonly abort: AbortController }>();
 	/** Each slot's latest proof, which its supervisor verifies. */
-	readonly #made = new Map<string, Made>();
+	readonly #latestProofs = new Map<string, LatestProof>();
 
 	constructor(ports: ProvingPorts, options: ProvingOptions) {
 		this.#ports = ports;
@@ -73,7 +73,7 @@ export class Proving {
 		const { work, slot, skipped } = effect;
 		const abort = new AbortController();
 		this.#running.set(slot, { work: work.id, abort });
-		const wasOwn = this.#options.proofTimes.isOwn(slot, work.proofType);
+		const usedBuiltInProver = this.#options.proofTimes.isOwn(slot, work.proofType);
 		const made = await this.#prove(effect, abort.signal).catch(expected);
 		// Delete first: the core may answer the event with the slot's next job.
 		this.#running.delete(slot);
@@ -81,14 +81,14 @@ export class Proving {
 		const { proof, ms, device, peakRssMb = null, verify } = made;
 		times.set(work.id, 'prove', ms);
 		progressed.emit('proof-made', { work: work.id, slot, device, peakRssMb });
-		this.#made.set(slot, { work: work.id, hash: resultHash(proof, skipped), verify });
+		this.#latestProofs.set(slot, { work: work.id, hash: resultHash(proof, skipped), verify });
 		enqueue({
 			type: 'proved',
 			work: work.id,
 			slot,
 			proof,
 			proveMs: ms,
-			...(wasOwn && made.engine === 'stock' && { engineChanged: true }),
+			...(usedBuiltInProver && made.engine === 'stock' && { engineChanged: true }),
 			...(!made.isTimed && { untimed: true }),
 		});
 		for (const event of engineEvents(slot, work.proofType, made)) enqueue(event);
@@ -173,8 +173,9 @@ export class Proving {
 		const answer = (verdict: 'good' | 'bad' | 'unavailable'): void =>
 			this.#options.enqueue({ type: 'verified', work: work.id, hash, verdict });
 		try {
-			const own = this.#made.values().find((made) => made.work === work.id && made.hash === hash);
-			const { ok, detail } = await (own?.verify() ?? verifier.verifyPost(await this.#statement(work, skipped), proof));
+			const madeHere = this.#latestProofs.values().find((made) => made.work === work.id && made.hash === hash);
+			const { ok, detail } = await (madeHere?.verify() ??
+				verifier.verifyPost(await this.#statement(work, skipped), proof));
 			this.#options.times.set(work.id, 'verify', clock.now() - startedMs);
 			if (!ok) log.warn({ work: work.id, hash, detail }, 'a proof does not verify');
 			this.#verifyError.succeeded(work.proofType);

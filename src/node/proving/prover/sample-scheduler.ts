@@ -2,6 +2,9 @@
  * Decides when a WindowPoSt slot proves a sample, which is a proof that only tests or times the slot
  * (docs/development/slots.md#samples). One sample runs at a time, and real work cancels it. It never shares a worker
  * with a real proof, because cancelling it ends that process.
+ *
+ * Each round visits every slot and proof type. `#reasonFor` says whether a sample is due, `#mayStart` whether there is
+ * room for it, and `#sample` runs it. proving.ts calls `makeRoom` before each real proof.
  */
 import { raceSignal } from 'race-signal';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -90,7 +93,7 @@ export class SampleScheduler {
 	readonly #ports: SampleSchedulerPorts;
 	readonly #targets: readonly Target[];
 	/** The types that have had their first timing, or for which no sample could be made. */
-	readonly #timed = new Set<PoStProofType>();
+	readonly #timedTypes = new Set<PoStProofType>();
 	readonly #realJobs = new Set<{ readonly worker: object }>();
 	readonly #stop = new AbortController();
 	#running: RunningSample | undefined;
@@ -138,7 +141,8 @@ export class SampleScheduler {
 	async makeRoom(supervisor: SlotSupervisor): Promise<Disposable> {
 		const job = { worker: workerOf(supervisor) };
 		this.#realJobs.add(job);
-		if ((this.#running?.worker ?? job.worker) === job.worker) await this.#running?.cancel();
+		const sampleWorker = this.#running?.worker;
+		if (sampleWorker === undefined || sampleWorker === job.worker) await this.#running?.cancel();
 		return { [Symbol.dispose]: () => void this.#realJobs.delete(job) };
 	}
 
@@ -154,6 +158,7 @@ export class SampleScheduler {
 		const failures = ({ supervisor, proofType }: Target): number => supervisor.record(proofType).health.failures;
 		for (const target of this.#targets.toSorted((a, b) => failures(a) - failures(b))) {
 			const { idleCrashes = 0 } = target.supervisor.slot;
+			// A worker that has crashed without a job needs a new test.
 			if (idleCrashes !== target.idleCrashes) target.supervisor.markStale(target.proofType);
 			target.idleCrashes = idleCrashes;
 			const reason = this.#reasonFor(target);
@@ -179,11 +184,11 @@ export class SampleScheduler {
 	 */
 	#needsFirstTiming({ supervisor, proofType, takesSynthetic }: Target): boolean {
 		const { core, supervisors } = this.#ports;
-		if (core.timedProofTypes().includes(proofType)) this.#timed.add(proofType);
-		if (this.#timed.has(proofType) || supervisor.traits.isReserve || !takesSynthetic) return false;
-		const isUnderWay = supervisors.window.some((one) => one.record(proofType).unverified !== undefined);
+		if (core.timedProofTypes().includes(proofType)) this.#timedTypes.add(proofType);
+		if (this.#timedTypes.has(proofType) || supervisor.traits.isReserve || !takesSynthetic) return false;
+		const awaitsVerifier = supervisors.window.some((one) => one.record(proofType).unverified !== undefined);
 		const { health, failedSamples } = supervisor.record(proofType);
-		return !isUnderWay && health.state !== 'failing' && (failedSamples?.count ?? 0) < FIRST_TIMING_ATTEMPTS;
+		return !awaitsVerifier && health.state !== 'failing' && (failedSamples?.count ?? 0) < FIRST_TIMING_ATTEMPTS;
 	}
 
 	#needsTest({ supervisor, proofType, rehearsal, takesSynthetic }: Target): boolean {
@@ -236,7 +241,7 @@ export class SampleScheduler {
 		if (job instanceof PosterError) {
 			// The rehearsal of the spool reports a sample that cannot be made.
 			if (reason !== 'first-timing') return;
-			this.#timed.add(proofType);
+			this.#timedTypes.add(proofType);
 			return this.#logFailure(target, reason, job);
 		}
 		try {
@@ -259,7 +264,7 @@ export class SampleScheduler {
 			purpose: { kind: 'sample', isRehearsed },
 			signal,
 			onVerified: (made, error) =>
-				error ? this.#logFailure(target, reason, error) : this.#learn(target, reason, made),
+				error ? this.#logFailure(target, reason, error) : this.#recordTiming(target, reason, made),
 		});
 		this.#running = {
 			worker: this.#needsIdleNode(target, reason) ? undefined : workerOf(supervisor),
@@ -274,8 +279,8 @@ export class SampleScheduler {
 		target.dueSinceMs = undefined;
 		const error = made instanceof PosterError ? made : await raceSignal(made.verify(), signal).catch(expected);
 		if (error instanceof PosterError) this.#logFailure(target, reason, error);
-		if (made instanceof PosterError && clock.now() - startedMs >= TIMEOUTS.sampleMostMs)
-			await this.#learnTimeout(target, reason, made);
+		const hasTimedOut = made instanceof PosterError && clock.now() - startedMs >= TIMEOUTS.sampleMostMs;
+		if (hasTimedOut) await this.#recordTimeout(target, reason, made);
 	}
 
 	#logFailure({ supervisor, proofType }: Target, reason: Reason, error: PosterError): void {
@@ -291,7 +296,7 @@ export class SampleScheduler {
 	}
 
 	/** A sample that ran for as long as a deadline lasts gives a lower bound for a slot without timings. */
-	async #learnTimeout(target: Target, reason: Reason, { code }: PosterError): Promise<void> {
+	async #recordTimeout(target: Target, reason: Reason, { code }: PosterError): Promise<void> {
 		const { clock, log, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
@@ -305,7 +310,7 @@ export class SampleScheduler {
 	}
 
 	/** Real proofs give better timings, so a valid sample is timed only where there are none for its engine. */
-	async #learn(target: Target, reason: Reason, made: MadeProof): Promise<void> {
+	async #recordTiming(target: Target, reason: Reason, made: MadeProof): Promise<void> {
 		const { clock, log, workers, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
@@ -320,7 +325,7 @@ export class SampleScheduler {
 		if (supervisor.traits.isReserve) return proofTimes.learn(slot, proofType, { ...made, ms });
 		const isFirst = reason === 'first-timing';
 		if (!isFirst && !this.#hasNewEngine(target, made)) return;
-		this.#timed.add(proofType);
+		this.#timedTypes.add(proofType);
 		const { partitionSectors: sectors } = proofShape(proofType);
 		log.info({ proofType, sectors, ms, slot }, 'measured a proof');
 		enqueue({ type: 'measured', proofType, sectors, ms: ms * inFlight, ...(!isFirst && { engineChanged: true }) });

@@ -41,13 +41,13 @@ interface Device {
 
 export function planSelfTests(facts: SelfTestFacts): readonly PlannedTest[] {
 	const { config, command, gpuCommand = command, decoded, scratch, proofTypes, winning, slotFilters } = facts;
-	const tested = config.winning?.worker === undefined ? winning : [];
+	const winningTypes = config.winning?.worker === undefined ? winning : [];
 	return devicesOf(config).flatMap(({ on, slot, names }) => {
 		const gpu = slot.kind === 'gpu';
 		// With low memory the stock engine cannot run for comparison. The benchmark's verified proofs are the test.
 		const comparable = facts.memory !== 'low' ? proofTypes : [];
-		const taken = comparable.filter((type) => names.some((name) => takesSamples(slotFilters, name, type)));
-		return [...taken, ...(gpu ? [] : tested)].map((proofType) => ({
+		const windowTypes = comparable.filter((type) => names.some((name) => takesSamples(slotFilters, name, type)));
+		return [...windowTypes, ...(gpu ? [] : winningTypes)].map((proofType) => ({
 			on,
 			command: gpu ? gpuCommand : command,
 			keys: [...keyArguments(config), ...cpuArguments(config)],
@@ -68,12 +68,9 @@ function devicesOf({ prover }: Config): readonly Device[] {
 	for (const [index, slot] of (prover?.slots ?? []).entries()) {
 		if (slot.worker !== undefined) continue;
 		const name = slotName(slot, index);
-		if (slot.kind === 'cpu') cpu.names.push(name);
-		else {
-			const known = gpus.get(slot.device);
-			if (known === undefined) gpus.set(slot.device, { on: name, slot, names: [name] });
-			else known.names.push(name);
-		}
+		const device = slot.kind === 'cpu' ? cpu : gpus.get(slot.device);
+		if (device === undefined) gpus.set(slot.device, { on: name, slot, names: [name] });
+		else device.names.push(name);
 	}
 	return [cpu, ...gpus.values()];
 }

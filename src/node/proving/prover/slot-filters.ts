@@ -8,21 +8,24 @@ import type { Config } from '../../base/config/config.ts';
 import { slotNames } from '../workers/builtin-provers.ts';
 import { externalSlotNames } from '../workers/external-provers.ts';
 
+type ProofTypes = readonly PoStProofType[];
+
 export interface ProvableTypes {
 	/** WindowPoSt types with installed parameters. */
-	readonly own: readonly PoStProofType[];
+	readonly own: ProofTypes;
 	/** WindowPoSt types with an accepted verifying key. External provers need only these. */
-	readonly verifiable: readonly PoStProofType[];
+	readonly verifiable: ProofTypes;
 }
 
 export interface SlotPlan {
 	readonly slotFilters: readonly SlotFilter[];
 	/** Everything that some slot proves, ascending. */
-	readonly proofTypes: readonly PoStProofType[];
+	readonly proofTypes: ProofTypes;
 }
 
-interface Takes {
-	readonly proofTypes?: readonly PoStProofType[] | undefined;
+/** What the config restricts a slot to. An absent list allows everything. */
+interface SlotEntry {
+	readonly proofTypes?: ProofTypes | undefined;
 	readonly miners?: readonly ActorId[] | undefined;
 }
 
@@ -30,14 +33,9 @@ interface Takes {
 export function planSlots(config: Pick<Config, 'prover' | 'proofs'>, { own, verifiable }: ProvableTypes): SlotPlan {
 	const { prover } = config;
 	const filters: SlotFilter[] = [];
-	const add = (
-		slots: readonly string[],
-		entry: Takes,
-		possible: readonly PoStProofType[],
-		readsOwnStorage: boolean,
-	): void => {
-		for (const type of entry.proofTypes ?? []) if (!possible.includes(type)) throw impossible(slots, type);
-		const proofTypes = entry.proofTypes ?? possible;
+	const add = (slots: readonly string[], entry: SlotEntry, installed: ProofTypes, readsOwnStorage: boolean): void => {
+		for (const type of entry.proofTypes ?? []) if (!installed.includes(type)) throw missingFiles(slots, type);
+		const proofTypes = entry.proofTypes ?? installed;
 		for (const slot of slots) filters.push({ slot, proofTypes, miners: entry.miners ?? null, readsOwnStorage });
 	};
 	for (const [index, entry] of (prover?.slots ?? []).entries()) add(slotNames(config, entry, index), entry, own, false);
@@ -49,7 +47,7 @@ export function planSlots(config: Pick<Config, 'prover' | 'proofs'>, { own, veri
 }
 
 /** A slot that takes everything needs no filter. */
-function restricts({ proofTypes, miners, readsOwnStorage }: SlotFilter, all: readonly PoStProofType[]): boolean {
+function restricts({ proofTypes, miners, readsOwnStorage }: SlotFilter, all: ProofTypes): boolean {
 	return miners !== null || readsOwnStorage || (proofTypes?.length ?? all.length) < all.length;
 }
 
@@ -60,7 +58,7 @@ export function takesSamples(filters: readonly SlotFilter[], slot: string, proof
 	return !filter.readsOwnStorage && (filter.proofTypes?.includes(proofType) ?? true);
 }
 
-function impossible([slot = '']: readonly string[], type: PoStProofType): PosterError {
+function missingFiles([slot = '']: readonly string[], type: PoStProofType): PosterError {
 	return new PosterError(
 		'prover-no-key',
 		`the slot ${slot} is configured for ${circuitName(type)}, but the parameter files are missing`,

@@ -76,7 +76,7 @@ interface Run extends ProofOrder {
 	readonly startedMs: number;
 	readonly watch: ProofWatch;
 	/** Ends the proof when a time limit has passed. */
-	readonly late: AbortController;
+	readonly timeout: AbortController;
 	/** The limit that the proof was predicted to exceed, if any. */
 	exceededMs?: number;
 }
@@ -164,17 +164,10 @@ export class SlotSupervisor {
 		const { job, purpose, slot = this.slot } = order;
 		using timers = new DisposableStack();
 		const watch = timers.use(new ProofWatch(clock, slot.name, pausedMs));
-		const late = new AbortController();
-		const signal = AbortSignal.any([order.signal, late.signal]);
-		const run: Run = {
-			...order,
-			slot,
-			signal,
-			watch,
-			late,
-			proofType: job.statement.proofType,
-			startedMs: clock.now(),
-		};
+		const timeout = new AbortController();
+		const signal = AbortSignal.any([order.signal, timeout.signal]);
+		const { proofType } = job.statement;
+		const run: Run = { ...order, slot, signal, watch, timeout, proofType, startedMs: clock.now() };
 		if (purpose.kind === 'partition') {
 			this.#watchForHang(run, purpose);
 			this.#watchPace(run, purpose);
@@ -193,7 +186,7 @@ export class SlotSupervisor {
 		throw error;
 	}
 
-	#watchForHang({ slot, job, proofType, watch, late, startedMs }: Run, { attempts, usualMs }: ForPartition): void {
+	#watchForHang({ slot, job, proofType, watch, timeout, startedMs }: Run, { attempts, usualMs }: ForPartition): void {
 		const { clock, log, proofTimes } = this.#ports;
 		watch.watchForHang({
 			known: (engine) => proofTimes.bounds(slot.name, proofType, engine),
@@ -206,7 +199,8 @@ export class SlotSupervisor {
 				// A wait for another program is no fault of the engine, but another slot may still be free.
 				const { lockWait } = slot;
 				const why = `the phase ${phase} made no progress for twice its usual duration in ${slot.name}`;
-				if (clock.now() - startedMs < (job.spareMs ?? 0)) return late.abort(lockWait ?? hung(why));
+				const hasTimeToRestart = clock.now() - startedMs < (job.spareMs ?? 0);
+				if (hasTimeToRestart) return timeout.abort(lockWait ?? hung(why));
 				log.warn({ slot: slot.name, phase }, 'a proof seems hung, but it is too late to restart it');
 				if (lockWait !== undefined) this.#apply(proofType, { type: 'broken' }, lockWait);
 			},
@@ -224,7 +218,8 @@ export class SlotSupervisor {
 		const { core, tasks } = this.#ports;
 		const usualMs = this.#usualMs(run);
 		const requestMs = Math.max(TIMEOUTS.slowRequestTimes * usualMs, fitMs / TIMEOUTS.hiddenPartitions);
-		const limitMs = Math.max(TIMEOUTS.slowTimes * usualMs, isRequest ? Math.min(fitMs, requestMs) : fitMs);
+		const affordableMs = isRequest ? Math.min(fitMs, requestMs) : fitMs;
+		const limitMs = Math.max(TIMEOUTS.slowTimes * usualMs, affordableMs);
 		// Lotus sends a withdrawn slot no further request, so only a sample can bring it back. That sample must not inherit
 		// the limit of a request that came late, which even a healthy slot may never meet at a sample's low priority.
 		const timelyRequestMs = (TIMEOUTS.requestEpochs * core.longEpochMs()) / TIMEOUTS.hiddenPartitions;
@@ -239,7 +234,10 @@ export class SlotSupervisor {
 		if (limitMs < Infinity) run.watch.watchPace(usualMs, limitMs, tasks.guard('slot-pace', tooSlow));
 	}
 
-	/** Returns a function to call at the sample's end. */
+	/**
+	 * A sample has two limits. After the first it is overdue, and the slot's last valid proof no longer counts. After the
+	 * second it is aborted. Returns a function to call at the sample's end.
+	 */
 	#watchSample(run: Run, cancelled: AbortSignal): () => void {
 		const { processor, isReserve } = this.traits;
 		const usualMs = this.#usualMs(run);
@@ -249,24 +247,25 @@ export class SlotSupervisor {
 		const limitMs = Math.min(hungMs, TIMEOUTS.sampleMostMs);
 		// A sample on a shared GPU may be waiting for a sealing job, and a reserve slot may always need longer than the
 		// limit. Neither is a fault, so we cancel such a sample without counting it as hung.
-		const isExcused = this.#mayWait(run) || (isReserve && usualMs >= limitMs);
+		const isExcused = this.#yieldsToSealing(run) || (isReserve && usualMs >= limitMs);
 		const why = `no proof in ${duration(limitMs)}`;
-		const giveUp = (): void => run.late.abort(isExcused ? new PosterError('prover-cancelled', why) : hung(why));
+		const giveUp = (): void => run.timeout.abort(isExcused ? new PosterError('prover-cancelled', why) : hung(why));
 		const cancel = this.#ports.clock.after(limitMs, giveUp);
 		return () => {
 			cancel();
-			if (!cancelled.aborted || !this.isOverdue) processor.overdueAtMs = Infinity;
+			const staysOverdue = cancelled.aborted && this.isOverdue;
+			if (!staysOverdue) processor.overdueAtMs = Infinity;
 		};
 	}
 
 	/** Whether the job lets a sealing job on its GPU go first. Its duration then says nothing about the slot. */
-	#mayWait({ job }: Run): boolean {
+	#yieldsToSealing({ job }: Run): boolean {
 		return this.traits.sharesGpu && job.background === true;
 	}
 
 	/** Infinity if nothing says how long this proof should take. */
 	#usualMs(run: Run): number {
-		if (run.job.isTrial === true || this.#mayWait(run)) return Infinity;
+		if (run.job.isTrial === true || this.#yieldsToSealing(run)) return Infinity;
 		const timedMs = (slot: string): number => this.#ports.proofTimes.planningMs(slot, run.proofType) ?? 0;
 		const { proofMs = 0 } = this.#record(run.proofType).health;
 		// The plan relies on the timings, which a slow sample does not change. So a partition is compared with those.
@@ -290,6 +289,7 @@ export class SlotSupervisor {
 		else this.markStale(run.proofType);
 	}
 
+	/** `blame` is `broken` if only the slot can be at fault, `failed` if it may be, and undefined if it is not. */
 	#onFailed(run: Run, error: PosterError, blame: 'failed' | 'broken' | undefined): void {
 		const { clock, core } = this.#ports;
 		const { job, purpose, proofType, startedMs } = run;
@@ -304,10 +304,13 @@ export class SlotSupervisor {
 			const pauseMs = Math.min(count, TIMEOUTS.failedPauseSamples) * (clock.now() - startedMs);
 			record.restsUntilMs = clock.now() + Math.max(core.shortEpochMs(), pauseMs);
 		}
-		if (blame === undefined || (blame === 'failed' && startedMs < (record.failedMs ?? -Infinity))) return;
+		// One fault of a GPU ends the jobs of both its slots, and must count only once.
+		const isSameFault = blame === 'failed' && startedMs < (record.failedMs ?? -Infinity);
+		if (blame === undefined || isSameFault) return;
 		record.failedMs = clock.now();
 		if (error.code === HUNG && run.exceededMs !== undefined) this.#retractSlowness();
-		this.#apply(proofType, { type: blame }, purpose.kind === 'sample' && purpose.isRehearsed ? undefined : error);
+		const rehearsalRaisesAlarm = purpose.kind === 'sample' && purpose.isRehearsed;
+		this.#apply(proofType, { type: blame }, rehearsalRaisesAlarm ? undefined : error);
 	}
 
 	/** The proof looked slow only because it hung. That must not withdraw the other CPU slots, unless one is slow itself. */
@@ -322,7 +325,7 @@ export class SlotSupervisor {
 		const { clock, tasks, verifier } = this.#ports;
 		const record = this.#record(run.proofType);
 		const { ms, pausedMs } = run.watch.stopwatch;
-		const ask = async (): Promise<Verification> => {
+		const askVerifier = async (): Promise<Verification> => {
 			const verification = await verifier.verifyPost(run.job.statement, made.proof);
 			if (record.unverified?.proof === made.proof) record.unverified = undefined;
 			const error = verification.ok ? undefined : invalid(verification.detail);
@@ -335,7 +338,7 @@ export class SlotSupervisor {
 		};
 		let answer: Promise<Verification> | undefined;
 		const verify = (): Promise<Verification> => {
-			answer ??= ask().catch((error: unknown) => {
+			answer ??= askVerifier().catch((error: unknown) => {
 				answer = undefined;
 				throw error;
 			});
@@ -362,7 +365,8 @@ export class SlotSupervisor {
 		this.#failureAlarm = undefined;
 		if (this.isOverdue) processor.overdueAtMs = Infinity;
 		const isSample = purpose.kind === 'sample';
-		const isTooSlow = ms > ((isSample ? processor.slow?.sampleLimitMs : exceededMs) ?? Infinity);
+		const limitMs = isSample ? processor.slow?.sampleLimitMs : exceededMs;
+		const isTooSlow = ms > (limitMs ?? Infinity);
 		record.restsUntilMs = record.passedMs + (isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0);
 		if (!isTooSlow) processor.slow = undefined;
 		this.#apply(proofType, { type: 'verified', ms, isTooSlow });

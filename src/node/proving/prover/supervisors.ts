@@ -1,4 +1,10 @@
-/** Creates a node's supervisors, stores their states, and reports them to the core and as alarms. */
+/**
+ * Each slot has a supervisor that judges it by its proofs (supervisor.ts). This file creates them, keeps their findings
+ * across restarts, and reports two separate things to the core.
+ *
+ * A slot is in service while it has a worker and a usable device (`watchService`). Its health says whether its proofs
+ * succeed (`#reportHealth`). For example, a GPU that makes invalid proofs is in service, but failing.
+ */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import type { SlotOut } from '../../../core/api.ts';
@@ -33,7 +39,7 @@ export class Supervisors {
 	readonly winning: SlotSupervisor | undefined;
 	readonly #ports: SupervisorsPorts;
 	/** The slots without a worker or a usable device, each with the reason for its alarm. Undefined raises no alarm. */
-	readonly #out = new Map<string, SlotOut | undefined>();
+	readonly #outOfService = new Map<string, SlotOut | undefined>();
 
 	static async load(ports: SupervisorsPorts): Promise<Supervisors> {
 		const stored = new Map<string, Stored>();
@@ -53,7 +59,7 @@ export class Supervisors {
 				...ports,
 				verifier,
 				restore: (type) => restored(stored.get(keyOf(slot.name, type)), ports.proofTimes.planningMs(slot.name, type)),
-				changed: (type, health) => this.#report(slot.name, type, health),
+				changed: (type, health) => this.#reportHealth(slot.name, type, health),
 			});
 		this.window = slots.filter(({ spareOf }) => spareOf === undefined).map(supervise);
 		this.winning = winning && supervise(winning);
@@ -67,7 +73,7 @@ export class Supervisors {
 	}
 
 	isInService(slot: string): boolean {
-		return !this.#out.has(slot);
+		return !this.#outOfService.has(slot);
 	}
 
 	/** Tells the core which slots have a worker and a usable device, now and after each change. */
@@ -76,14 +82,15 @@ export class Supervisors {
 		for (const slot of workers.slots) {
 			const { name } = slot;
 			slot.watch((inService, why) => {
-				if (!inService && this.#out.get(name) !== undefined) {
+				if (!inService && this.#outOfService.get(name) !== undefined) {
 					// An alarm keeps its first reason, so clear it before raising it with the new one.
-					this.#out.set(name, undefined);
+					this.#outOfService.set(name, undefined);
 					this.#reportService();
 				}
-				if (!inService) this.#out.set(name, why === undefined ? undefined : { slot: name, ...explain(why) });
-				else if (this.#out.delete(name) && slot.spareOf === undefined) this.of(name).markStale();
-				const reason = this.#out.get(name)?.reason;
+				// A slot that returns to service needs a new test.
+				if (!inService) this.#outOfService.set(name, why === undefined ? undefined : { slot: name, ...explain(why) });
+				else if (this.#outOfService.delete(name) && slot.spareOf === undefined) this.of(name).markStale();
+				const reason = this.#outOfService.get(name)?.reason;
 				const level = reason === undefined ? 'info' : 'warn';
 				log[level]({ slot: name, inService, reason }, `slot ${name} is ${inService ? 'in' : 'out of'} service`);
 				this.#reportService();
@@ -94,10 +101,10 @@ export class Supervisors {
 	#reportService(): void {
 		const { workers, enqueue } = this.#ports;
 		const slots = workers.slots.map(({ name }) => name).filter((name) => this.isInService(name));
-		enqueue({ type: 'slots', slots, out: [...this.#out.values()].filter((slot) => slot !== undefined) });
+		enqueue({ type: 'slots', slots, out: [...this.#outOfService.values()].filter((slot) => slot !== undefined) });
 	}
 
-	#report(slot: string, proofType: PoStProofType, health: SlotHealth): void {
+	#reportHealth(slot: string, proofType: PoStProofType, health: SlotHealth): void {
 		const { alarms, enqueue, tasks } = this.#ports;
 		this.#save(slot, proofType, health);
 		if (slot !== this.winning?.name)
@@ -131,12 +138,12 @@ function restored(stored: Stored | undefined, timedMs: number | undefined): Slot
 }
 
 function traitsOf({ prover }: Config, name: string, cpu: Processor): SlotTraits {
-	const own = prover?.slots.find((slot, index) => slotName(slot, index) === name);
+	const configured = prover?.slots.find((slot, index) => slotName(slot, index) === name);
 	const external = prover?.external?.find((entry, index) => externalSlotNames(entry, index).includes(name));
 	return {
-		program: own?.worker?.[0] ?? external?.bin,
-		sharesGpu: own?.lockDir !== undefined,
-		isReserve: own?.reserve === true,
-		processor: own?.kind === 'cpu' ? cpu : { overdueAtMs: Infinity },
+		program: configured?.worker?.[0] ?? external?.bin,
+		sharesGpu: configured?.lockDir !== undefined,
+		isReserve: configured?.reserve === true,
+		processor: configured?.kind === 'cpu' ? cpu : { overdueAtMs: Infinity },
 	};
 }

@@ -63,21 +63,24 @@ export function ownProvers(
 		const { kind, cpus, reserve, nice = reserve ? RESERVE_NICE : undefined, lockDir, worker } = slot;
 		const threads = slot.threads ?? coresOf(cpus) ?? defaultThreads(slot, all, availableParallelism());
 		const program = kind === 'gpu' ? [...gpuProgram, 'prove', '--gpu'] : [...command, 'prove'];
-		const line = worker ?? [...program, ...proverArguments(commands), '--threads', String(threads)];
+		const commandLine = worker ?? [...program, ...proverArguments(commands), '--threads', String(threads)];
+		// `worker` names a third-party program that replaces ours.
 		const isForeign = worker !== undefined;
 		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
 		const prepare = kind === 'gpu' ? gpuPreparer(slot, commands, cards) : undefined;
 		// A slow GPU slot would keep the card's lock from the miner for longer.
 		const isLowPriority = kind === 'cpu' && hasLowPriorityProfile(config);
-		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable, isLowPriority };
-		const child = open(`prove-${index}`, line, place);
+		const setup = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable, isLowPriority };
+		const child = open(`prove-${index}`, commandLine, setup);
 		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
 		assert(first !== undefined, 'a slot has a name');
 		const slots = [first, ...others] as const;
 		const prover = { config: slot, first, natives: slots, slots };
 		if (kind === 'cpu') return prover;
+
+		// A GPU also gets a watch, which takes its slots out of service while the card cannot work.
 		const probes = {
-			...workerProbes(first, () => open(`probe-${index}`, line, place)),
+			...workerProbes(first, () => open(`probe-${index}`, commandLine, setup)),
 			status: () => cards.status(slot.device ?? firstVisibleDevice()),
 		};
 		const watch = new GpuWatch(first.name, isForeign ? NO_PROBES : probes, clock, probeEpochMs(config));
@@ -125,15 +128,19 @@ export function probeEpochMs({ epochMs = PROBE_EPOCH_MS.most }: Pick<Config, 'ep
 	return Math.min(Math.max(epochMs, PROBE_EPOCH_MS.least), PROBE_EPOCH_MS.most);
 }
 
-/** The other slots share the cores as if there were no reserve slot. Reserve slots share what the GPU slots leave. */
+/**
+ * Ordinary slots share the cores as if there were no reserve slot. Reserve slots share what the GPU slots leave.
+ *
+ * Example: with 32 cores, two GPU slots get 16 threads each, and a reserve slot beside them gets 28.
+ */
 export function defaultThreads(
 	{ reserve = false }: ProverSlotConfig,
 	all: readonly ProverSlotConfig[],
 	cores: number,
 ): number {
-	const alike = all.filter((slot) => (slot.reserve ?? false) === reserve);
-	const kept = reserve ? Math.min(cores / 4, CORES_PER_GPU * all.filter(({ kind }) => kind === 'gpu').length) : 0;
-	return Math.max(1, Math.floor((cores - Math.floor(kept)) / alike.length));
+	const sharingSlots = all.filter((slot) => (slot.reserve ?? false) === reserve);
+	const gpuCores = reserve ? Math.min(cores / 4, CORES_PER_GPU * all.filter(({ kind }) => kind === 'gpu').length) : 0;
+	return Math.max(1, Math.floor((cores - Math.floor(gpuCores)) / sharingSlots.length));
 }
 
 export function proverArguments(commands: NativeCommands): readonly string[] {

@@ -1,6 +1,9 @@
 /**
  * Keeps each `device` number on its card. When a card vanishes, the driver renumbers the rest, and a slot would move to the
  * card of another slot or of a sealer. So the node records the UUID of every number, and gives that to the worker.
+ *
+ * Example: the cards A, B and C are devices 0, 1 and 2. B vanishes, and the driver now calls C device 1. The slot for
+ * device 2 stays on C, and the slot for device 1 reports that its card is missing.
  */
 import { z } from 'zod';
 import type { Card, CardReader } from '../../../io/native/gpu/cards.ts';
@@ -88,5 +91,6 @@ export class CardNumbers {
 
 /** A new card gets its index, or else the lowest number without a card. So it replaces a card that has vanished. */
 function numberFor({ index }: Card, cards: readonly Card[], uuids: Uuids): number {
-	return [index, ...cards.keys()].find((number) => !cards.some(({ uuid }) => uuid === uuids[number])) ?? index;
+	const isFree = (number: number): boolean => !cards.some(({ uuid }) => uuid === uuids[number]);
+	return [index, ...cards.keys()].find(isFree) ?? index;
 }

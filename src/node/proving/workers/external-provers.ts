@@ -1,4 +1,8 @@
-/** The processes and slots of external provers (docs/development/worker-protocol.md). */
+/**
+ * Creates the processes and slots of third-party provers (docs/development/worker-protocol.md). Such a program speaks
+ * either our frame protocol, and gets vanilla proofs, or the line protocol of Damocles, and opens the sector files
+ * itself. A slot's dialect translates jobs for its protocol.
+ */
 import { basename } from 'node:path';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { DAMOCLES_LINES, DAMOCLES_WINNING_LINES } from '../../../io/native/damocles/damocles-lines.ts';
@@ -9,6 +13,7 @@ import type { WorkerOptions } from '../../../io/native/worker/worker-process.ts'
 import type { Clock } from '../../../ports/clock.ts';
 import type { Config, ExternalProverConfig } from '../../base/config/config.ts';
 
+/** Creates a worker process from its command `line`. `name` labels its scratch folder and its log lines. */
 export type OpenChild = (
 	name: string,
 	line: readonly string[],

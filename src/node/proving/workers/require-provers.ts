@@ -10,6 +10,9 @@ import type { OwnProver } from './builtin-provers.ts';
 export const NATIVE_REFUSAL_MS = 5_000;
 
 export interface StartedProvers {
+	/**
+	 * The entries of `[prover] slots`. Each runs our worker, unless it is foreign: its `worker` names another program.
+	 */
 	readonly own: readonly OwnProver[];
 	/** Third-party programs are started but not awaited. */
 	readonly external: readonly NativeProverSlot[];
@@ -29,20 +32,21 @@ export async function startProvers(
 	for (const slot of [...foreign.map(({ first }) => first), ...external]) slot.gpus().catch(() => undefined);
 	const starts = ours.map(({ first, watch }) => watch?.start(needs.get(first.name)) ?? requireStart(first));
 	if (winning !== undefined) starts.push(requireStart(winning));
-	await Promise.all(starts.map((start) => briefly(start, clock)));
+	await Promise.all(starts.map((start) => waitBriefly(start, clock)));
 }
 
 /** For a command that cannot wait for a repair. It also rejects if all slots are GPUs that cannot work. */
 export async function requireProvers(provers: StartedProvers, clock: Clock): Promise<void> {
 	await startProvers(provers, new Map(), clock);
-	const [first, ...others] = await Promise.all(provers.own.map(gpuTrouble));
-	if (first !== undefined && !others.includes(undefined) && provers.external.length === 0) throw first;
+	const faults = await Promise.all(provers.own.map(gpuFault));
+	const hasUsableSlot = faults.includes(undefined) || provers.external.length > 0;
+	if (faults.length > 0 && !hasUsableSlot) throw faults[0];
 }
 
 /** For each slot, a function that starts its program and rejects if the slot cannot work. */
 export function probeProvers({ own, external }: StartedProvers): Map<string, () => Promise<unknown>> {
 	const probe = async (prover: OwnProver): Promise<void> => {
-		const error = await gpuTrouble(prover);
+		const error = await gpuFault(prover);
 		if (error !== undefined) throw error;
 		await prover.first.gpus();
 	};
@@ -56,7 +60,7 @@ function isForeign({ config }: OwnProver): boolean {
 	return config.worker !== undefined;
 }
 
-async function gpuTrouble({ watch }: OwnProver): Promise<Error | undefined> {
+async function gpuFault({ watch }: OwnProver): Promise<Error | undefined> {
 	await watch?.start();
 	return watch?.health.why;
 }
@@ -70,7 +74,7 @@ async function requireStart(slot: NativeProverSlot): Promise<void> {
 	}
 }
 
-function briefly(start: Promise<void>, clock: Clock): Promise<void> {
+function waitBriefly(start: Promise<void>, clock: Clock): Promise<void> {
 	const late = Promise.withResolvers<void>();
 	return Promise.race([start, late.promise]).finally(clock.after(NATIVE_REFUSAL_MS, late.resolve));
 }

@@ -9,8 +9,9 @@ import { type Machine, reserveFits, type Workload } from './resources.ts';
 export function hasRoomForReserve(workload: Workload, machine: Machine): boolean {
 	const others = withoutReserve(workload);
 	const { slots = [], external = [] } = others.config.prover ?? {};
-	if (slots.length === workload.config.prover?.slots.length) return true;
-	return slots.length + external.length === 0 || reserveFits(others, machine);
+	const hasNoReserve = slots.length === workload.config.prover?.slots.length;
+	const hasOnlyReserve = slots.length + external.length === 0;
+	return hasNoReserve || hasOnlyReserve || reserveFits(others, machine);
 }
 
 /**

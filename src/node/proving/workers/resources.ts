@@ -4,6 +4,10 @@
  * It also chooses the memory mode. Memory grows with the number of constraints of a slot's largest circuit. In `low`
  * mode, each slot is budgeted for the built-in prover alone. In `streaming` mode, it is budgeted for rust-fil-proofs,
  * so that it can fall back on that. `resident` mode also keeps the parameters in memory.
+ *
+ * Two kinds of slot are optional, and are dropped if memory is short. A reserve slot proves on the CPU what the others
+ * cannot finish. A GPU's spare slot prepares the next job while the card is busy. The engine `builtIn` is the built-in
+ * prover, and `stock` is rust-fil-proofs.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -111,7 +115,7 @@ export function checkOpenFiles({ config, members }: Workload, { openFiles }: Mac
 /** By slot. */
 export function gpuNeeds(workload: Workload): ReadonlyMap<string, GpuNeed> {
 	const needs = new Map<string, GpuNeed>();
-	for (const { slot, name, types } of ownSlots(workload)) {
+	for (const { slot, name, types } of builtInSlots(workload)) {
 		const type = largest(types);
 		if (type === undefined) continue;
 		const bytes = gpuBytesNeeded(type, workload.config.proofs.engine);
@@ -148,15 +152,14 @@ export function reserveFits(workload: Workload, machine: Machine): boolean {
 
 /** The memory without which the slots cannot prove at once. Spare and reserve slots are left out. */
 export function leastBytes(workload: Workload): number {
-	const reserves = ownSlots(workload).filter(({ slot }) => slot.reserve);
-	return (
-		neededBytes(workload, 'low') - sum(reserves.map(({ types }) => slotBytes(workload.config, 'cpu', types, 'low')))
-	);
+	const reserves = builtInSlots(workload).filter(({ slot }) => slot.reserve);
+	const reserveBytes = sum(reserves.map(({ types }) => slotBytes(workload.config, 'cpu', types, 'low')));
+	return neededBytes(workload, 'low') - reserveBytes;
 }
 
 /** The largest WindowPoSt type that a built-in slot proves. */
 export function largestOwnType(workload: Workload): PoStProofType | undefined {
-	return largest(ownSlots(workload).flatMap(({ types }) => types));
+	return largest(builtInSlots(workload).flatMap(({ types }) => types));
 }
 
 /**
@@ -171,7 +174,7 @@ function hasRoomForSpareSlots(workload: Workload, machine: Machine): boolean {
 
 /** A spare slot's job waits for the GPU with two vectors in memory: the A and B values of every constraint. */
 function spareSlotBytes(workload: Workload): number {
-	const spares = ownSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
+	const spares = builtInSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
 	return sum(spares.map(({ types }) => 2 * vectorBytes(largest(types))));
 }
 
@@ -187,12 +190,12 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 	}
 	const needed = neededBytes(workload, 'low');
 	if (needed <= available) return workload.config.proofs.engine === 'stock' ? 'streaming' : 'low';
-	const own = ownSlots(workload);
-	const types = [...own.map((slot) => slot.types), ownWinning(workload)].flatMap((each) => largest(each) ?? []);
+	const builtIn = builtInSlots(workload);
+	const types = [...builtIn.map((slot) => slot.types), builtInWinning(workload)].flatMap((each) => largest(each) ?? []);
 	const names = [...new Set(types.map(circuitName))].join(', ');
 	throw new PosterError(
 		'prover-memory',
-		`the prover slots (${own.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
+		`the prover slots (${builtIn.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
 		{
 			advice:
 				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. For 32 or 64 GiB sectors, allow 14 GB for each slot. With engine = "stock", a slot needs over 100 GB.',
@@ -204,16 +207,15 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 /** Peak memory when all slots and WinningPoSt prove at once, without spare slots. */
 function neededBytes(workload: Workload, mode: MemoryMode): number {
 	const { engine } = workload.config.proofs;
-	const own = ownSlots(workload);
+	const builtIn = builtInSlots(workload);
 	const slots = sum(
-		own.map(({ slot, types }) => slotBytes(workload.config, slot.kind, types, slot.reserve ? 'low' : mode)),
+		builtIn.map(({ slot, types }) => slotBytes(workload.config, slot.kind, types, slot.reserve ? 'low' : mode)),
 	);
-	const winning = ownWinning(workload);
-	if (engine === 'stock') return slots + stockBytes(winning);
+	const winning = builtInWinning(workload);
+	if (engine === 'stock' || mode !== 'resident') return slots + stockBytes(winning);
 	// Resident parameters are pages of the file, which all slots share.
-	const resident =
-		mode === 'resident' ? [...new Set(own.flatMap(({ slot, types }) => (slot.reserve ? [] : types)))] : [];
-	return slots + sum(resident.map(pointBytes)) + stockBytes(winning);
+	const residentTypes = new Set(builtIn.flatMap(({ slot, types }) => (slot.reserve ? [] : types)));
+	return slots + sum([...residentTypes].map(pointBytes)) + stockBytes(winning);
 }
 
 /** The memory that a slot shares with no other. */
@@ -239,7 +241,7 @@ function stockBytes(types: readonly PoStProofType[]): number {
 }
 
 /** Slots of the native worker, each with the types that it proves. */
-function ownSlots({ config, proofTypes, slotFilters }: Workload) {
+function builtInSlots({ config, proofTypes, slotFilters }: Workload) {
 	return (config.prover?.slots ?? []).flatMap((slot, index) => {
 		const filter = slotFilters.find((known) => known.slot === slotName(slot, index));
 		const types = filter?.proofTypes ?? proofTypes;
@@ -248,7 +250,7 @@ function ownSlots({ config, proofTypes, slotFilters }: Workload) {
 }
 
 /** WinningPoSt types of the built-in worker, which proves them on the CPU. */
-function ownWinning({ config, winning = [] }: Workload): readonly PoStProofType[] {
+function builtInWinning({ config, winning = [] }: Workload): readonly PoStProofType[] {
 	return config.winning?.worker === undefined ? winning : [];
 }
 

@@ -1,4 +1,10 @@
-/** Creates the worker processes that a node's roles need. */
+/**
+ * Creates the child processes that a node's roles need: a verifier, the provers of its slots, a separate prover for
+ * WinningPoSt, a checker of vanilla proofs, and the vanilla worker that reads sectors.
+ *
+ * Each is our Rust worker in another mode, unless the config names a third-party program with `worker` or under
+ * `prover.external`.
+ */
 import { join } from 'node:path';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { NativeChecker } from '../../../io/native/proving/checker.ts';
@@ -64,32 +70,30 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const { storage, prover, winning, chain } = config;
 	const { clock } = components;
 	const open = openerOf(components, options);
-	const verifying = [...command, 'verify', ...keyArguments(config)];
-	const verifier = new NativeVerifier(open('verify', verifying, { isReplaceable: true }));
+	const verifyCommand = [...command, 'verify', ...keyArguments(config)];
+	const verifier = new NativeVerifier(open('verify', verifyCommand, { isReplaceable: true }));
 	const own = ownProvers(components, options, open);
 	const entries = prover?.external ?? [];
 	// `openSource` updates this array in place when the storage paths change, so external provers see the new ones too.
 	const paths = [...(storage?.paths ?? [])];
 	const external = entries.map((entry, index) => externalSlots(entry, index, paths, open, clock));
-	const slots = byWeight(
-		own.flatMap((worker) => worker.slots),
-		external,
-		entries,
-	);
-	const isSupplied = attachedPrograms(config).some(({ suppliesVanilla }) => suppliesVanilla === 'on-demand');
-	const takesSectors = [prover, chain, winning, isSupplied, storage?.proxy].some(Boolean);
-	const checker = takesSectors
+	const ownSlots = own.flatMap((worker) => worker.slots);
+	const slots = byWeight(ownSlots, external, entries);
+
+	const softwareSupplies = attachedPrograms(config).some(({ suppliesVanilla }) => suppliesVanilla === 'on-demand');
+	const receivesVanilla = [prover, chain, winning, softwareSupplies, storage?.proxy].some(Boolean);
+	const checker = receivesVanilla
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;
 	const source = storage?.paths.length ? openSource(options, storage, paths, open, components) : undefined;
 	const files: SectorFiles = { folders: paths, folderOf: (miner, sector) => source?.pathOf(miner, sector) };
 	const winningSlot = prover && winning && openWinning(options, winning, files, open, clock);
-	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
+	const builtInWinning = winning?.worker === undefined ? winningSlot : undefined;
 	const builtIn = new Map<ProverSlot, BuiltInWorker>(
 		own.flatMap(({ config, slots, first }) => (config.worker === undefined ? slots.map((slot) => [slot, first]) : [])),
 	);
-	if (requiredWinning !== undefined) builtIn.set(requiredWinning, requiredWinning);
-	const provers = { own, external: external.flat(), winning: requiredWinning };
+	if (builtInWinning !== undefined) builtIn.set(builtInWinning, builtInWinning);
+	const provers = { own, external: external.flat(), winning: builtInWinning };
 	return {
 		verifier,
 		slots,
@@ -121,12 +125,12 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 
 /** Each child has a folder and log lines of its own. */
 function openerOf(components: NativeComponents, { config, scratch }: WorkersOptions): OpenChild {
-	return (name, line, { cpus, nice, env, ...place }) =>
+	return (name, commandLine, { cpus, nice, env, ...childOptions }) =>
 		new NativeChild(
 			{ ...components, log: components.log.child({ worker: name }) },
 			{
-				...place,
-				command: bound(line as Command, cpus),
+				...childOptions,
+				command: pinnedToCpus(commandLine as Command, cpus),
 				env: { ...process.env, ...env },
 				scratch: join(scratch, name),
 				nice: nice ?? config.native.nice,
@@ -142,10 +146,10 @@ function openWinning(
 	clock: Clock,
 ): NativeProverSlot {
 	const { worker, env = [], cpus, readyTimeoutMs: readyMs } = winning;
-	const line = worker ?? [...options.command, 'prove', ...proverArguments(options)];
+	const commandLine = worker ?? [...options.command, 'prove', ...proverArguments(options)];
 	const { dialect, ...format } = winningProtocol(winning, files);
-	const place = { ...environmentOf(env), ...format, cpus, readyMs, isForeign: worker !== undefined };
-	const slot = new NativeProverSlot('winning', open('prove-winning', line, place), clock, dialect);
+	const childOptions = { ...environmentOf(env), ...format, cpus, readyMs, isForeign: worker !== undefined };
+	const slot = new NativeProverSlot('winning', open('prove-winning', commandLine, childOptions), clock, dialect);
 	// WinningPoSt parameters take under 200 MB, and a block cannot wait for a disk.
 	if (worker === undefined) slot.memory = 'resident';
 	return slot;
@@ -154,8 +158,8 @@ function openWinning(
 type Command = readonly [string, ...string[]];
 
 /** `taskset` execs the command, so the process id is the worker's. */
-function bound(line: Command, cpus: string | undefined): Command {
-	return cpus === undefined ? line : ['taskset', '-c', cpus, ...line];
+function pinnedToCpus(commandLine: Command, cpus: string | undefined): Command {
+	return cpus === undefined ? commandLine : ['taskset', '-c', cpus, ...commandLine];
 }
 
 /**
