@@ -1,4 +1,10 @@
-/** Applies [chain] and [submitter] at a reload, after testing the full nodes, tokens and keys that have changed. */
+/**
+ * Applies [chain] and [submitter] at a reload. A wrong URL, token or key would stop the node from sending proofs, so
+ * whatever has changed is tested first, and a failure leaves the old settings in place.
+ *
+ * Example: the operator replaces full node A with B. The reload is rejected unless B answers, accepts its token and has
+ * caught up with the chain.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { TipSet } from '../../../domain/chain.ts';
@@ -41,35 +47,30 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 	settings.follow(['chain', 'submitter'], async (next): Promise<Commit> => {
 		await using trials = new AsyncDisposableStack();
 		const connect = (endpoints: readonly EndpointOptions[]): LotusChain => {
-			const options = {
-				endpoints,
-				network: parts.roster().network,
-				timeoutMs: TRIAL_CALL_MS,
-				lendersOf: loanFile.lendersOf,
-			};
+			const { network } = parts.roster();
+			const options = { endpoints, network, timeoutMs: TRIAL_CALL_MS, lendersOf: loanFile.lendersOf };
 			return trials.adopt(new LotusChain(parts, options), (trial) => trial.close());
 		};
-		const entries = fullNodesOf(next);
-		const access = loanFile.accessOf(next);
-		const endpoints = await Promise.all(access.map(endpointOptions));
-		const before = fullNodesOf(settings.current);
-		// For each full node of the new config, `isListed` says that the old config has its URL. `isUsed` says that its
-		// token is unchanged too. Such a full node is tested again only if it now needs a stronger permission, or if
-		// another one is removed.
-		const isListed = entries.map(({ url }) => before.some((entry) => entry.url === url));
-		const isUsed = endpoints.map((endpoint) => chain.uses(endpoint));
-		const accessBefore = loanFile.accessOf(settings.current);
-		const isChanged = isUsed.includes(false) || !isDeepStrictEqual(before, entries);
-		// Removing a full node is a change for the others, because they must take over.
-		const isRemoved = before.some(({ url }) => !entries.some((entry) => entry.url === url));
-		const tested = endpoints.map(async (endpoint, i) => {
-			const { url, permission } = access[i] as FullNodeAccess;
-			const needsMore = accessBefore.some((old) => old.url === url && isStronger(permission, old.permission));
-			if (isUsed[i] && !needsMore && !isRemoved) return undefined;
-			return testFullNode(connect([endpoint]), permission, isListed[i]);
+		const newNodes = fullNodesOf(next);
+		const newAccess = loanFile.accessOf(next);
+		const endpoints = await Promise.all(newAccess.map(endpointOptions));
+		const oldNodes = fullNodesOf(settings.current);
+		const oldAccess = loanFile.accessOf(settings.current);
+		// For each of `newNodes`, whether the node already uses that URL with that token.
+		const isInUse = endpoints.map((endpoint) => chain.uses(endpoint));
+		const isChanged = isInUse.includes(false) || !isDeepStrictEqual(oldNodes, newNodes);
+		const isAnyRemoved = oldNodes.some((old) => !newNodes.some(({ url }) => url === old.url));
+
+		const tests = endpoints.map(async (endpoint, i) => {
+			const { url, permission } = newAccess[i] as FullNodeAccess;
+			const oldEntries = oldAccess.filter((old) => old.url === url);
+			const needsStrongerToken = oldEntries.some((old) => isStronger(permission, old.permission));
+			// After a removal, even the unchanged full nodes are tested, because they must take over.
+			if (isInUse[i] && !needsStrongerToken && !isAnyRemoved) return undefined;
+			return testFullNode(connect([endpoint]), permission, oldEntries.length > 0);
 		});
-		const heads = await Promise.all(tested);
-		if (isRemoved) requireSuccessor(heads, parts.head(), parseApiInfo(entries[0]?.url ?? '').label);
+		const heads = await Promise.all(tests);
+		if (isAnyRemoved) requireSuccessor(heads, parts.head(), parseApiInfo(newNodes[0]?.url ?? '').label);
 		const switchWallets =
 			next.submitter && (await wallet?.prepare(next.submitter, isChanged ? connect(endpoints) : undefined));
 		return () => {
@@ -77,8 +78,9 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 			switchWallets?.();
 			applied();
 			// A token file can have a new token although the config reads the same. Report its key as changed.
-			const isRenewed = (i: number): boolean => !isUsed[i] && before.some((old) => isDeepStrictEqual(old, entries[i]));
-			return [...entries.keys()].filter(isRenewed).map((i) => (i === 0 ? 'chain.token_file' : 'chain.fallback'));
+			const hasNewToken = (i: number): boolean =>
+				!isInUse[i] && oldNodes.some((old) => isDeepStrictEqual(old, newNodes[i]));
+			return [...newNodes.keys()].filter(hasNewToken).map((i) => (i === 0 ? 'chain.token_file' : 'chain.fallback'));
 		};
 	});
 }
@@ -87,7 +89,7 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
  * Returns the full node's head. A new address must answer, because it may have a typo. One that was already in the
  * config may be down, which yields undefined.
  */
-async function testFullNode(trial: LotusChain, permission: string, isListed = false): Promise<TipSet | undefined> {
+async function testFullNode(trial: LotusChain, permission: string, wasListed: boolean): Promise<TipSet | undefined> {
 	try {
 		await trial.admit();
 		for (const check of trial.checks(permission).values()) {
@@ -98,7 +100,7 @@ async function testFullNode(trial: LotusChain, permission: string, isListed = fa
 		}
 		return await trial.head();
 	} catch (error) {
-		if (isListed && isPosterError(error) && isUnreachable(error)) return undefined;
+		if (wasListed && isPosterError(error) && isUnreachable(error)) return undefined;
 		throw error;
 	}
 }

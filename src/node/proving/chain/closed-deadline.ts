@@ -28,22 +28,22 @@ export async function readClosedDeadline(
 	head: TipSet,
 ): Promise<ClosedDeadline> {
 	const last = await chain.tipSetByHeight(epoch(close - 1), head.key);
-	const shown = (await chain.deadlines(miner, last.key))[deadline]?.postSubmissions ?? Bitfield.empty;
-	const unproven = (await chain.partitions(miner, deadline, last.key))
+	const listed = (await chain.deadlines(miner, last.key))[deadline]?.postSubmissions ?? Bitfield.empty;
+	const unlisted = (await chain.partitions(miner, deadline, last.key))
 		.map((state, partition) => ({ partition, due: sectorsToProve(state) }))
-		.filter(({ partition, due }) => due.size > 0 && !shown.has(partition));
+		.filter(({ partition, due }) => due.size > 0 && !listed.has(partition));
 	const missed = new Map<number, number>();
-	if (unproven.length === 0) return { posted: shown, missed };
+	if (unlisted.length === 0) return { posted: listed, missed };
 	// A tipset shows its parent's state, and the parent must have run the cron of the deadline's last epoch.
 	const closing = last.height === close - 1 ? last : await tipSetFrom(chain, close, head);
 	const after = await chain.partitions(miner, deadline, (await tipSetFrom(chain, closing.height + 1, head)).key);
-	const late: number[] = [];
-	for (const { partition, due } of unproven) {
+	const provenAtClose: number[] = [];
+	for (const { partition, due } of unlisted) {
 		const { live = Bitfield.empty, faulty = Bitfield.empty } = after[partition] ?? {};
-		if (due.intersect(live).subtract(faulty).size > 0) late.push(partition);
+		if (due.intersect(live).subtract(faulty).size > 0) provenAtClose.push(partition);
 		else if (due.intersect(faulty).size > 0) missed.set(partition, due.size);
 	}
-	return { posted: shown.union(Bitfield.of(late)), missed };
+	return { posted: listed.union(Bitfield.of(provenAtClose)), missed };
 }
 
 /** A tipset at the height, or soon after it if that is a null round. */

@@ -63,6 +63,17 @@ export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryR
 			return null;
 		},
 	};
+	serveFirstRelease(streams, { start, withdraw, allows }, service, announced);
+	return service;
+}
+
+/** The server for members of release 0.1. Their cancellation has only the nonce, so `announced` supplies the run. */
+function serveFirstRelease(
+	streams: Streams,
+	{ withdraw, allows }: DryRuns,
+	service: DryRunService,
+	announced: ReadonlyMap<string, Challenge>,
+): void {
 	/** Peers whose run is being read from the full node. */
 	const preparingFor = new Set<NodeId>();
 	const answer = async (peer: NodeId, bytes: Uint8Array): Promise<Uint8Array> => {
@@ -89,7 +100,6 @@ export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryR
 		}
 	};
 	streams.onCall(DRY_RUN_PROTOCOL, REQUEST_BYTES, answer, 'costly');
-	return service;
 }
 
 /** Returns null if the deadline is empty. Rejects with the chain node's error or `stream-…`. */

@@ -57,13 +57,9 @@ export async function makeDryRun(
 	const due = partition === null ? all : all.filter((item) => item.partition === partition);
 	if (all.length === 0 && excluded.size === 0) await refuseFaulty(chain, miner, deadline, head.key);
 	if (partition !== null && due.length === 0 && all.length > 0 && excluded.size === 0) {
-		throw new PosterError(
-			'compute-no-partition',
-			`deadline ${deadline} has nothing to prove in partition ${partition}`,
-			{
-				advice: `Partitions with sectors to prove: ${all.map((item) => item.partition).join(', ')}`,
-			},
-		);
+		const message = `deadline ${deadline} has nothing to prove in partition ${partition}`;
+		const advice = `Partitions with sectors to prove: ${all.map((item) => item.partition).join(', ')}`;
+		throw new PosterError('compute-no-partition', message, { advice });
 	}
 	const challengeEpoch = lastChallenge(info, deadline, head.height);
 	const challenge: Challenge = {

@@ -1,6 +1,10 @@
 /**
- * Reads which sectors each partition of a deadline must prove. Each sector list is read once and stored as a manifest.
- * A changed sector set gets a new manifest.
+ * Reads which sectors each partition of a deadline must prove. The follower asks at every head, but reading the
+ * commitments of thousands of sectors is slow. So they are read once and stored as a manifest, which is the partition's
+ * list of sector numbers and commitments. Later heads only compare the sector numbers.
+ *
+ * Example: a sector of partition 1 is terminated after the challenge. The next `read` stores a new manifest for
+ * partition 1, and takes the other partitions from the cache.
  */
 
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
@@ -36,7 +40,7 @@ export interface DueQuery {
 }
 
 /** A partition whose manifest has been stored. `due` announces its job, and `shape` predicts the gas of its proof. */
-interface Known {
+interface LoadedPartition {
 	readonly recovering: Bitfield;
 	readonly toProve: Bitfield;
 	readonly due: DuePartition;
@@ -45,7 +49,7 @@ interface Known {
 }
 
 /** A partition as the chain state shows it, before the commitments of its sectors have been read. */
-interface Wanted {
+interface ListedPartition {
 	readonly key: string;
 	readonly index: PartitionIndex;
 	/** `size` and `runs` become the fields of its `PartitionShape`. */
@@ -57,89 +61,82 @@ interface Wanted {
 
 export class DuePartitions {
 	readonly #chain: Chain;
-	readonly #book: ManifestStore;
-	readonly #held: (root: Hex32, sectors: Bitfield) => void;
+	readonly #manifests: ManifestStore;
+	readonly #onStored: (root: Hex32, sectors: Bitfield) => void;
 	/** By `miner/openEpoch/deadline/partition`. */
-	readonly #known = new Map<string, Known>();
+	readonly #cache = new Map<string, LoadedPartition>();
 
-	/** `held` is called once a manifest is on disk, before any job refers to it. */
-	constructor(chain: Chain, book: ManifestStore, held: (root: Hex32, sectors: Bitfield) => void) {
+	/** `onStored` is called once a manifest is on disk, before any job refers to it. */
+	constructor(chain: Chain, manifests: ManifestStore, onStored: (root: Hex32, sectors: Bitfield) => void) {
 		this.#chain = chain;
-		this.#book = book;
-		this.#held = held;
+		this.#manifests = manifests;
+		this.#onStored = onStored;
 	}
 
 	/** Returns the partitions that have sectors to prove, in ascending order. */
 	async read(query: DueQuery): Promise<readonly DuePartition[]> {
 		const { posted, openEpoch, at } = query;
-		const wanted = await this.#wanted(query, at);
+		const listed = await this.#list(query, at);
 		// Use a local copy, because a concurrent call may evict cache entries.
-		const found = new Map<string, Known>();
-		for (const { key } of wanted) {
-			const known = this.#known.get(key);
-			if (known !== undefined) found.set(key, known);
+		const found = new Map<string, LoadedPartition>();
+		for (const { key } of listed) {
+			const loaded = this.#cache.get(key);
+			if (loaded !== undefined) found.set(key, loaded);
 		}
-		const unseen = Bitfield.of(
-			wanted.filter(({ key, index }) => posted.has(index) && !found.has(key)).map(({ index }) => index),
-		);
+		const postedEarlier = listed.filter(({ key, index }) => posted.has(index) && !found.has(key));
+		const unseen = Bitfield.of(postedEarlier.map(({ index }) => index));
 		if (unseen.size > 0) {
 			// These partitions were posted before this process saw them. Read their state from before the deadline opened,
 			// when their skipped sectors were not yet faulty.
 			const { key: before } = await this.#chain.tipSetByHeight(epoch(openEpoch - 1), at);
-			const then = await this.#wanted(query, before);
-			await this.#load(
-				query,
-				then.filter(({ index }) => unseen.has(index)),
-				before,
-				found,
-			);
+			const beforeOpen = (await this.#list(query, before)).filter(({ index }) => unseen.has(index));
+			await this.#load(query, beforeOpen, before, found);
 		}
-		const changed = wanted.filter(
+		const changed = listed.filter(
 			({ key, index, toProve }) => !posted.has(index) && found.get(key)?.toProve.equals(toProve) !== true,
 		);
 		await this.#load(query, changed, at, found);
-		return wanted.flatMap(({ key, index, toProve }) =>
-			posted.has(index) || toProve.size > 0 ? (found.get(key)?.due ?? []) : [],
-		);
+		const withJob = listed.filter(({ index, toProve }) => posted.has(index) || toProve.size > 0);
+		return withJob.flatMap(({ key }) => found.get(key)?.due ?? []);
 	}
 
 	/** True if the partition was read and had no recovering sectors. The chain accepts its proof without verifying it. */
 	isOptimistic({ miner, open, deadline, partition }: WorkItem): boolean {
-		return this.#known.get(`${miner}/${open}/${deadline}/${partition}`)?.recovering.size === 0;
+		return this.#cache.get(`${miner}/${open}/${deadline}/${partition}`)?.recovering.size === 0;
 	}
 
 	/** The recovering sectors, the new sectors and the shapes of the partitions that `read` returned for the deadline. */
 	sectorSets(
 		{ miner, deadline, openEpoch }: DueQuery,
 		due: readonly DuePartition[],
-	): Pick<Known, 'recovering' | 'newSectors'> & { readonly shapes: readonly PartitionShape[] } {
-		const known = due.flatMap(
-			({ partition }) => this.#known.get(`${miner}/${openEpoch}/${deadline}/${partition}`) ?? [],
+	): Pick<LoadedPartition, 'recovering' | 'newSectors'> & { readonly shapes: readonly PartitionShape[] } {
+		const loaded = due.flatMap(
+			({ partition }) => this.#cache.get(`${miner}/${openEpoch}/${deadline}/${partition}`) ?? [],
 		);
 		return {
-			recovering: unionOf(known.map(({ recovering }) => recovering)),
-			newSectors: unionOf(known.map(({ newSectors }) => newSectors)),
-			shapes: known.map(({ shape }) => shape),
+			recovering: unionOf(loaded.map(({ recovering }) => recovering)),
+			newSectors: unionOf(loaded.map(({ newSectors }) => newSectors)),
+			shapes: loaded.map(({ shape }) => shape),
 		};
 	}
 
 	/** Evicts the miner's deadlines that opened before `openEpoch`. */
 	forget(miner: ActorId, openEpoch: number): void {
-		for (const key of this.#known.keys()) {
-			const [knownMiner, knownOpen] = key.split('/').map(Number);
-			if (knownMiner === miner && (knownOpen as number) < openEpoch) this.#known.delete(key);
+		for (const key of this.#cache.keys()) {
+			const [cachedMiner, cachedOpen] = key.split('/').map(Number);
+			if (cachedMiner === miner && (cachedOpen as number) < openEpoch) this.#cache.delete(key);
 		}
 	}
 
 	/** Records that a manifest was deleted, so the next read stores it again if it is still due. */
 	lost(root: Hex32): void {
-		for (const [key, { due }] of this.#known) if (due.sectorRoot === root) this.#known.delete(key);
+		for (const [key, { due }] of this.#cache) if (due.sectorRoot === root) this.#cache.delete(key);
 	}
 
-	async #wanted(
+	async #list(
 		{ miner, deadline, openEpoch, select = sectorsToProve }: DueQuery,
 		at: TipSetKey,
-	): Promise<readonly Wanted[]> {
+	): Promise<readonly ListedPartition[]> {
 		const partitions = await this.#chain.partitions(miner, deadline, at);
 		return partitions.map((state, index) => ({
 			key: `${miner}/${openEpoch}/${deadline}/${index}`,
@@ -154,29 +151,29 @@ export class DuePartitions {
 	/** Adds the partitions to `found`. It loads them in batches, because a deadline can have thousands. */
 	async #load(
 		{ miner, openEpoch }: DueQuery,
-		wanted: readonly Wanted[],
+		listed: readonly ListedPartition[],
 		at: TipSetKey,
-		found: Map<string, Known>,
+		found: Map<string, LoadedPartition>,
 	): Promise<void> {
-		const partitions = wanted.filter(({ toProve }) => toProve.size > 0);
+		const partitions = listed.filter(({ toProve }) => toProve.size > 0);
 		for (let from = 0; from < partitions.length; from += CHAIN_PARTITIONS_PER_CALL) {
-			const some = partitions.slice(from, from + CHAIN_PARTITIONS_PER_CALL);
-			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
+			const batch = partitions.slice(from, from + CHAIN_PARTITIONS_PER_CALL);
+			const union = batch.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
-			for (const { key, index, size, runs, toProve, recovering } of some) {
-				const own = sectors.filter(({ number }) => toProve.has(number));
-				const manifest = manifestOf(own);
-				const root = await this.#book.put(manifest);
-				this.#held(root, toProve);
-				const known = {
+			for (const { key, index, size, runs, toProve, recovering } of batch) {
+				const partitionSectors = sectors.filter(({ number }) => toProve.has(number));
+				const manifest = manifestOf(partitionSectors);
+				const root = await this.#manifests.put(manifest);
+				this.#onStored(root, toProve);
+				const loaded = {
 					toProve,
 					recovering,
 					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
-					newSectors: newSectorsOf(own, openEpoch),
-					shape: { ...shapeOf(size, own, recovering), runs },
+					newSectors: newSectorsOf(partitionSectors, openEpoch),
+					shape: { ...shapeOf(size, partitionSectors, recovering), runs },
 				};
-				this.#known.set(key, known);
-				found.set(key, known);
+				this.#cache.set(key, loaded);
+				found.set(key, loaded);
 			}
 		}
 	}

@@ -68,21 +68,21 @@ export class ChainFollower {
 	/** Why the last attempt failed, by miner address or method. */
 	readonly #errors = new Map<string, string>();
 	/** Which senders are read at this head. */
-	#reads: (HeadReads & { readonly head: TipSet }) | undefined;
-	#latest: TipSet | undefined;
+	#senderPlan: (HeadReads & { readonly head: TipSet }) | undefined;
+	#head: TipSet | undefined;
 	#lastContactAt: MonoMs;
 	#wake = Promise.withResolvers<void>();
 	#poolRead: SharedPoolRead | undefined;
 	/** Miners whose view is being read. */
 	readonly #reading = new Set<ActorId>();
 	/** The head of each miner's last view, or null if that read failed or is running. */
-	readonly #lastRead = new Map<ActorId, TipSet | null>();
-	/** The value of `#heads` when each miner's last read started. */
+	readonly #viewHeads = new Map<ActorId, TipSet | null>();
+	/** The value of `#headCount` when each miner's last read started. */
 	readonly #startedAt = new Map<ActorId, number>();
 	/** These two count the heads received and the calls of `refresh`. */
-	#heads = 0;
-	#refreshes = 0;
-	#lost = true;
+	#headCount = 0;
+	#refreshCount = 0;
+	#isLost = true;
 	#lastError: string | undefined;
 	readonly #readError: LastingError;
 	readonly #marketError: LastingError;
@@ -104,7 +104,7 @@ export class ChainFollower {
 	}
 
 	get status(): 'following' | 'lost' {
-		return this.#lost ? 'lost' : 'following';
+		return this.#isLost ? 'lost' : 'following';
 	}
 
 	/** Unlike `status`, this is false while the first read is still running. */
@@ -114,7 +114,7 @@ export class ChainFollower {
 
 	/** Why the full node is unreachable. It holds no token. */
 	get error(): string | undefined {
-		return this.#lost ? this.#lastError : undefined;
+		return this.#isLost ? this.#lastError : undefined;
 	}
 
 	follows(id: ActorId): boolean {
@@ -122,7 +122,7 @@ export class ChainFollower {
 	}
 
 	get head(): TipSet | undefined {
-		return this.#latest;
+		return this.#head;
 	}
 
 	/** Runs in the background. `fatal` receives unexpected errors. */
@@ -135,10 +135,10 @@ export class ChainFollower {
 
 	/** Reads every miner again without waiting for the next head. */
 	refresh(): void {
-		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
-		this.#refreshes++;
+		for (const id of this.#viewHeads.keys()) this.#viewHeads.set(id, null);
+		this.#refreshCount++;
 		this.#senders.wakeAll();
-		this.#reads = undefined;
+		this.#senderPlan = undefined;
 		this.#forgetPool();
 		this.#wake.resolve();
 	}
@@ -151,8 +151,8 @@ export class ChainFollower {
 
 	/** Only the newest head matters. A miner skips the heads that arrive while its view is being read. */
 	#onHead(head: TipSet): void {
-		this.#latest = head;
-		this.#heads++;
+		this.#head = head;
+		this.#headCount++;
 		this.#lastContactAt = this.#ports.clock.now();
 		const errors = this.#options.miners().flatMap(({ miner }) => {
 			const error = this.#errors.get(minerAddress(miner)) ?? this.#errors.get('MpoolPending');
@@ -177,10 +177,10 @@ export class ChainFollower {
 			await clock.sleep(Math.max(CHAIN_RETRY_MS, CHAIN_SILENCE_MS - this.quietMs), signal);
 			if (this.quietMs < this.#silenceMs()) continue;
 			await this.#attempt('ChainHead', async () => {
-				const before = this.#latest;
+				const before = this.#head;
 				const head = await chain.head();
 				// A head that the subscription delivered during the call may be newer than the reply.
-				if (this.#latest === before && head.key.join() !== before?.key.join()) this.#onHead(head);
+				if (this.#head === before && head.key.join() !== before?.key.join()) this.#onHead(head);
 				this.#markReachable();
 			});
 		}
@@ -189,7 +189,7 @@ export class ChainFollower {
 	/** While no miner has anything to send, one poll between two heads is enough. */
 	#silenceMs(): number {
 		const { miners, epochMs = () => 0 } = this.#options;
-		const isIdle = !this.#lost && !miners().some((one) => this.#senders.isBusy(one));
+		const isIdle = !this.#isLost && !miners().some((one) => this.#senders.isBusy(one));
 		return Math.max(CHAIN_SILENCE_MS, isIdle ? epochMs() / 2 : 0);
 	}
 
@@ -198,10 +198,10 @@ export class ChainFollower {
 		while (!this.#abort.signal.aborted) {
 			await this.#wake.promise;
 			this.#wake = Promise.withResolvers<void>();
-			const head = this.#latest;
+			const head = this.#head;
 			if (head === undefined || this.#abort.signal.aborted) continue;
 			const free = CHAIN_MINERS_AT_ONCE - this.#reading.size;
-			for (const next of this.#unreadMiners(head).slice(0, free)) this.#readNext(next, head).catch(failed);
+			for (const next of this.#unreadMiners(head).slice(0, free)) this.#readView(next, head).catch(failed);
 		}
 	}
 
@@ -209,30 +209,33 @@ export class ChainFollower {
 	#unreadMiners(head: TipSet): readonly RosterMiner[] {
 		const miners = this.#options.miners();
 		const ids = new Set(miners.map(({ miner }) => miner));
-		for (const id of this.#lastRead.keys()) if (!ids.has(id) && this.#lastRead.delete(id)) this.#startedAt.delete(id);
-		const { busy } = this.#readsAt(head);
+		for (const removed of new Set(this.#viewHeads.keys()).difference(ids)) {
+			this.#viewHeads.delete(removed);
+			this.#startedAt.delete(removed);
+		}
+		const { busy } = this.#senderPlanAt(head);
 		const startedAt = ({ miner }: RosterMiner): number => this.#startedAt.get(miner) ?? 0;
 		const hasWork = ({ sender }: RosterMiner): number => Number(busy.has(sender));
 		return miners
-			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
+			.filter(({ miner }) => !this.#reading.has(miner) && this.#viewHeads.get(miner) !== head)
 			.sort((a, b) => startedAt(a) - startedAt(b) || hasWork(b) - hasWork(a));
 	}
 
-	#readsAt(head: TipSet): HeadReads {
-		if (this.#reads?.head !== head) this.#reads = { head, ...this.#senders.planHead(this.#options.miners()) };
-		return this.#reads;
+	#senderPlanAt(head: TipSet): HeadReads {
+		if (this.#senderPlan?.head !== head) this.#senderPlan = { head, ...this.#senders.planHead(this.#options.miners()) };
+		return this.#senderPlan;
 	}
 
-	async #readNext({ miner, sender }: RosterMiner, head: TipSet): Promise<void> {
+	async #readView({ miner, sender }: RosterMiner, head: TipSet): Promise<void> {
 		this.#reading.add(miner);
-		this.#startedAt.set(miner, this.#heads);
-		this.#lastRead.set(miner, null);
+		this.#startedAt.set(miner, this.#headCount);
+		this.#viewHeads.set(miner, null);
 		// An mpool failure does not block announcements. Only signing needs the mpool.
 		let pool = this.#sharedPool(head);
 		const wasIdle = this.#poolRead?.isIdle === true;
-		const refreshes = this.#refreshes;
+		const refreshes = this.#refreshCount;
 		const hasView = await this.#attempt(`f0${miner}`, async () => {
-			const query = { miner, sender, head, pool, isResting: this.#readsAt(head).resting.has(sender) };
+			const query = { miner, sender, head, pool, isResting: this.#senderPlanAt(head).resting.has(sender) };
 			let view = await this.#options.views.read(query);
 			const isIdle = this.#senders.noteIdle(view);
 			if (!isIdle && (query.isResting || wasIdle)) {
@@ -243,8 +246,9 @@ export class ChainFollower {
 			this.#markReachable();
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
+		const isComplete = (await pool) !== null && hasView;
 		// A refresh during the read asks for another one.
-		if ((await pool) !== null && hasView) this.#lastRead.set(miner, refreshes === this.#refreshes ? head : null);
+		if (isComplete) this.#viewHeads.set(miner, refreshes === this.#refreshCount ? head : null);
 		else await this.#ports.clock.sleep(CHAIN_RETRY_MS, this.#abort.signal);
 		this.#reading.delete(miner);
 		this.#wake.resolve();
@@ -257,9 +261,10 @@ export class ChainFollower {
 		const key = miners.map(({ miner, sender }) => `${miner}/${sender}`).join();
 		const busy = miners.filter((one) => this.#senders.isBusy(one)).map(({ sender }) => sender);
 		const isIdle = busy.length === 0;
-		if (this.#poolRead?.head !== head || this.#poolRead.key !== key || (this.#poolRead.isIdle && !isIdle)) {
-			this.#poolRead = { head, key, isIdle, pool: this.#tryReadPool(miners, [...new Set(busy)], head) };
-		}
+		const last = this.#poolRead;
+		const hasNewWork = last?.isIdle === true && !isIdle;
+		if (last?.head === head && last.key === key && !hasNewWork) return last.pool;
+		this.#poolRead = { head, key, isIdle, pool: this.#tryReadPool(miners, [...new Set(busy)], head) };
 		return this.#poolRead.pool;
 	}
 
@@ -303,26 +308,26 @@ export class ChainFollower {
 	}
 
 	#markReachable(): void {
-		if (this.#lost) {
-			this.#ports.log.info({ epoch: this.#latest?.height }, 'following the chain');
+		if (this.#isLost) {
+			this.#ports.log.info({ epoch: this.#head?.height }, 'following the chain');
 			this.#wake.resolve();
 		}
 		// The poll does not run again while heads arrive, so it cannot end its own error.
 		this.#readError.succeeded('ChainHead');
-		this.#lost = false;
+		this.#isLost = false;
 		this.#lastContactAt = this.#ports.clock.now();
 	}
 
 	#markLost(reason: string): void {
-		if (!this.#lost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
-		this.#lost = true;
+		if (!this.#isLost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
+		this.#isLost = true;
 		this.#lastError = reason;
 		this.#invalidateViews();
 	}
 
 	/** `chain-lost` invalidates every miner's view, so all of them are read again even if the head has not changed. */
 	#invalidateViews(): void {
-		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
+		for (const id of this.#viewHeads.keys()) this.#viewHeads.set(id, null);
 		this.#forgetPool();
 		this.#options.enqueue({ type: 'chain-lost' });
 	}

@@ -13,6 +13,12 @@ export const TOKEN_CHECK_MS = 30_000;
 /** Heads are compared twice per epoch to detect forks, but not more often than this. */
 const HEAD_CHECK_MIN_MS = 1_000;
 
+const BAD_TOKEN_FILE = {
+	title: 'A token file would fail the next start',
+	component: 'token-file',
+	severity: 'warning',
+} as const;
+
 export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
 	readonly chain: LotusChain;
 	/** The token file of each full node, in the order of the config. */
@@ -22,7 +28,7 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
 }
 
 /**
- * Checks each full node periodically. `needed` gives the permission that its token must have, and `senders` the
+ * Checks each full node periodically. `permissionFor` gives the permission that its token must have, and `senders` the
  * addresses whose keys its wallet must have.
  *
  * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
@@ -31,7 +37,7 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
  */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
-	needed: (url: string) => string,
+	permissionFor: (url: string) => string,
 	senders: () => readonly string[] = () => [],
 ): void {
 	/** The full nodes that failed their last check. One failure may be a restart. */
@@ -49,32 +55,34 @@ export function startFullNodeChecks(
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
 		if (error.code === 'wallet-no-key' && !failing.has(url)) onMissingKey?.();
-		const permission = needed(url);
+		const permission = permissionFor(url);
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
+		// `methods` names the API methods that the full node lacks. `optional` means that proofs can do without them.
+		const { methods, optional } = error.meta;
+		const isReportedElsewhere = !chain.hasFallback && methods === undefined;
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
-			const severity =
-				error.code === 'chain-token' &&
-				({ title: 'A token file would fail the next start', component: 'token-file', severity: 'warning' } as const);
+			const override = error.code === 'chain-token' && BAD_TOKEN_FILE;
 			const advice = tokenAdvice(facts.program, permission, tokenFile && shellCommand([tokenFile]));
 			const fix = { advice, ...(tokenFile !== undefined && { path: tokenFile }) };
-			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
-		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
-		else if (failing.has(url)) {
-			// `methods` names the API methods that the full node lacks. `optional` means that proofs can do without them.
-			const { methods, optional } = error.meta;
-			const extra = {
+			alarms.raise('chain-permission', url, { permission, ...facts, ...override, ...fix });
+		} else if (isReportedElsewhere) {
+			alarms.clear('full-node-unusable', url);
+		} else if (failing.has(url)) {
+			const stopsProofs = !chain.hasFallback && optional !== true;
+			const severity = stopsProofs && ({ severity: 'critical' } as const);
+			alarms.raise('full-node-unusable', url, {
+				...facts,
 				...(typeof methods === 'string' && { methods }),
-				...(!chain.hasFallback && optional !== true && { severity: 'critical' as const }),
-			};
-			alarms.raise('full-node-unusable', url, { ...facts, ...extra });
+				...severity,
+			});
 		}
 		failing.add(url);
 	};
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
 	const checkMs = (): number => Math.min(TOKEN_CHECK_MS, 2 * epochMs() || TOKEN_CHECK_MS);
 	tasks.every('full-node-checks', checkMs, async () => {
-		const checks = chain.checks(needed, chain.hasFallback ? senders() : []);
+		const checks = chain.checks(permissionFor, chain.hasFallback ? senders() : []);
 		const files = tokenFiles();
 		// A reload may have removed a full node.
 		for (const url of failing) if (!checks.has(url)) clear(url);
@@ -83,13 +91,10 @@ export function startFullNodeChecks(
 	const pauseMs = (): number => Math.max(HEAD_CHECK_MIN_MS, epochMs() / 2);
 	tasks.every('full-node-heads', pauseMs, async () => {
 		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
-		const forks = (await chain.compareHeads()).map(
-			([url, heavier]) =>
-				[
-					url,
-					{ reason: `The full node at ${url} follows a lighter chain than ${heavier}`, advice, ...programAt(url) },
-				] as const,
-		);
+		const forks = (await chain.compareHeads()).map(([url, heavier]) => {
+			const reason = `The full node at ${url} follows a lighter chain than ${heavier}`;
+			return [url, { reason, advice, ...programAt(url) }] as const;
+		});
 		alarms.replace('full-nodes-disagree', new Map(forks));
 	});
 }

@@ -91,16 +91,17 @@ export class LoanFile {
 	accessOf(config: Config): readonly FullNodeAccess[] {
 		const { chain, submitter } = config;
 		const { fullNodes: lenders, addedWallet = false } = this.#terms ?? {};
-		const withoutLoan = walletsOf(submitter).some((wallet) => wallet !== IN_FULL_NODE) ? 'write' : 'read';
+		const permissionWithoutLoan = walletsOf(submitter).some((wallet) => wallet !== IN_FULL_NODE) ? 'write' : 'read';
 		return (chain === undefined ? [] : [chain, ...chain.fallback]).map(({ url, tokenFile }) => {
 			const { label } = parseApiInfo(url);
 			const lender = lenders?.find((one) => one.label === label);
+			// If only the loan has added the wallet "node", a full node that lends no key need not sign.
 			const isOutsideLoan = addedWallet && lenders !== undefined && lender === undefined;
 			return {
 				url,
 				label,
 				tokenFile: lender?.tokenFile === undefined ? tokenFile : join(this.#home, lender.tokenFile),
-				permission: isOutsideLoan ? withoutLoan : requiredPermission(config),
+				permission: isOutsideLoan ? permissionWithoutLoan : requiredPermission(config),
 			};
 		});
 	}

@@ -64,12 +64,12 @@ export async function openFullNode(
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
 	// The roster may be what names the wrong network, and only a running node can fetch the correction from a member.
 	const isAlone = roster.peers.every(({ id }) => id === home.identity.id);
-	const fatalCodes = mustStart
-		? []
-		: [...(isAlone ? ['chain-network'] : []), ...(hasOtherRoles ? [] : ['chain-permission'])];
+	const fatalCodes: string[] = [];
+	if (!mustStart && isAlone) fatalCodes.push('chain-network');
+	if (!mustStart && !hasOtherRoles) fatalCodes.push('chain-permission');
 	const mustAllSign = entries.every(({ permission }) => permission === 'sign');
-	const met = checkFullNodes(chain, mustAllSign, ports.log, fatalCodes);
-	return { loanFile, chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
+	const blockDelay = checkFullNodes(chain, mustAllSign, ports.log, fatalCodes);
+	return { loanFile, chain, wallet, blockDelaySeconds: await raceSignal(blockDelay, signal) };
 }
 
 /** True if miner software may request its proofs through this node. Those need no full node, so the node must start. */

@@ -24,7 +24,7 @@ export class PendingRecoveries {
 	 */
 	async read({ miner, close }: RecoveryItem, head: TipSet): Promise<Bitfield> {
 		if (head.height >= close - limits.hurryEpochs) return Bitfield.empty;
-		const sectors = unionOf(await this.#inMpool(miner, head).catch(none));
+		const sectors = unionOf(await this.#inMpool(miner, head).catch(emptyOnError));
 		const before = this.#lastSeen.get(miner);
 		if (sectors.size > 0) setBounded(this.#lastSeen, miner, { epoch: head.height, sectors }, limits.rosterMiners);
 		// A message leaves the mpool one tipset before the state shows it.
@@ -35,7 +35,7 @@ export class PendingRecoveries {
 		const { owner, worker, controlAddresses } = await this.#chain.minerInfo(miner, key);
 		const ids = [...new Set([owner, worker, ...controlAddresses])];
 		// A multisig has no key address.
-		const senders = (await Promise.all(ids.map((id) => this.#chain.accountKey(id, key).catch(none)))).flat();
+		const senders = (await Promise.all(ids.map((id) => this.#chain.accountKey(id, key).catch(emptyOnError)))).flat();
 		const pool = (await this.#chain.pending(senders)).filter(({ message }) => message.to === minerAddress(miner));
 		return senders
 			.flatMap((sender) => poolOf(sender, pool))
@@ -45,7 +45,7 @@ export class PendingRecoveries {
 }
 
 /** A failed read must not prevent the recovery. */
-function none(error: unknown): [] {
+function emptyOnError(error: unknown): [] {
 	if (isPosterError(error)) return [];
 	throw error;
 }

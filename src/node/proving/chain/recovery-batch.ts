@@ -1,4 +1,8 @@
-/** Chooses the declarations of one DeclareFaultsRecovered message. */
+/**
+ * Chooses the declarations of one DeclareFaultsRecovered message, for submitter.ts. After a long outage, a deadline can
+ * have more repaired sectors than fit in a message. `nextBatch` takes as many as fit, and `acceptedPart` narrows those
+ * down to a part that the miner actor accepts.
+ */
 import { encodeBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
@@ -37,11 +41,9 @@ export function recoveringProofGas(
 	runs: number = 0,
 ): number {
 	const recovered = recovering.union(declared);
-	return proofGas(
-		live.subtract(faulty).union(recovered),
-		{ ...shapeOf(all.size, listed, recovered), runs },
-		{ recovered },
-	);
+	const proven = live.subtract(faulty).union(recovered);
+	const shape = { ...shapeOf(all.size, listed, recovered), runs };
+	return proofGas(proven, shape, { recovered });
 }
 
 /** The undeclared sectors among `wanted`, in partition order, as far as they fit in one message. */
@@ -52,16 +54,16 @@ export function nextBatch(
 	{ maxPartitions, maxSectors }: BatchLimits,
 ): readonly SectorDeclaration[] {
 	const batch: SectorDeclaration[] = [];
-	let room = maxSectors;
+	let sectorsLeft = maxSectors;
 	let bytes = 0;
 	for (const [index, partition] of partitions.entries()) {
-		if (room === 0 || batch.length === maxPartitions) break;
-		const sectors = Bitfield.of(Iterator.from(undeclared([partition]).intersect(wanted)).take(room));
+		if (sectorsLeft === 0 || batch.length === maxPartitions) break;
+		const sectors = Bitfield.of(Iterator.from(undeclared([partition]).intersect(wanted)).take(sectorsLeft));
 		if (sectors.size === 0) continue;
 		bytes += DECLARATION_BYTES + encodeBitfield(sectors).length;
 		if (bytes > RECOVERY_BYTES) break;
 		batch.push({ deadline, partition: partitionIndex(index), sectors });
-		room -= sectors.size;
+		sectorsLeft -= sectors.size;
 	}
 	return batch;
 }
@@ -74,16 +76,16 @@ export async function acceptedPart(
 	batch: readonly SectorDeclaration[],
 	estimate: (declarations: readonly SectorDeclaration[]) => Promise<Gas>,
 ): Promise<{ readonly declarations: readonly SectorDeclaration[]; readonly gas: Gas }> {
-	const parts = [batch];
+	const untried = [batch];
 	for (let tries = 1; ; tries++) {
-		const declarations = parts.shift() ?? [];
+		const declarations = untried.shift() ?? [];
 		try {
 			return { declarations, gas: await estimate(declarations) };
 		} catch (error) {
 			if (!isPosterError(error) || actorRefusal(error) === undefined || isOutOfGas(error)) throw error;
-			const half = declarations.length >> 1;
-			if (half > 0) parts.push(declarations.slice(0, half), declarations.slice(half));
-			if (parts.length > 0 && tries < MAX_ESTIMATES) continue;
+			const half = Math.floor(declarations.length / 2);
+			if (half > 0) untried.push(declarations.slice(0, half), declarations.slice(half));
+			if (untried.length > 0 && tries < MAX_ESTIMATES) continue;
 			const meta = { ...error.meta, partition: declarations[0]?.partition ?? null };
 			throw new PosterError(error.code, error.message, { meta });
 		}

@@ -52,10 +52,10 @@ export class SenderCheck {
 	readonly maxFee: (miner: ActorId) => AttoFil | undefined;
 	readonly #wallet: Signer | undefined;
 	/** The sender and proving period of each miner's last successful key lookup. */
-	readonly #good = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
+	readonly #foundKeys = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
 	/** Each miner's sender as it was last read. */
 	readonly #accounts = new Map<ActorId, { readonly sender: string; readonly actor?: ActorState; id?: string }>();
-	readonly #trials: Chain;
+	readonly #trialChain: Chain;
 	/**
 	 * The latest trial estimate, and the miners that have used it. An estimate makes the full node execute the head's
 	 * messages, so the miners share one per head. A miner makes its own if the shared one fails, or if it asks again.
@@ -63,11 +63,11 @@ export class SenderCheck {
 	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void>; readonly miners: Set<ActorId> } | undefined;
 
 	/**
-	 * `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trials` is the
+	 * `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trialChain` is the
 	 * client through which `rehearse` estimates gas.
 	 */
-	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trials = chain) {
-		this.#trials = trials;
+	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trialChain = chain) {
+		this.#trialChain = trialChain;
 		this.#chain = chain;
 		this.maxFee = maxFee;
 		this.#wallet = wallet;
@@ -81,22 +81,19 @@ export class SenderCheck {
 			// A new account starts at nonce 0.
 			const advice = "Fund it, or correct the miner's sender in the roster.";
 			const step = { step: 'send', target: query.sender, amountFil: '1' } as const;
-			return {
-				nonce: 0,
-				balance: attoFil(0n),
-				fault: { reason: `${query.sender} does not exist on the chain`, advice, ...step },
-			};
+			const reason = `${query.sender} does not exist on the chain`;
+			return { nonce: 0, balance: attoFil(0n), fault: { reason, advice, ...step } };
 		}
 		const control = await this.#addressFault(query);
-		const ownFault = keyFault === 'left-to-others' ? null : (keyFault ?? this.#feeFault(query, actor));
+		const keyOrFeeFault = keyFault === 'left-to-others' ? null : (keyFault ?? this.#feeFault(query, actor));
 		// A pending change of the worker will lock the sender out only later, so a present fault is reported first.
-		const fault = control?.isPending ? (ownFault ?? control.fault) : (control?.fault ?? ownFault);
+		const fault = control?.isPending ? (keyOrFeeFault ?? control.fault) : (control?.fault ?? keyOrFeeFault);
 		return { ...actor, fault };
 	}
 
 	/** Looks every key up again at the next read. */
 	forgetKeys(): void {
-		this.#good.clear();
+		this.#foundKeys.clear();
 	}
 
 	/** Signs and estimates a trial message. Rejects with the errors of the chain, and with `wallet-no-key`, which `read` then reports. */
@@ -105,7 +102,7 @@ export class SenderCheck {
 		const wallet = this.#wallet;
 		assert(maxFee !== undefined && wallet !== undefined, 'only a submitter of the miner rehearses its messages');
 		const signed = signTrialMessage(wallet, miner).catch((error: unknown) => {
-			if (isPosterError(error, 'wallet-no-key')) this.#good.delete(miner);
+			if (isPosterError(error, 'wallet-no-key')) this.#foundKeys.delete(miner);
 			throw error;
 		});
 		return (
@@ -115,31 +112,35 @@ export class SenderCheck {
 	}
 
 	#estimate(miner: ActorId, sender: string, maxFee: AttoFil, at: TipSetKey): Promise<void> {
-		const own = (): Promise<void> => estimateTrialMessage(this.#trials, sender, maxFee, at);
+		const estimateAnew = (): Promise<void> => estimateTrialMessage(this.#trialChain, sender, maxFee, at);
 		const shared = this.#trial?.at === at && !this.#trial.miners.has(miner) ? this.#trial : undefined;
-		this.#trial = { at, estimate: shared?.estimate.catch(own) ?? own(), miners: new Set(shared?.miners).add(miner) };
-		return this.#trial.estimate;
+		const estimate = shared === undefined ? estimateAnew() : shared.estimate.catch(estimateAnew);
+		this.#trial = { at, estimate, miners: new Set(shared?.miners).add(miner) };
+		return estimate;
 	}
 
 	async #actor({ miner, sender, at, isResting }: SenderQuery): Promise<ActorState | undefined> {
 		const last = this.#accounts.get(miner);
-		const known = last?.sender === sender ? last : undefined;
-		if (isResting && known !== undefined) return known.actor;
+		const cached = last?.sender === sender ? last : undefined;
+		if (isResting && cached !== undefined) return cached.actor;
 		const actor = await this.#chain.actor(sender, at).catch((error: unknown): undefined => {
 			if (!isPosterError(error, 'chain-rpc') || !error.message.includes('actor not found')) throw error;
 		});
-		setBounded(this.#accounts, miner, actor ? { ...known, sender, actor } : { sender }, limits.rosterMiners);
+		setBounded(this.#accounts, miner, actor ? { ...cached, sender, actor } : { sender }, limits.rosterMiners);
 		return actor;
 	}
 
-	/** Returns a wallet error as a fault instead of throwing, so the miner's deadlines are still announced. */
+	/**
+	 * Returns a wallet error as a fault instead of throwing, so the miner's deadlines are still announced.
+	 * `left-to-others` means that this node lacks the key and need not have it, so its fee limit does not matter either.
+	 */
 	async #keyFault({ miner, sender, periodStart }: SenderQuery): Promise<SenderFault | 'left-to-others' | null> {
-		const known = this.#good.get(miner);
-		if (this.maxFee(miner) === undefined || (known?.sender === sender && known.periodStart === periodStart))
-			return null;
+		const found = this.#foundKeys.get(miner);
+		const isFoundThisPeriod = found?.sender === sender && found.periodStart === periodStart;
+		if (this.maxFee(miner) === undefined || isFoundThisPeriod) return null;
 		try {
 			await this.#wallet?.checkKey(miner);
-			this.#good.set(miner, { sender, periodStart });
+			this.#foundKeys.set(miner, { sender, periodStart });
 			return null;
 		} catch (error) {
 			if (!isPosterError(error) || isUnreachable(error)) throw error;

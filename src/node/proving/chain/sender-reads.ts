@@ -45,10 +45,9 @@ export class SenderReads {
 
 	/** Remembers and returns whether the miner has nothing to prove and its sender has no pending message. */
 	noteIdle({ miner, challenges, sender }: ChainView): boolean {
-		const isIdle =
-			challenges.every(({ due, posted }) => due.every(({ partition }) => posted?.has(partition) === true)) &&
-			!sender.pool?.length &&
-			sender.nonce === sender.actor?.nonce;
+		const isAllPosted = challenges.every(({ due, posted }) => due.every(({ partition }) => posted?.has(partition)));
+		const hasMessageOnItsWay = Boolean(sender.pool?.length) || sender.nonce !== sender.actor?.nonce;
+		const isIdle = isAllPosted && !hasMessageOnItsWay;
 		if (isIdle) this.#idle.set(miner, sender.address);
 		else this.#idle.delete(miner);
 		return isIdle;

@@ -24,7 +24,7 @@ export class SharedMpool {
 
 	/** After a failure, call `forget`. */
 	read(query: QueueQuery): Promise<Queue> {
-		if (this.#last === undefined || !answers(this.#last.query, query))
+		if (this.#last === undefined || !isReusable(this.#last.query, query))
 			this.#last = { query, queue: readQueue(this.#chain, query.addresses, query.busy) };
 		return this.#last.queue;
 	}
@@ -38,7 +38,7 @@ export class SharedMpool {
  * Whether the last reading can be reused. With a busy sender, it must be of the same epoch and fork. The head changes
  * with each block that arrives in an epoch, so we compare the heads' parents instead of their keys.
  */
-function answers(last: QueueQuery, { addresses, busy, head }: QueueQuery): boolean {
+function isReusable(last: QueueQuery, { addresses, busy, head }: QueueQuery): boolean {
 	if (last.addresses.join() !== addresses.join()) return false;
 	const age = Math.abs(head.height - last.head.height);
 	if (busy.length === 0 && last.busy.length === 0) return age < IDLE_EPOCHS;

@@ -56,7 +56,7 @@ export class Submitter {
 	readonly #options: SubmitterOptions;
 	/** Each miner's last gas estimate for an optimistically accepted proof. */
 	readonly #estimates = new Map<ActorId, Gas>();
-	readonly #pending: PendingRecoveries;
+	readonly #pendingRecoveries: PendingRecoveries;
 	/**
 	 * Logs each miner's failure to send without repeating it. Only a successful push ends that failure, because the steps
 	 * before the failing one succeed again at each retry.
@@ -66,7 +66,7 @@ export class Submitter {
 	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
 		this.#ports = ports;
 		this.#options = options;
-		this.#pending = new PendingRecoveries(ports.chain);
+		this.#pendingRecoveries = new PendingRecoveries(ports.chain);
 		this.#sendError = new LastingError(ports.log, 'cannot send a message');
 	}
 
@@ -104,35 +104,33 @@ export class Submitter {
 				chain.partitions(work.miner, work.deadline, head.key),
 				chain.actor(sender, head.key),
 			]);
+			// These need no declaration: they are no longer faulty, or are declared already.
 			const settled = sectors.subtract(undeclared(partitions));
 			const hasWork = settled.size < sectors.size;
-			const batch = hasWork ? await this.#batch(work, partitions, sectors, head) : null;
+			const batch = hasWork ? await this.#recoveryBatch(work, partitions, sectors, head) : null;
 			const nonces = { actorNonce: actor.nonce, nextNonce: (await nextNonceOf(chain, sender)) ?? 0 };
-			this.#options.enqueue({
-				type: 'recovery-prepared',
-				work: work.id,
-				epoch: head.height,
-				settled,
-				batch,
-				...nonces,
-			});
+			const prepared = { settled, batch, ...nonces };
+			this.#options.enqueue({ type: 'recovery-prepared', work: work.id, epoch: head.height, ...prepared });
 		} catch (error) {
 			this.#prepareFailed(work.id, work.miner, error);
 		}
 	}
 
 	/** Halves the batch until its gas fits. The actor loads every declared sector. */
-	async #batch(
+	async #recoveryBatch(
 		work: RecoveryItem,
 		partitions: readonly PartitionState[],
-		good: Bitfield,
+		readable: Bitfield,
 		head: TipSet,
 	): Promise<EventOf<'recovery-prepared'>['batch']> {
-		const wanted = good.subtract(await this.#pending.read(work, head));
-		for (let { maxSectors } = this.#options.batch; ; ) {
+		const wanted = readable.subtract(await this.#pendingRecoveries.read(work, head));
+		let { maxSectors } = this.#options.batch;
+		for (;;) {
 			const declarations = nextBatch(work.deadline, partitions, wanted, { ...this.#options.batch, maxSectors });
 			if (declarations.length === 0) return null;
-			maxSectors = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0) >> 1;
+			const sectorCount = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0);
+			// The limit for the next attempt. It is 0 for a single sector, which cannot be halved.
+			maxSectors = Math.floor(sectorCount / 2);
 			try {
 				const batch = await acceptedPart(declarations, (part) =>
 					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
@@ -165,7 +163,7 @@ export class Submitter {
 		const { work, skipped, proof } = effect;
 		const { chain } = this.#ports;
 		const commitEpoch = work.challenge;
-		const [randomness, commitRandomness, before, now] = await Promise.all([
+		const [randomness, commitRandomness, postedAtParent, postedAtHead] = await Promise.all([
 			chain.postRandomness(work.miner, work.challenge, head.key),
 			chain.commitRandomness(commitEpoch, head.key),
 			this.#isPosted(work, head.parents),
@@ -173,14 +171,16 @@ export class Submitter {
 		]);
 		const { deadline, partition, proofType } = work;
 		const params: PostParams = { deadline, partition, proofType, commitEpoch, commitRandomness, skipped, proof };
-		const posted = before || now;
+		const posted = postedAtParent || postedAtHead;
 		const priced = posted
 			? { gas: { limit: 0, feeCap: attoFil(0n), premium: attoFil(0n) } }
-			: await this.#gas(effect, params, head);
+			: await this.#proofGas(effect, params, head);
 		return { randomness, posted, commitEpoch, commitRandomness, ...priced };
 	}
 
-	/** Effect `sign`. */
+	/**
+	 * Effect `sign`. With `assignsNonce`, for a borrowed key, the full node also picks the nonce and pushes the message.
+	 */
 	async sign({ work, miner, sender, call, nonce, gas, assignsNonce }: EffectOf<'sign'>): Promise<void> {
 		const { wallet } = this.#ports;
 		try {
@@ -275,13 +275,13 @@ export class Submitter {
 	/** Reads the nonce before the mpool, so a message that arrives between the reads is seen and its nonce is skipped. */
 	async #readPending(sender: string, readsPool: boolean) {
 		let nextNonce = (await nextNonceOf(this.#ports.chain, sender)) ?? 0;
-		const pool = readsPool ? await this.#pool(sender) : [];
+		const pool = readsPool ? await this.#readMpool(sender) : [];
 		for (const { signed } of pool) if (signed.message.nonce === nextNonce) nextNonce++;
 		return { pool, nextNonce };
 	}
 
 	/** An unreadable mpool counts as empty. It rarely matters and must not delay the message. */
-	async #pool(sender: string): Promise<readonly PoolMessage[]> {
+	async #readMpool(sender: string): Promise<readonly PoolMessage[]> {
 		try {
 			return poolOf(sender, await this.#ports.chain.pending([sender]));
 		} catch (error) {
@@ -299,7 +299,7 @@ export class Submitter {
 	 * miner's last estimate for a plain proof, which neither skips nor recovers, plus a margin of 25%. Whatever that
 	 * exceeds the model's plain proof by is added. For example, 24 million becomes 30, the model has 26, and we add 4.
 	 */
-	async #gas(
+	async #proofGas(
 		{ work, nonce, gasLimit }: EffectOf<'prepare'>,
 		params: PostParams,
 		head: TipSet,

@@ -99,14 +99,14 @@ export class ViewReader {
 	/** A busy mpool and a large deadline each take seconds, so they are read concurrently. */
 	async read(query: ViewQuery): Promise<ChainView> {
 		const { sender } = query;
-		const [view, read] = await Promise.all([this.#state(query), query.pool]);
-		const pool = read && poolOf(sender, read.messages);
-		const nonce = nonceAfter(view.sender.nonce, read?.nextNonces.get(sender), pool);
-		const marketPremium = read?.marketPremium;
+		const [view, mpool] = await Promise.all([this.#readState(query), query.pool]);
+		const pool = mpool && poolOf(sender, mpool.messages);
+		const nonce = nonceAfter(view.sender.nonce, mpool?.nextNonces.get(sender), pool);
+		const marketPremium = mpool?.marketPremium;
 		return { ...view, sender: { ...view.sender, nonce, pool }, ...(marketPremium !== undefined && { marketPremium }) };
 	}
 
-	async #state({ miner, sender, head, isResting = false }: ViewQuery): Promise<ChainView> {
+	async #readState({ miner, sender, head, isResting = false }: ViewQuery): Promise<ChainView> {
 		const at = head.key;
 		const info = await this.#chain.provingDeadline(miner, at);
 		const windows = dueDeadlines(info);
@@ -120,7 +120,7 @@ export class ViewReader {
 		requireKnownProofType(proofType);
 		const challenges: ChallengeView[] = [];
 		for (const window of windows) {
-			challenges.push(await this.#challenge(miner, window, proofType, deadlines, head));
+			challenges.push(await this.#readChallenge(miner, window, proofType, deadlines, head));
 		}
 		const maxFee = this.#senders.maxFee(miner);
 		const oldest = windows[0];
@@ -134,7 +134,7 @@ export class ViewReader {
 		};
 	}
 
-	async #challenge(
+	async #readChallenge(
 		miner: ActorId,
 		window: DeadlineWindow,
 		proofType: PoStProofType,

@@ -49,7 +49,7 @@ export class Wallets implements SendingWallet {
 	readonly #ports: WalletPorts;
 	readonly #self: string;
 	/** By sender. A sender has no entry until its first lookup. */
-	readonly #keys = new Map<string, KeyState>();
+	readonly #keyStates = new Map<string, KeyState>();
 	#config: SubmitterConfig;
 	#sources: Sources = new Map();
 	#roster: Roster;
@@ -84,12 +84,14 @@ export class Wallets implements SendingWallet {
 		for (const { miner, sender } of this.#served()) {
 			const before = walletsOf(this.#config, miner);
 			const after = walletsOf(config, miner);
-			const isSame = before.join() === after.join();
-			const key = this.#keys.get(sender);
-			const isNeeded = (before.length > 0 && isHeld(key)) || (!isSame && config.miners.length > 0);
+			const hasSameWallets = before.join() === after.join();
+			const keyState = this.#keyStates.get(sender);
+			const hasKeyNow = before.length > 0 && isHeld(keyState);
+			const isListedAnew = !hasSameWallets && config.miners.length > 0;
+			const mustHaveKey = after.length > 0 && (hasKeyNow || isListedAnew);
 			// An outage of the full node must not block another change, such as a higher fee limit.
-			const isUntouched = isSame && key === 'in-full-node' && newChain === undefined;
-			if (after.length === 0 || !isNeeded || isUntouched) continue;
+			const staysInFullNode = hasSameWallets && keyState === 'in-full-node' && newChain === undefined;
+			if (!mustHaveKey || staysInFullNode) continue;
 			await withKey(trial, sourcesOf(config, miner), (wallet) => wallet.checkKey(miner));
 		}
 		return () => {
@@ -108,8 +110,8 @@ export class Wallets implements SendingWallet {
 
 	setRoster(roster: Roster): void {
 		this.#roster = roster;
-		for (const key of this.#keys.keys())
-			if (!roster.miners.some(({ sender }) => sender === key)) this.#keys.delete(key);
+		for (const key of this.#keyStates.keys())
+			if (!roster.miners.some(({ sender }) => sender === key)) this.#keyStates.delete(key);
 	}
 
 	/** True if the config has a wallet in which to look for the miner's key. */
@@ -124,7 +126,7 @@ export class Wallets implements SendingWallet {
 
 	signs(miner: ActorId): boolean {
 		const entry = this.#entry(miner);
-		return entry !== undefined && this.offers(miner) && isHeld(this.#keys.get(entry.sender) ?? 'in-file');
+		return entry !== undefined && this.offers(miner) && isHeld(this.#keyStates.get(entry.sender) ?? 'in-file');
 	}
 
 	/** The miners with a sender that the roster assigns to this node, and that it cannot sign for. */
@@ -137,7 +139,7 @@ export class Wallets implements SendingWallet {
 	 * had the key, or if it has none at all.
 	 */
 	needsKey(miner: ActorId): boolean {
-		const isLost = this.#keys.get(this.#entry(miner)?.sender ?? '') === 'lost';
+		const isLost = this.#keyStates.get(this.#entry(miner)?.sender ?? '') === 'lost';
 		return this.#config.miners.length > 0 || isLost || this.miners().length === 0;
 	}
 
@@ -150,7 +152,7 @@ export class Wallets implements SendingWallet {
 			.filter(({ miner, sender }) => {
 				const wallets = walletsOf(this.#config, miner);
 				const isOnlyPlace = wallets.length === 1 && this.needsKey(miner) && this.signs(miner);
-				return wallets.includes(IN_FULL_NODE) && (isOnlyPlace || this.#keys.get(sender) === 'in-full-node');
+				return wallets.includes(IN_FULL_NODE) && (isOnlyPlace || this.#keyStates.get(sender) === 'in-full-node');
 			})
 			.map(({ sender }) => sender);
 	}
@@ -158,7 +160,7 @@ export class Wallets implements SendingWallet {
 	/** The senders for which this node signs with a key file. */
 	sendersInFiles(): readonly string[] {
 		return this.miners()
-			.filter((miner) => this.#keys.get(this.#entry(miner)?.sender ?? '') === 'in-file')
+			.filter((miner) => this.#keyStates.get(this.#entry(miner)?.sender ?? '') === 'in-file')
 			.map((miner) => this.sender(miner));
 	}
 
@@ -169,36 +171,38 @@ export class Wallets implements SendingWallet {
 	}
 
 	checkKey(miner: ActorId): Promise<void> {
-		return this.#use(miner, (wallet) => wallet.checkKey(miner));
+		return this.#withWallet(miner, (wallet) => wallet.checkKey(miner));
 	}
 
 	sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
-		return this.#use(miner, (wallet) => wallet.sign(miner, call, nonce, gas));
+		return this.#withWallet(miner, (wallet) => wallet.sign(miner, call, nonce, gas));
 	}
 
 	/** For a borrowed key: the full node assigns the nonce, signs and pushes the message. */
 	send(miner: ActorId, call: MinerCall, gas: Gas): Promise<SignedMessage> {
-		return this.#use(miner, (wallet) =>
+		return this.#withWallet(miner, (wallet) =>
 			wallet instanceof RemoteWallet ? wallet.send(miner, call, gas) : Promise.reject(needsFullNode(miner)),
 		);
 	}
 
 	/** Remembers whether the key was found. */
-	async #use<T>(miner: ActorId, run: (wallet: Wallet) => Promise<T>): Promise<T> {
+	async #withWallet<T>(miner: ActorId, run: (wallet: Wallet) => Promise<T>): Promise<T> {
 		const sender = this.sender(miner);
-		const key = this.#entry(miner)?.sender ?? sender;
+		const address = this.#entry(miner)?.sender ?? sender;
 		const sources = this.#sources;
 		try {
 			return await withKey(sources, sourcesOf(this.#config, miner), async (wallet) => {
 				// The nonce belongs to the sender with which this call began.
 				if (wallet.sender(miner) !== sender) throw senderChanged(miner);
 				const result = await run(wallet);
-				this.#keys.set(key, wallet instanceof RemoteWallet ? 'in-full-node' : 'in-file');
+				this.#keyStates.set(address, wallet instanceof RemoteWallet ? 'in-full-node' : 'in-file');
 				return result;
 			});
 		} catch (error) {
+			// If a reload has replaced the wallets meanwhile, the miss says nothing about the new ones.
 			if (lacksKey(error) && sources === this.#sources) {
-				this.#keys.set(key, (this.#keys.get(key) ?? 'missing') === 'missing' ? 'missing' : 'lost');
+				const before = this.#keyStates.get(address) ?? 'missing';
+				this.#keyStates.set(address, before === 'missing' ? 'missing' : 'lost');
 			}
 			throw error;
 		}

@@ -1,4 +1,11 @@
-/** The mode of each miner, which the operator sets for the whole mesh. */
+/**
+ * The mode of each miner, which says how much the mesh does for it. In `watch` mode the mesh only observes, and in
+ * `shadow` mode it also proves, but sends nothing. In `standby` mode it sends the proofs that the miner software has
+ * not sent in time, and in `active` mode all of them.
+ *
+ * The operator sets a mode with a signed command that reaches every member. `MinerModes` keeps the latest ones, and
+ * combines them with the roster, because a miner may lack the sender or the prover that its mode needs.
+ */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
@@ -90,14 +97,9 @@ export class MinerModes {
 	 * watch. A borrowed key is reported only while it is the miner's sender in the roster.
 	 */
 	of(entry: RosterMiner): MinerMode {
-		const {
-			borrowed: key,
-			ownSender,
-			...setting
-		}: MinerMode = this.#settings.get(minerAddress(entry.miner)) ?? {
-			mode: 'active',
-		};
-		if (key === entry.sender) return { ...setting, borrowed: key, ...(ownSender && { ownSender }) };
+		const stored: MinerMode = this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+		const { borrowed, ownSender, ...setting } = stored;
+		if (borrowed === entry.sender) return { ...setting, borrowed, ...(ownSender && { ownSender }) };
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 

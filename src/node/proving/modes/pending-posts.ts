@@ -33,23 +33,24 @@ export class PendingPosts {
 	/**
 	 * Returns partitions of the open deadline. A message leaves the mpool one tipset before the state shows its proof, so
 	 * it counts for one more head. Returns undefined if the mpool is unreadable, or if standby has nothing to send yet.
-	 * `shared` is the mpool that all miners share, unless that read failed.
+	 * `sharedMpool` is the mpool that all miners share, unless that read failed.
 	 */
 	async read(
 		{ miner, epoch, challenges }: ChainView,
 		beforeCloseEpochs: number,
 		head: TipSet,
-		shared?: readonly SignedMessage[],
+		sharedMpool?: readonly SignedMessage[],
 	): Promise<Bitfield | undefined> {
 		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
 		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - 1) return undefined;
 		const { close } = open.challenge;
 		try {
-			const messages = shared ?? (await this.#chain.pending([minerAddress(miner)]));
+			const messages = sharedMpool ?? (await this.#chain.pending([minerAddress(miner)]));
 			const pending = Bitfield.of((await proofsInMpool(this.#chain, messages, open.challenge, head)).keys());
 			const last = this.#last.get(miner);
 			// An epoch can be read several times, and each of those readings must keep what the previous epoch saw.
-			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
+			let before = Bitfield.empty;
+			if (last?.close === close) before = last.epoch === epoch ? last.before : last.pending;
 			this.#last.set(miner, { close, epoch, pending, before });
 			this.#readError.succeeded(miner);
 			return pending.union(before);
