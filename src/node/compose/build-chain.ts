@@ -1,4 +1,7 @@
-/** Builds the parts that need a full node: the token watch, the follower and the submitter. */
+/**
+ * Builds the parts that need a full node. The follower reads each head for the core, the submitter sends the messages
+ * that the core decides on, and periodic checks test each full node and its token.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -49,11 +52,11 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	const signs = (miner: ActorId): boolean => wallet.signs(miner);
 	// A pending message of the mesh should reach all full nodes, even if this process never pushed it. Another submitter
 	// may have done so, or this one before a restart.
+	const sendsFor = (miner: ActorId): boolean => signs(miner) && core.chainView(miner)?.mode?.mode === 'active';
 	chain.mayRelay = ({ from, to }) =>
-		miners().some(
-			({ miner, sender }) =>
-				sender === from && minerAddress(miner) === to && signs(miner) && core.chainView(miner)?.mode?.mode === 'active',
-		);
+		miners().some(({ miner, sender }) => sender === from && minerAddress(miner) === to && sendsFor(miner));
+
+	// Three clients share the full nodes, so that monitoring's calls wait for those of the follower and the submitter.
 	const { submitting, following, monitoring } = shareChain(chain, clock);
 	const partitions = new DuePartitions(following, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),

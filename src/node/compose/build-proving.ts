@@ -1,4 +1,10 @@
-/** Builds the proving path: the components that run the core's effects, according to the node's roles. */
+/**
+ * Builds the proving path, according to the node's roles. The core only decides, and emits effects such as `gather` and
+ * `prove`. The components here carry them out, and effects.ts routes each effect to its component.
+ *
+ * A partition passes them in this order: `storage` reads its vanilla proofs, `gatherer` collects those on a prover, and
+ * `proving` gives the job to one of the slots' `supervisors`. build-chain.ts has the submitter, which sends the proof.
+ */
 import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
@@ -54,6 +60,8 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const { clock, log, streams, core, times, stack, workers, manifestStore, inbound, keeper, enqueue, fatal } = node;
 	const { identity } = node.home;
 	const storage = workers.source && startStorage(node, workers.source, manifestStore);
+
+	// The slots, and the test proofs (samples) that show whether they work.
 	const engines = await Engines.load({ ...node, ...workers, setting: node.config.proofs.engine });
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
 	const supervisors = await Supervisors.load({ ...node, engines, pausedMs: (slot) => pause.pausedMs(slot) });
@@ -63,6 +71,8 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	stack.defer(() => samples.stop());
 	const needsTest = (slot: string, type: PoStProofType): boolean =>
 		supervisors.of(slot).needsTest(type, true) && wantsOffers();
+
+	// WindowPoSt and WinningPoSt.
 	const requests = await openRequests(node, requestSlots, storage?.vanilla);
 	const { gatherer, questions } = await buildGathering(node, requests.vanilla);
 	const proving = buildProver(node, supervisors, samples, gatherer);
@@ -72,6 +82,8 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		storage,
 		pause,
 	);
+
+	// The exchanges with peers.
 	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
 	const prober = new Prober(node, enqueue);
 	const sync = new SyncExchange(

@@ -36,11 +36,11 @@ export async function fetchOnStart(
 	const stack = new AsyncDisposableStack();
 	try {
 		// Only members have a mesh's test parameters.
-		const named = testParameters === undefined ? sources : [MESH_SOURCE];
-		const members = named.includes(MESH_SOURCE)
+		const sourceNames = testParameters === undefined ? sources : [MESH_SOURCE];
+		const members = sourceNames.includes(MESH_SOURCE)
 			? await askMembers(options, missing, clock, stack)
 			: { sources: [], listed: [] };
-		const all = named.flatMap((source) => {
+		const all = sourceNames.flatMap((source) => {
 			if (source === MESH_SOURCE) return members.sources;
 			return [isUrl(source) ? gatewaySource(clock, source) : folderSource(source)];
 		});

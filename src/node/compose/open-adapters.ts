@@ -1,4 +1,7 @@
-/** Starts the adapters that the config enables, and the route at which miner software reads this node's sectors. */
+/**
+ * Opens the two ways in which miner software uses this node. Through an adapter, lotus-miner, Curio or Damocles request
+ * proofs from the mesh. With [remote_vanilla], miner software can also fetch the vanilla proofs of this node's sectors.
+ */
 
 import { join } from 'node:path';
 import type { AdapterList } from '../../compat/adapter-list.ts';
@@ -22,7 +25,7 @@ export async function openAdapters(
 	node: Node,
 	adapters: AdapterList,
 	service: ProofService,
-	local: Storage | undefined,
+	storage: Storage | undefined,
 ): Promise<void> {
 	const { home, clock, log, http, core, tasks, stack, workers, settings } = node;
 	const { remoteVanilla } = node.config;
@@ -42,26 +45,22 @@ export async function openAdapters(
 		return vanillaCheck(workers.checker, join(home.paths.root, 'workers', folder));
 	};
 	for (const { adapter } of Object.values(PROGRAMS)) await adapter.open({ ...node, name, openCheck }, ports);
-	if (remoteVanilla !== undefined && local !== undefined) {
-		const miners = liveTargets(settings, 'remote_vanilla.api_info', (config) =>
-			minerTargets(
-				'remote_vanilla.api_info',
-				config.remoteVanilla?.apiInfo ?? (clusterSecret ? [] : ['$MINER_API_INFO']),
-			),
-		);
-		const verifiers: VerifyToken[] = [
-			...(clusterSecret
-				? [(token: string, signal: AbortSignal) => secretVerifier(clusterSecret())(token, signal)]
-				: []),
-			...miners.map((miner) => minerVerifier(new RpcClient(miner, http))),
-		];
-		const route = vanillaRoute({
-			read: (challenge, sector) => local.vanilla.readLeaves(challenge, sector),
-			verifiers,
-			miners: () => service.miners(),
-		});
-		const listener = await serveHttp(http, 'remote_vanilla.listen', remoteVanilla.listen, route);
-		stack.defer(() => listener.close());
-		log.info({ host: listener.host, port: listener.port }, 'this node serves vanilla proofs at /remote/vanilla/single');
-	}
+	if (remoteVanilla === undefined || storage === undefined) return;
+
+	// A client's token must be signed with Curio's cluster secret, or be accepted by one of these lotus-miners.
+	const defaultApiInfo = clusterSecret ? [] : ['$MINER_API_INFO'];
+	const miners = liveTargets(settings, 'remote_vanilla.api_info', (config) =>
+		minerTargets('remote_vanilla.api_info', config.remoteVanilla?.apiInfo ?? defaultApiInfo),
+	);
+	const verifiers: VerifyToken[] = [];
+	if (clusterSecret) verifiers.push((token, signal) => secretVerifier(clusterSecret())(token, signal));
+	for (const miner of miners) verifiers.push(minerVerifier(new RpcClient(miner, http)));
+	const route = vanillaRoute({
+		read: (challenge, sector) => storage.vanilla.readLeaves(challenge, sector),
+		verifiers,
+		miners: () => service.miners(),
+	});
+	const listener = await serveHttp(http, 'remote_vanilla.listen', remoteVanilla.listen, route);
+	stack.defer(() => listener.close());
+	log.info({ host: listener.host, port: listener.port }, 'this node serves vanilla proofs at /remote/vanilla/single');
 }

@@ -1,4 +1,10 @@
-/** Restores the core, and builds its loop and the services that the features share. */
+/**
+ * The second step of a node's start, after services.ts has opened the store, the workers and the network. It restores
+ * the core, which is the pure state machine that decides what to prove and send, and builds the loop that feeds it
+ * events. It then adds what the features share: alarms, background tasks, the roster and messaging.
+ *
+ * Some of these parts need each other. So a callback may name a part that is created further down.
+ */
 
 import type { CoreConfig, Effect } from '../../core/api.ts';
 import { step } from '../../core/poster.ts';
@@ -62,8 +68,8 @@ export async function openBase(
 	const { mesh, streams } = services.net;
 	const { home, config, version } = options;
 	const self = home.identity.id;
-	const first = await loadRoster(home);
-	const { state, aside } = await startCore(services, coreConfig(options, services, first));
+	const initial = await loadRoster(home);
+	const { state, aside } = await startCore(services, coreConfig(options, services, initial));
 	const core = new CoreReader(state, () => clock.now());
 	const recorder = openRecorder(options, { ...services, folder: services.recordings }, state);
 	stack.defer(() => recorder.close());
@@ -85,8 +91,8 @@ export async function openBase(
 	});
 	const inbound = new Inbound(
 		{ identity: home.identity, clock, metrics },
-		{ network: first.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
-		first.roster,
+		{ network: initial.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
+		initial.roster,
 	);
 	const hub = new EventHub(
 		clock,
@@ -101,7 +107,7 @@ export async function openBase(
 	const settings = new LiveConfig(config);
 	// Every reload counts as a change.
 	settings.follow([], () => () => tasks.changed());
-	const keeper = new RosterKeeper({ home, log, enqueue, moved: fatal }, first);
+	const keeper = new RosterKeeper({ home, log, enqueue, moved: fatal }, initial);
 	keeper.onChange((newest) => {
 		log.addNames(newest.peers);
 		inbound.setRoster(newest);
@@ -116,23 +122,10 @@ export async function openBase(
 	const file = settingsFile(home.paths, log);
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
 	const control = new ControlServer(log, services.http);
-	const shared = {
-		roster,
-		core,
-		enqueue,
-		hub,
-		alarms,
-		tasks,
-		times,
-		values,
-		notices,
-		queries,
-		operator,
-		control,
-		stack,
-	};
-	const own = { home, config, settings, version };
-	return { ...services, ...shared, ...own, mesh, streams, inbound, keeper, loop, aside, fatal };
+	const runtime = { roster, core, enqueue, hub, alarms, tasks, times };
+	const messaging = { values, notices, queries, operator, control };
+	const instance = { stack, home, config, settings, version };
+	return { ...services, ...runtime, ...messaging, ...instance, mesh, streams, inbound, keeper, loop, aside, fatal };
 }
 
 function coreConfig({ home, config }: StartOptions, services: Services, { roster, hash }: SignedRoster): CoreConfig {

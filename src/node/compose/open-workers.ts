@@ -30,18 +30,15 @@ export interface OpenedWorkers extends ProofKeys {
 	readonly winningTypes: WinningTypes | undefined;
 }
 
+type OpenOptions = Pick<StartOptions, 'home' | 'config' | 'signal'> & { readonly isBesideNode?: boolean };
+
 /**
  * Both a starting node and `doctor` call this. `doctor` sets `isBesideNode` if the node is running. The provers are
  * then not started, because they would disturb the node's GPUs. The limit of open files is not checked either, because
  * it would be that of the operator's shell.
  */
 export async function openWorkers(
-	{
-		home,
-		config,
-		signal,
-		isBesideNode,
-	}: Pick<StartOptions, 'home' | 'config' | 'signal'> & { readonly isBesideNode?: boolean },
+	{ home, config, signal, isBesideNode }: OpenOptions,
 	{ peers }: Roster,
 	{ clock, log }: { readonly clock: Clock; readonly log: Log },
 	stack: AsyncDisposableStack,
@@ -70,16 +67,18 @@ export async function openWorkers(
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
 	const configured = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
 	if (!isBesideNode) await raceSignal(workers.startProvers(gpuNeeds(configured)), signal);
+
 	// Fit the slots into memory. The node can do without the reserve slot and the spare GPU slots, so it drops those that
 	// do not fit. If the others do not fit either, `checkResources` throws.
 	const working = isPosterError(commands.gpuCommand) ? withIdleGpus(configured) : configured;
-	const dropped = hasRoomForReserve(working, machine) ? [] : reserveSlotNames(config);
-	if (dropped.length > 0) log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');
-	const wanted = dropped.length === 0 ? working : withoutReserve(working);
-	const kept = workers.slots.filter(({ name }) => !dropped.includes(name));
-	workers.setMemoryMode(checkResources(wanted, machine));
-	const slots = slotsInMemory(kept, wanted, machine);
-	if (slots.length < kept.length) {
+	const droppedNames = hasRoomForReserve(working, machine) ? [] : reserveSlotNames(config);
+	if (droppedNames.length > 0)
+		log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');
+	const workload = droppedNames.length === 0 ? working : withoutReserve(working);
+	const keptSlots = workers.slots.filter(({ name }) => !droppedNames.includes(name));
+	workers.setMemoryMode(checkResources(workload, machine));
+	const slots = slotsInMemory(keptSlots, workload, machine);
+	if (slots.length < keptSlots.length) {
 		log.info({}, 'not enough memory for spare GPU slots: synthesis will not overlap with proving');
 	}
 	const source = await openProxy({ home, config }, workers, clock, stack);

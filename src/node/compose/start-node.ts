@@ -108,6 +108,7 @@ export async function runNode(
 		graceful.abort();
 		shutdown.stop(signal.reason ?? new PosterError('node-stopped', 'shutdown was requested'));
 	};
+	// A signal during the start stops the node at once. The end of this function replaces the handler.
 	let onSignal = stop;
 	stack.use(addAbortListener(signal, () => onSignal()));
 	if (hurry !== undefined) stack.use(addAbortListener(hurry, stop));
@@ -173,14 +174,14 @@ export async function runNode(
 	await tasks.optional('inventory', () =>
 		startInventory(node, members, node.workers.slots, proving.engines, adapters, graceful.signal),
 	);
-	const parts = {
+	const rehearsalParts = {
 		...node,
 		...proving.startIdleWork(health),
 		health,
 		submission: chain,
 		fileSteps: repair?.fileSteps ?? (() => []),
 	};
-	const checks = tasks.optional('checks', () => listChecks(parts, { ...parts, links }));
+	const checks = tasks.optional('checks', () => listChecks(rehearsalParts, { ...rehearsalParts, links }));
 	if (checks) tasks.optional('rehearsal', () => startRehearsal(node, checks));
 	tasks.optional('miner-software', () => watchSoftware({ ...node, health, members, modes, adapters }));
 	tasks.optional('roles', () => watchRoles(node, members, modes));

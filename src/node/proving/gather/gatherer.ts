@@ -36,9 +36,9 @@ export class Gatherer {
 	readonly #ports: GathererPorts;
 	readonly #options: GathererOptions;
 	readonly #streams = new Semaphore(limits.gatherStreams);
-	readonly #works = new Map<WorkId, WorkGather>();
+	readonly #gathers = new Map<WorkId, WorkGather>();
 	/** How the core found each peer that a gather has asked. Null once that peer is reported as a holder. */
-	readonly #asked = new Map<WorkId, Map<NodeId, HowFound | null>>();
+	readonly #howFound = new Map<WorkId, Map<NodeId, HowFound | null>>();
 	/** Gathers that are still closing their spool. A new gather of the same partition waits for that. */
 	readonly #stopping = new Map<WorkId, Promise<void>>();
 
@@ -49,7 +49,7 @@ export class Gatherer {
 
 	/** Effect `gather`. Answers: `gathered`, one `gather-ended` per share, or one `gather-lost`. */
 	gather({ work, shares }: EffectOf<'gather'>): void {
-		let gather = this.#works.get(work.id);
+		let gather = this.#gathers.get(work.id);
 		if (gather === undefined) {
 			gather = new WorkGather(this.#ports, {
 				work,
@@ -64,20 +64,20 @@ export class Gatherer {
 					this.#options.enqueue(event);
 				},
 			});
-			this.#works.set(work.id, gather);
+			this.#gathers.set(work.id, gather);
 		}
-		const asked = this.#asked.get(work.id) ?? new Map<NodeId, HowFound | null>();
-		for (const { peer, found } of shares) if (asked.get(peer) !== null) asked.set(peer, found);
-		this.#asked.set(work.id, asked);
+		const howFound = this.#howFound.get(work.id) ?? new Map<NodeId, HowFound | null>();
+		for (const { peer, found } of shares) if (howFound.get(peer) !== null) howFound.set(peer, found);
+		this.#howFound.set(work.id, howFound);
 		gather.add(shares);
 	}
 
 	/** `claims --detail` and the demo show the peers that have delivered a sector. */
 	#reportHolder(work: WorkId, peer: NodeId): void {
-		const asked = this.#asked.get(work);
-		const found = asked?.get(peer);
+		const howFound = this.#howFound.get(work);
+		const found = howFound?.get(peer);
 		if (!found) return;
-		asked?.set(peer, null);
+		howFound?.set(peer, null);
 		this.#ports.hub.emit('holder', { work, peer, found });
 	}
 
@@ -86,10 +86,11 @@ export class Gatherer {
 	 * `ready` also reserves it for proving. Resolves when that is done. No event follows the call.
 	 */
 	async stop({ work, keep, ready = false }: EffectOf<'gather-stop'>): Promise<void> {
-		const active = this.#works.has(work);
+		const wasRunning = this.#gathers.has(work);
 		await this.#stop(work, keep, ready);
 		// Release a spool that an earlier stop reserved for proving, unless a new gather uses it.
-		if (active || ready || (keep && this.#works.has(work))) return;
+		const isUsedAgain = keep && this.#gathers.has(work);
+		if (wasRunning || ready || isUsedAgain) return;
 		await this.#ports.spools.release(work, keep).catch((error) => this.#reportDeleteFailure(work, error));
 	}
 
@@ -98,7 +99,7 @@ export class Gatherer {
 	 * signal's reason.
 	 */
 	async spool(work: WorkItem, signal: AbortSignal): Promise<Spool> {
-		const gather = this.#works.get(work.id);
+		const gather = this.#gathers.get(work.id);
 		if (gather !== undefined) {
 			this.#noteTimes(work.id, gather);
 			await gather.finish();
@@ -113,7 +114,7 @@ export class Gatherer {
 
 	/** Whether vanilla proofs of a partition are being fetched. */
 	get isFetching(): boolean {
-		return this.#works.values().some(({ isFetching }) => isFetching);
+		return this.#gathers.values().some(({ isFetching }) => isFetching);
 	}
 
 	/** Fetches a few sectors as for a partition, and discards them. Rejects only with an unexpected error. */
@@ -123,15 +124,15 @@ export class Gatherer {
 
 	/** Stops all gathers and keeps their spools. */
 	async close(): Promise<void> {
-		for (const work of [...this.#works.keys()]) void this.#stop(work, true);
+		for (const work of [...this.#gathers.keys()]) void this.#stop(work, true);
 		await Promise.all(this.#stopping.values());
 	}
 
 	#stop(work: WorkId, keep: boolean, ready = false): Promise<void> {
-		const gather = this.#works.get(work);
+		const gather = this.#gathers.get(work);
 		if (gather === undefined) return this.#stopping.get(work) ?? Promise.resolve();
-		this.#works.delete(work);
-		this.#asked.delete(work);
+		this.#gathers.delete(work);
+		this.#howFound.delete(work);
 		if (keep) this.#noteTimes(work, gather);
 		const stopped = gather
 			.stop(keep, ready)

@@ -44,32 +44,25 @@ export async function runProbe(
 	const found = { ok: Bitfield.empty, failed: [] as SectorFault[], streamError: null as string | null };
 	// The gather metrics describe partitions only.
 	const metrics = { ...ports.metrics, count: () => undefined };
-	const gather = new WorkGather(
-		{
-			...ports,
-			log: quiet(ports.log),
-			checker,
-			local,
-			metrics,
-			spools: ports.spools.unaccounted(),
-			fatal: ended.reject,
+	const spools = ports.spools.unaccounted();
+	const probePorts = { ...ports, log: quiet(ports.log), checker, local, metrics, spools, fatal: ended.reject };
+	const gather = new WorkGather(probePorts, {
+		work: { ...request, id: workIdOf(ports.random.bytes(32).toString('hex')) },
+		manifest: Promise.resolve(request.sectors.map((sector) => ({ updated: false, ...sector }))),
+		before: undefined,
+		self,
+		streams: new Semaphore(1),
+		emit: (event) => {
+			if (event.type === 'gather-ended') found.streamError = event.code;
+			if (event.type !== 'gathered') return ended.resolve();
+			found.ok = found.ok.union(event.ok);
+			found.failed.push(...event.failed);
 		},
-		{
-			work: { ...request, id: workIdOf(ports.random.bytes(32).toString('hex')) },
-			manifest: Promise.resolve(request.sectors.map((sector) => ({ updated: false, ...sector }))),
-			before: undefined,
-			self,
-			streams: new Semaphore(1),
-			emit: (event) => {
-				if (event.type === 'gather-ended') found.streamError = event.code;
-				if (event.type !== 'gathered') return ended.resolve();
-				found.ok = found.ok.union(event.ok);
-				found.failed.push(...event.failed);
-			},
-		},
-	);
+	});
 	gather.add([{ peer, sectors: Bitfield.of(request.sectors.map(({ number }) => number)) }]);
+	// Resolves to the error of the spool or the check worker, if there is one.
 	const finished = ended.promise.then(async () => gather.lost ?? (await gather.finish().catch(expected)) ?? undefined);
+	// After an abort nobody awaits it, and its rejection must not count as unhandled.
 	finished.catch(() => undefined);
 	try {
 		const localError = await raceSignal(finished, signal);

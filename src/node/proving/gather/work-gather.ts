@@ -1,6 +1,10 @@
 /**
  * Fetches one partition's vanilla proofs from several peers, checks them and writes them to a spool. Each peer's share
  * runs independently, so a failing peer affects only its own. The core decides whom to ask.
+ *
+ * The spool is the file from which a slot later proves. The check worker writes each valid proof into it, during a
+ * session that all shares use. A share reports its sectors in `gathered` events, and finishes with `gather-ended`. If
+ * the spool or the check worker fails, one `gather-lost` ends them all.
  */
 
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
@@ -71,7 +75,7 @@ export class WorkGather {
 	readonly #log: Log;
 	readonly #stop = new AbortController();
 	/** The sectors whose checked vanilla proof is in the spool. */
-	readonly #good = new Set<SectorNumber>();
+	readonly #spooled = new Set<SectorNumber>();
 	readonly #shares = new Set<Promise<void>>();
 	#session: Promise<SpoolSession> | undefined;
 	#stopped: Promise<void> | undefined;
@@ -87,7 +91,7 @@ export class WorkGather {
 		this.#options = options;
 		this.#log = ports.log.child({ work: options.work.id });
 		this.#beganMs = ports.clock.now();
-		// `#open` reports the rejection.
+		// `#openSession` reports the rejection.
 		options.manifest.catch(() => undefined);
 	}
 
@@ -107,7 +111,7 @@ export class WorkGather {
 	/** Starts more shares. Each ends with `gather-ended`, unless `gather-lost` ends them all. */
 	add(shares: readonly Share[]): void {
 		for (const share of shares) {
-			const run = this.#run(share)
+			const run = this.#fetchShare(share)
 				.catch(this.#ports.fatal)
 				.finally(() => this.#shares.delete(run));
 			this.#shares.add(run);
@@ -116,7 +120,7 @@ export class WorkGather {
 
 	/** Closes the spool so that the prover can read it. A later share reopens it. */
 	async finish(): Promise<void> {
-		const session = await this.#begin();
+		const session = await this.#sharedSession();
 		await session.finish();
 		this.#session = undefined;
 	}
@@ -148,21 +152,21 @@ export class WorkGather {
 		});
 	}
 
-	async #run({ peer, sectors }: Share): Promise<void> {
+	async #fetchShare({ peer, sectors }: Share): Promise<void> {
 		const batch = new SectorBatch(this.#ports.clock, (outcomes) => {
 			this.#emit({ type: 'gathered', work: this.#options.work.id, peer, ...outcomes });
 		});
 		let code: string | null = null;
 		try {
-			const session = await this.#begin();
+			const session = await this.#sharedSession();
 			const manifest = await this.#options.manifest;
-			const wanted = manifest.filter(({ number }) => sectors.has(number) && !this.#good.has(number));
+			const wanted = manifest.filter(({ number }) => sectors.has(number) && !this.#spooled.has(number));
 			if (wanted.length > 0) await this.#stream(session, peer, wanted, batch);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			// These failures are this node's own, so asking another peer would not help.
 			if (/^(spool|check|manifest)-/.test(error.code)) {
-				this.#lose(error);
+				this.#failLocally(error);
 				return;
 			}
 			code = error.code;
@@ -176,12 +180,12 @@ export class WorkGather {
 		if (!this.#stop.signal.aborted) this.#options.emit(event);
 	}
 
-	#begin(): Promise<SpoolSession> {
-		this.#session ??= this.#open();
+	#sharedSession(): Promise<SpoolSession> {
+		this.#session ??= this.#openSession();
 		return this.#session;
 	}
 
-	async #open(): Promise<SpoolSession> {
+	async #openSession(): Promise<SpoolSession> {
 		const { checker, spools, clock } = this.#ports;
 		const { work, before, self } = this.#options;
 		const { id, proofType, miner, randomness } = work;
@@ -194,8 +198,8 @@ export class WorkGather {
 			this.#emit({ type: 'gathered', work: id, peer: self, ...outcomes });
 		});
 		for (const sector of session.resumed) {
-			if (this.#good.has(sector)) continue;
-			this.#good.add(sector);
+			if (this.#spooled.has(sector)) continue;
+			this.#spooled.add(sector);
 			kept.add(sector);
 		}
 		kept.flush();
@@ -205,8 +209,8 @@ export class WorkGather {
 	async #stream(session: SpoolSession, peer: NodeId, sectors: Manifest, batch: SectorBatch): Promise<void> {
 		const { proofType, miner, randomness } = this.#options.work;
 		const request = { proofType, miner, randomness, sectors };
-		const open = new Set(sectors.map(({ number }) => number));
-		const checks = new ShareChecks(session, (sector, code) => this.#checked(peer, sector, code, batch));
+		const awaited = new Set(sectors.map(({ number }) => number));
+		const checks = new ShareChecks(session, (sector, code) => this.#onChecked(peer, sector, code, batch));
 		const { self, streams } = this.#options;
 		const releasePermit = peer === self ? undefined : await this.#acquirePermit(streams);
 		try {
@@ -214,7 +218,7 @@ export class WorkGather {
 				this.#lastMs = this.#ports.clock.now();
 				this.#firstMs ||= this.#lastMs;
 				for (const record of records) {
-					if (!open.delete(record.sector)) {
+					if (!awaited.delete(record.sector)) {
 						throw new PosterError('bad-vanilla-stream', `sector ${record.sector} was not requested or was sent twice`);
 					}
 					if ('proof' in record) await checks.add(record.sector, record.proof);
@@ -253,17 +257,17 @@ export class WorkGather {
 		return local.generate(request, this.#stop.signal);
 	}
 
-	#checked(peer: NodeId, sector: SectorNumber, code: string | undefined, batch: SectorBatch): void {
+	#onChecked(peer: NodeId, sector: SectorNumber, code: string | undefined, batch: SectorBatch): void {
 		const { metrics, clock } = this.#ports;
 		this.#checkedMs = clock.now();
 		metrics.count('poster_gather_sectors_total', { outcome: code ?? 'ok' });
-		if (code === undefined) this.#good.add(sector);
+		if (code === undefined) this.#spooled.add(sector);
 		else this.#log.warn({ peer, sector, code }, 'peer sent an invalid vanilla proof');
 		batch.add(sector, code);
 	}
 
 	/** Reports a local failure that affects every share. The listener stops the gather. */
-	#lose(error: PosterError): void {
+	#failLocally(error: PosterError): void {
 		if (this.#stop.signal.aborted) return;
 		this.lost = error;
 		this.#log.error({ error }, 'cannot check or spool vanilla proofs');
@@ -277,7 +281,7 @@ export class ShareChecks {
 	readonly #report: (sector: SectorNumber, code: string | undefined) => void;
 	readonly #running = new Set<Promise<void>>();
 	#failure: unknown;
-	#forged = 0;
+	#invalidCount = 0;
 	#onFinished = (): void => undefined;
 
 	constructor(session: Pick<SpoolSession, 'check'>, report: (sector: SectorNumber, code: string | undefined) => void) {
@@ -314,16 +318,16 @@ export class ShareChecks {
 			const verdict = await this.#session.check(sector, proof);
 			// `duplicate` means that another stream delivered the sector first.
 			if (verdict.ok || verdict.code === 'duplicate') this.#report(sector, undefined);
-			else this.#refused(sector, verdict.code);
+			else this.#onInvalid(sector, verdict.code);
 		} catch (cause) {
 			this.#failure ??= cause;
 		}
 	}
 
-	#refused(sector: SectorNumber, code: string): void {
+	#onInvalid(sector: SectorNumber, code: string): void {
 		this.#report(sector, code);
-		this.#forged++;
-		if (this.#forged < GATHER_FORGED) return;
-		this.#failure ??= new PosterError('vanilla-forged', `the peer sent ${this.#forged} invalid vanilla proofs`);
+		this.#invalidCount++;
+		if (this.#invalidCount < GATHER_FORGED) return;
+		this.#failure ??= new PosterError('vanilla-forged', `the peer sent ${this.#invalidCount} invalid vanilla proofs`);
 	}
 }

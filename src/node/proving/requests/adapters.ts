@@ -8,12 +8,8 @@ import { PROGRAMS } from '../../programs/index.ts';
  * No config names an ext-prover of Damocles, so the list learns of one from its calls to the control API. To let it see
  * those calls, call this before the routes for requested proofs are added.
  */
-export function listAdapters({
-	clock,
-	alarms,
-	tasks,
-	control,
-}: Needs<'clock' | 'alarms' | 'tasks' | 'control'>): AdapterList {
+export function listAdapters(node: Needs<'clock' | 'alarms' | 'tasks' | 'control'>): AdapterList {
+	const { clock, alarms, tasks, control } = node;
 	const adapters = new AdapterList(
 		clock,
 		(name, facts) =>

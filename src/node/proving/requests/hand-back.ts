@@ -69,24 +69,25 @@ export class HandBack {
 	check(batch: OpenBatch, now: number): PosterError | undefined {
 		const { core } = this.#parts;
 		const offer = this.#parts.offer(this.#challenge);
+		const isOffered = offer.state === 'offered';
 		const provers = core.members('prover', this.#challenge.miner).filter(({ isUp }) => isUp);
 		const times = {
 			retryMs: retryMs(core),
-			silentMs: offer.state === 'offered' ? epochsToMs(core, SILENT_PROOFS * offer.proofEpochs) : 0,
+			silentMs: isOffered ? epochsToMs(core, SILENT_PROOFS * offer.proofEpochs) : 0,
 			intervalMs: epochsToMs(core, REPORT_EPOCHS),
 		};
-		this.#progress.update(provers, { waiting: batch.waiting, isOffered: offer.state === 'offered' }, times, now);
-		if (batch.awaitsStorage && offer.state === 'offered') this.#awaitedStorageAt = now;
+		this.#progress.update(provers, { waiting: batch.waiting, isOffered }, times, now);
+		if (batch.awaitsStorage && isOffered) this.#awaitedStorageAt = now;
 
-		const reason = this.#reason(batch, now);
+		const reason = this.#reasonToGiveUp(batch, now);
 		if (reason === undefined) return undefined;
-		return new PosterError(offer.state === 'offered' ? 'request-timeout' : 'request-no-prover', reason, {
+		return new PosterError(isOffered ? 'request-timeout' : 'request-no-prover', reason, {
 			advice: 'Run `poster-node alerts` for the cause.',
 			meta: { yieldMs: YIELD_EPOCHS * core.longEpochMs() },
 		});
 	}
 
-	#reason(batch: OpenBatch, now: number): string | undefined {
+	#reasonToGiveUp(batch: OpenBatch, now: number): string | undefined {
 		const { core } = this.#parts;
 		const { advancedAt, endedAt, keepsFailing, hasTrustedAttempt } = this.#progress;
 		const idleMs = now - Math.max(advancedAt, this.#awaitedStorageAt);

@@ -4,6 +4,10 @@
  *
  * hand-back.ts uses this to decide when the caller, a lotus-miner, should prove the deadline itself. If attempts keep
  * failing, new ones are no longer trusted: their progress does not count until some proof has been finished.
+ *
+ * A lease is a prover's announcement that it works on a partition. Each `update` compares the leases with those of the
+ * last one. Example: `retryMs` is 4 minutes, and attempts fail at minutes 1 and 6. A third that starts at minute 7 is
+ * not trusted, so its progress does not move `advancedAt`.
  */
 import type { Lease } from '../../../codec/mesh/lease.ts';
 import type { CoreReader, MemberView } from '../../../core/reader.ts';
@@ -85,10 +89,10 @@ export class MeshProgress {
 	/** Call this periodically, with the provers that are up and the caller's open requests. */
 	update(provers: readonly MemberView[], { waiting, isOffered }: Caller, times: ProgressTimes, now: number): void {
 		if (isOffered) this.#mayBeQueued = true;
-		const counts = ({ work }: Pick<Lease, 'work'>): boolean => this.#mayBeQueued || waiting.includes(work);
+		const isRelevant = ({ work }: Pick<Lease, 'work'>): boolean => this.#mayBeQueued || waiting.includes(work);
 		const leases = provers.flatMap(({ id, record }) =>
 			(record?.leases ?? [])
-				.filter(counts)
+				.filter(isRelevant)
 				.map((lease) => ({ ...lease, holder: id, key: `${id}/${lease.work}/${lease.term}` })),
 		);
 		// Only its prover's release shows how the proof of another partition has ended, so follow it until then.
@@ -96,7 +100,7 @@ export class MeshProgress {
 			({ phase, work }) => phase === 'prove' || (phase === 'verify' && !waiting.includes(work)),
 		);
 		const ended = [...this.#attempts].filter(
-			([key, attempt]) => counts(attempt) && !proving.some((lease) => lease.key === key),
+			([key, attempt]) => isRelevant(attempt) && !proving.some((lease) => lease.key === key),
 		);
 		for (const [, attempt] of ended) {
 			// The caller's own proof helps only once this node has verified it. Until then it counts as failed.
@@ -116,13 +120,8 @@ export class MeshProgress {
 
 	#follow(lease: Lease & { holder: NodeId; key: string }, times: ProgressTimes, now: number): Attempt {
 		const { holder, work, permille } = lease;
-		const attempt = this.#attempts.get(lease.key) ?? {
-			holder,
-			work,
-			permille,
-			startedAt: now,
-			mark: { at: now, permille },
-		};
+		const newAttempt: Attempt = { holder, work, permille, startedAt: now, mark: { at: now, permille } };
+		const attempt = this.#attempts.get(lease.key) ?? newAttempt;
 		const hasAdvanced = permille > attempt.permille;
 		const maySilentlyAdvance = now - attempt.startedAt <= times.silentMs;
 		if ((hasAdvanced || maySilentlyAdvance) && this.#isTrusted(attempt)) this.advancedAt = now;

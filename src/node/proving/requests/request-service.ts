@@ -1,4 +1,8 @@
-/** The entry point for proofs that outside systems request. It checks, bounds, logs and counts the calls. */
+/**
+ * The entry point for proofs that miner software requests, through an adapter or the control API. Every call passes
+ * `#run`, which admits, logs and counts it. window-requests.ts and winning-requests.ts then get the proof from the
+ * mesh.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -19,7 +23,7 @@ import { nodeStopped, tooMany, type WindowRequests } from './window-requests.ts'
 
 type Kind = 'window' | 'winning';
 /** Gets a block's vanilla proof from the miner software. Only the Lotus adapter passes one. */
-type Read = Parameters<ProofService['proveWinning']>[2];
+type ReadVanilla = Parameters<ProofService['proveWinning']>[2];
 
 export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly window: WindowRequests;
@@ -55,14 +59,15 @@ export class RequestService implements ProofService {
 		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, caller));
 	}
 
-	async proveWinning(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<Uint8Array> {
+	async proveWinning(request: ProofRequest, signal: AbortSignal, read?: ReadVanilla): Promise<Uint8Array> {
 		return (await this.winningProof(request, signal, read)).proof;
 	}
 
 	/** Also names the prover and the time that it took. */
-	winningProof(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<WinningProof> {
+	winningProof(request: ProofRequest, signal: AbortSignal, read?: ReadVanilla): Promise<WinningProof> {
 		const { winning } = this.#parts;
 		return this.winningLog.track(request, signal, (steps) => {
+			// Equal calls share one proof, which is abandoned when the last of them leaves.
 			const join = ({ sectors: [sector], vanilla, ...rest }: ParsedRequest): Promise<WinningProof> => {
 				assert(sector !== undefined && winning !== undefined, 'the request was admitted');
 				const challenge = { ...rest, sector };

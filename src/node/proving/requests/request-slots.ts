@@ -72,24 +72,26 @@ export class RequestSlots {
 	/** Counts the slots in service that accept the miner and any of the proof types. */
 	count(kind: Kind, types: readonly PoStProofType[], miner?: ActorId): number {
 		return this.#provers(kind, miner).reduce(
-			(sum, { slots, allowed }) => sum + Math.min(slots.filter((slot) => takes(slot, types)).length, allowed),
+			(sum, { slots, allowed }) => sum + Math.min(slots.filter((slot) => acceptsAnyType(slot, types)).length, allowed),
 			0,
 		);
 	}
 
 	offer(kind: Kind, proofType: PoStProofType, miner: ActorId): Offer {
 		// For each slot: the epochs of its latest proof, null if it is withdrawn, or undefined if it is untested.
-		const latest = this.#provers(kind, miner)
+		const epochsBySlot = this.#provers(kind, miner)
 			.flatMap(({ slots }) => slots)
 			.flatMap((slot) => {
 				const result = slot.results?.find((one) => one.proofType === proofType);
 				if (result !== undefined) return [result.epochs];
+				if (!acceptsAnyType(slot, [proofType])) return [];
 				// A prover before release 0.9 publishes no results, so its slot is always offered, with an unknown time.
-				return takes(slot, [proofType]) ? [slot.results === undefined ? Infinity : undefined] : [];
+				return [slot.results === undefined ? Infinity : undefined];
 			});
-		const passed = latest.filter((epochs) => typeof epochs === 'number');
+		const passed = epochsBySlot.filter((epochs) => typeof epochs === 'number');
 		if (passed.length > 0) return { state: 'offered', proofEpochs: Math.max(...passed) };
-		return { state: latest.includes(null) ? 'withdrawn' : latest.length > 0 ? 'untested' : 'absent' };
+		if (epochsBySlot.includes(null)) return { state: 'withdrawn' };
+		return { state: epochsBySlot.length > 0 ? 'untested' : 'absent' };
 	}
 
 	/** Each reachable prover's slots for the miner, and how many of them the roster allows. Its limit is for WindowPoSt. */
@@ -110,11 +112,11 @@ export class RequestSlots {
 	 */
 	#windowSlots(): readonly AdvertisedSlot[] {
 		const slots = this.#core.slots();
-		const isUncovered = (type: PoStProofType): boolean =>
+		const lacksOffer = (type: PoStProofType): boolean =>
 			!slots.some(({ name }) => typeof this.#supervisors.of(name).offeredEpochs(type) === 'number');
 		const reserves = this.#core.reserveSlots().flatMap(({ name, miners, proofTypes }) => {
 			const usable = proofTypes.filter((type) => this.#supervisors.of(name).fitsRequest(type));
-			const results = this.#resultsOf(name, usable.filter(isUncovered));
+			const results = this.#resultsOf(name, usable.filter(lacksOffer));
 			return results.length === 0 ? [] : { miners, proofTypes: slots.length === 0 ? usable : [], results };
 		});
 		return [...slots.map((slot) => ({ ...slot, results: this.#resultsOf(slot.name, slot.proofTypes) })), ...reserves];
@@ -133,6 +135,6 @@ export class RequestSlots {
 	}
 }
 
-function takes({ proofTypes, slowTypes = [] }: AdvertisedSlot, types: readonly PoStProofType[]): boolean {
+function acceptsAnyType({ proofTypes, slowTypes = [] }: AdvertisedSlot, types: readonly PoStProofType[]): boolean {
 	return types.some((type) => proofTypes.includes(type) || slowTypes.includes(type));
 }

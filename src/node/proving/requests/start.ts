@@ -1,4 +1,7 @@
-/** Starts the service for proofs that outside systems request. */
+/**
+ * Wires the service for proofs that miner software requests. This takes two steps. `openRequests` runs early, because
+ * gathering needs its `vanilla` and the core's effects need `own`. `start` follows once the core's loop runs.
+ */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -40,6 +43,7 @@ export interface RequestParts
 export interface Requests {
 	/** The vanilla proofs that this node serves: those that callers supplied, or else those of its storage. */
 	readonly vanilla: LocalVanilla;
+	/** The proofs that this node requests for itself, as a submitter. */
 	readonly own: OwnRequests;
 	/** The loop must be running. */
 	readonly start: (winning: Winning | undefined) => RequestService;
@@ -67,7 +71,8 @@ export async function openRequests(
 			else throw new PosterError('no-storage', 'this node has no storage role');
 		},
 	};
-	const unlisted = (miner: ActorId, sectors: Bitfield): Bitfield =>
+	/** The sectors that no reachable storage node has. */
+	const withoutHolder = (miner: ActorId, sectors: Bitfield): Bitfield =>
 		core
 			.members('storage', miner)
 			.filter(({ isReachable }) => isReachable)
@@ -81,7 +86,7 @@ export async function openRequests(
 			verifiable: keys.map(({ proofType }) => proofType),
 			miners: () => servedMinerIds(roster(), core.self),
 			hasStorage: (miner) => core.members('storage', miner).some(({ self }) => !self || storage !== undefined),
-			holds: (miner, sectors) => unlisted(miner, Bitfield.of(sectors)).size === 0,
+			holds: (miner, sectors) => withoutHolder(miner, Bitfield.of(sectors)).size === 0,
 		});
 		tasks.onChange('request-slots', limits.requestCheckMs, () => slots.advertise(winning?.slot()));
 		if (attachedPrograms(config).some(({ choosesWorker }) => choosesWorker)) slots.wantOffers();

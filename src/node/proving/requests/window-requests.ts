@@ -1,6 +1,10 @@
 /**
  * This node's open WindowPoSt requests, each for one partition. The node publishes their list to the mesh, and provers
  * claim them like due partitions. `prove` waits until `check` finds a proof, unreadable sectors or a reason to give up.
+ *
+ * A caller is usually the miner software. If it calls twice for the same partition and challenge, for example as a
+ * retry, both `Call`s wait for one `Pending` request. `budgetMs` is a caller's time for the whole deadline, and
+ * `holdMs` is how long it waits while no prover is in service.
  */
 
 import { raceSignal } from 'race-signal';
@@ -73,7 +77,7 @@ export class WindowRequests {
 	/** This node's published list, as the last `check` saw it. */
 	#checkedList: Extension | undefined;
 	/** When the time left was last published. */
-	#timesAt = 0;
+	#timesPublishedAt = 0;
 
 	constructor(parts: WindowRequestsParts) {
 		this.#parts = parts;
@@ -143,13 +147,14 @@ export class WindowRequests {
 			const hasProver = slots(pending) > 0;
 			if (hasProver) pending.proverAt = now;
 			const holdMs = Math.max(...pending.calls.values().map((call) => call.holdMs));
+			const hasWaitedTooLong = !hasFallback(pending) && now - pending.proverAt >= holdMs;
 			if (outcome !== null) pending.outcome.resolve(outcome);
-			else if (!hasFallback(pending) && now - pending.proverAt >= holdMs) pending.outcome.reject(noProver(pending));
+			else if (hasWaitedTooLong) pending.outcome.reject(noProver(pending));
 			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver ? timedOut() : noProver(pending));
 			else reportProgress(pending, core.requestProgress(work));
 		}
 		this.#handBackDeadlines(now);
-		if (this.#pending.size > 0 && now - this.#timesAt >= REQUEST_RENEW_MS) this.#publishTimes();
+		if (this.#pending.size > 0 && now - this.#timesPublishedAt >= REQUEST_RENEW_MS) this.#publishTimes();
 		// After a restart, the mesh may still have the list of the previous run. Its callers are gone, so withdraw it.
 		const list = core
 			.extensions(OPEN_REQUESTS_KEY)
@@ -178,6 +183,7 @@ export class WindowRequests {
 		return sibling?.handBack ?? new HandBack(this.#parts, { miner, proofType, randomness }, this.#parts.clock.now());
 	}
 
+	/** Adds the call to an equal open request, or opens a new one, and waits for its outcome. */
 	async #join(request: Omit<OpenRequest, 'supplied'> & ParsedRequest, caller: Caller): Promise<RequestOutcome> {
 		const { core, clock } = this.#parts;
 		caller.signal.throwIfAborted();
@@ -190,18 +196,15 @@ export class WindowRequests {
 			outcome: Promise.withResolvers<RequestOutcome>(),
 		};
 		const vanilla = pending.vanilla ?? request.vanilla;
-		const isNews = !this.#pending.has(id) || vanilla !== pending.vanilla;
-		const all = [...new Map(this.#pending).set(id, { ...pending, vanilla }).values()];
-		const bytes = all.reduce(
-			(sum, each) => sum + (each.vanilla?.size ?? 0) * proofShape(each.proofType).vanillaBytes,
-			0,
-		);
-		if (all.length > limits.openRequests || bytes > limits.requestVanillaBytes) throw tooMany(this.#pending.size);
+		const changesList = !this.#pending.has(id) || vanilla !== pending.vanilla;
+		const afterJoin = [...new Map(this.#pending).set(id, { ...pending, vanilla }).values()];
+		const bytes = afterJoin.reduce((sum, each) => sum + suppliedBytes(each), 0);
+		if (afterJoin.length > limits.openRequests || bytes > limits.requestVanillaBytes) throw tooMany(this.#pending.size);
 		const call = { ...caller, dueAt: this.#dueAt(request, caller), progress: null };
 		pending.vanilla = vanilla;
 		pending.calls.add(call);
 		this.#pending.set(id, pending);
-		if (isNews) {
+		if (changesList) {
 			this.#publishTimes();
 			this.#publish();
 		}
@@ -239,9 +242,13 @@ export class WindowRequests {
 			work,
 			ms: Math.max(0, Math.floor(dueAtOf(each) - now)),
 		}));
-		this.#timesAt = now;
+		this.#timesPublishedAt = now;
 		this.#parts.enqueue({ type: 'publish-extension', ...encodeTimeLeft(times) });
 	}
+}
+
+function suppliedBytes({ vanilla, proofType }: Pending): number {
+	return (vanilla?.size ?? 0) * proofShape(proofType).vanillaBytes;
 }
 
 function hasFallback({ calls }: Pending): boolean {

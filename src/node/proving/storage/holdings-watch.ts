@@ -49,7 +49,7 @@ type Pages = Holdings['pages'];
 export class HoldingsWatch {
 	readonly #ports: HoldingsPorts;
 	readonly #options: HoldingsOptions;
-	readonly #failure: LastingError;
+	readonly #scanError: LastingError;
 	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
 	#unavailable: readonly string[] = [];
@@ -61,7 +61,7 @@ export class HoldingsWatch {
 	constructor(ports: HoldingsPorts, options: HoldingsOptions) {
 		this.#ports = ports;
 		this.#options = options;
-		this.#failure = new LastingError(ports.log, 'cannot scan the storage paths');
+		this.#scanError = new LastingError(ports.log, 'cannot scan the storage paths');
 	}
 
 	start(fatal: (error: unknown) => void): void {
@@ -98,40 +98,36 @@ export class HoldingsWatch {
 		const { source, alarms } = this.#ports;
 		const node = this.#options.name();
 		const scans = new Map<ActorId, Holdings>();
-		let failure: Facts<'storage-unavailable'> | undefined;
+		let workerFailure: Facts<'storage-unavailable'> | undefined;
 		for (const miner of this.#options.miners()) {
 			try {
 				const holdings = await raceSignal(source.holdings(miner), this.#abort.signal);
 				scans.set(miner, holdings);
 				this.#options.scanned?.(miner, holdings);
 				await this.#report(miner, holdings.pages);
-				this.#failure.succeeded(miner);
+				this.#scanError.succeeded(miner);
 			} catch (error) {
 				// The last reported holdings and problems stay valid until a scan succeeds.
 				const last = this.#scans.get(miner);
 				if (last !== undefined) scans.set(miner, last);
 				if (!isPosterError(error)) throw error;
-				this.#failure.failed(error, { code: error.code, miner }, miner);
+				this.#scanError.failed(error, { code: error.code, miner }, miner);
 				const cause = error.cause instanceof Error ? `: ${error.cause.message}` : '';
-				failure = {
-					reason: `${error.message}${cause}`,
-					advice: error.advice ?? WORKER_ADVICE,
-					component: 'reader',
-					node,
-				};
+				const advice = error.advice ?? WORKER_ADVICE;
+				workerFailure = { reason: `${error.message}${cause}`, advice, component: 'reader', node };
 			}
 		}
 		this.#scans = scans;
 		const { unavailable, slow } = pathAlarms(node, scans, this.#options.blockMs?.());
-		if (failure !== undefined)
-			unavailable.set('worker', { ...failure, title: 'The process that reads sectors has failed' });
+		if (workerFailure !== undefined)
+			unavailable.set('worker', { ...workerFailure, title: 'The process that reads sectors has failed' });
 		// The rehearsal raises this code too, so only the scan's own alarms are cleared.
-		for (const subject of this.#unavailable)
-			if (!unavailable.has(subject)) alarms.clear('storage-unavailable', subject);
-		for (const [subject, facts] of unavailable) alarms.raise('storage-unavailable', subject, facts);
+		for (const path of this.#unavailable) if (!unavailable.has(path)) alarms.clear('storage-unavailable', path);
+		for (const [path, facts] of unavailable) alarms.raise('storage-unavailable', path, facts);
 		this.#unavailable = [...unavailable.keys()];
 		// A mount that stops answering was often slow first. That warning must not resolve while the mount hangs.
-		this.#slow = new Map([...[...this.#slow].filter(([path]) => unavailable.has(path)), ...slow]);
+		const slowBeforeOutage = [...this.#slow].filter(([path]) => unavailable.has(path));
+		this.#slow = new Map([...slowBeforeOutage, ...slow]);
 		alarms.replace('storage-slow', this.#slow);
 	}
 
@@ -170,6 +166,7 @@ async function difference(clock: Clock, pages: Pages, others: Pages): Promise<Bi
 async function blocksOf(clock: Clock, pages: Pages): Promise<readonly number[]> {
 	const blocks = new Set<number>();
 	for (const { bounds } of pages.values()) {
+		// `bounds` has the start and the exclusive end of each run of sectors.
 		for (let i = 0, block = 0; i < bounds.length; i += 2) {
 			block = Math.max(block, Math.floor((bounds[i] as number) / DIRECTORY_BLOCK_SECTORS));
 			while (block * DIRECTORY_BLOCK_SECTORS < (bounds[i + 1] as number)) blocks.add(block++);

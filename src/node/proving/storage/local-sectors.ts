@@ -4,6 +4,9 @@
  *
  * A challenge reads only a few places of a sector, so a damaged sector can pass the next one. A failure is therefore
  * remembered with its challenge, and ends only when that challenge passes or the sector has a new replica.
+ *
+ * The inventory is large, so it is split into pages of sector numbers (pages.ts). Each change of a page gets the next
+ * revision number. A client names the last revision that it has, and gets only the pages that have changed since.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
@@ -45,7 +48,7 @@ const INVALID_PATH = /generate_single_vanilla_proof: vanilla_proof failed: .* is
 
 type Failure = FailedCheck['failure'];
 
-interface Stored {
+interface MinerSectors {
 	holdings: Holdings;
 	/** The revision in which each page last changed, ascending. */
 	readonly revisions: Map<number, number>;
@@ -58,8 +61,8 @@ interface Stored {
 export class SectorHealth {
 	readonly #ports: LocalPorts;
 	/** A random ID of this process. Revisions start again at a restart, so a client with another ID gets all pages. */
-	readonly #run: string;
-	readonly #miners = new Map<ActorId, Stored>();
+	readonly #runId: string;
+	readonly #miners = new Map<ActorId, MinerSectors>();
 	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
 	readonly #unanswered = new Map<string, Promise<Failure | null>>();
 	/** Grows with each changed page. */
@@ -70,7 +73,7 @@ export class SectorHealth {
 	 * Caches the list of paths. Its key is a scan's `problems`, because the scans of all miners usually share that array.
 	 * It is emptied when paths or sectors change.
 	 */
-	#lists = new WeakMap<object, PathList>();
+	#pathLists = new WeakMap<object, PathList>();
 	/** The paths of the latest scan. They are the same for all miners. */
 	#scannedPaths: Holdings['paths'];
 	#mounts: PathMounts = new Map();
@@ -78,24 +81,24 @@ export class SectorHealth {
 
 	constructor(ports: LocalPorts, queries: Queries) {
 		this.#ports = ports;
-		this.#run = ports.random.bytes(16).toString('hex');
+		this.#runId = ports.random.bytes(16).toString('hex');
 		queries.handle(INVENTORY, (request) => this.#inventory(request));
 		queries.handle(CHECK, (request) => this.#check(request));
 	}
 
 	/** Call after each scan. */
 	scanned(miner: ActorId, holdings: Holdings): void {
-		const stored: Stored = this.#miners.get(miner) ?? this.#restore(miner);
+		const stored: MinerSectors = this.#miners.get(miner) ?? this.#restore(miner);
 		const before = stored.holdings.pages;
 		const revision = this.#revision;
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
-			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
-			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
-			this.#lists = new WeakMap();
+			const hasSameSectors = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
+			if (hasSameSectors && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
+			this.#pathLists = new WeakMap();
 			stored.revisions.delete(page);
 			stored.revisions.set(page, ++this.#revision);
 		}
-		if (holdings.paths !== stored.holdings.paths) this.#lists = new WeakMap();
+		if (holdings.paths !== stored.holdings.paths) this.#pathLists = new WeakMap();
 		if (revision !== this.#revision || !hasSamePaths(holdings, stored.holdings)) this.#announce();
 		stored.holdings = holdings;
 		this.#scannedPaths = holdings.paths;
@@ -112,12 +115,12 @@ export class SectorHealth {
 		const mounts = new Map(paths.map((path) => [path, found.get(path) ?? null]));
 		if (isDeepStrictEqual(mounts, this.#mounts)) return;
 		this.#mounts = mounts;
-		this.#lists = new WeakMap();
+		this.#pathLists = new WeakMap();
 		this.#announce();
 	}
 
 	#announce(): void {
-		this.#ports.notices.announce('inventory', [this.#run, ++this.#changes]);
+		this.#ports.notices.announce('inventory', [this.#runId, ++this.#changes]);
 	}
 
 	/**
@@ -147,7 +150,7 @@ export class SectorHealth {
 		}
 	}
 
-	#restore(miner: ActorId): Stored {
+	#restore(miner: ActorId): MinerSectors {
 		const failed = new Map<number, FailedCheck>();
 		const restored = this.#ports.damage.load(miner).then((checks) => {
 			for (const check of checks) failed.set(check.sector.number, check);
@@ -155,13 +158,8 @@ export class SectorHealth {
 		return { holdings: { pages: new Map(), problems: [] }, revisions: new Map(), failed, restored };
 	}
 
-	async #inventory({
-		miner,
-		run,
-		since,
-		digest,
-		speeds = true,
-	}: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
+	async #inventory(request: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
+		const { miner, run, since, digest, speeds = true } = request;
 		const stored = this.#miners.get(miner);
 		if (stored === undefined) {
 			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
@@ -171,7 +169,7 @@ export class SectorHealth {
 		await stored.restored;
 		const { holdings, revisions, failed } = stored;
 		const pages: [number, Uint8Array][] = [];
-		let revision = run === this.#run ? since : 0;
+		let revision = run === this.#runId ? since : 0;
 		let bytes = 0;
 		for (const [page, changedAt] of revisions) {
 			if (changedAt <= revision || bytes >= limits.inventoryBytes) continue;
@@ -181,15 +179,14 @@ export class SectorHealth {
 			revision = changedAt;
 		}
 		const ascending = [...failed.values()].sort((a, b) => a.sector.number - b.sector.number);
+		const byCause = Map.groupBy(ascending, ({ failure: { path, cause, arriving } }) => `${cause} ${arriving} ${path}`);
 		return {
-			run: this.#run,
+			run: this.#runId,
 			revision,
 			more: bytes >= limits.inventoryBytes,
 			...this.#paths(holdings, digest, speeds),
 			pages,
-			failed: [
-				...Map.groupBy(ascending, ({ failure: { path, cause, arriving } }) => `${cause} ${arriving} ${path}`).values(),
-			].map((group) => ({
+			failed: [...byCause.values()].map((group) => ({
 				...(group[0]?.failure as Failure),
 				sectors: Bitfield.of(group.map(({ sector }) => sector.number)),
 			})),
@@ -197,55 +194,56 @@ export class SectorHealth {
 	}
 
 	/**
-	 * `known` is the digest of the list that the client has, so that an unchanged list is not sent again. Releases up to
-	 * 0.5 send no digest, and need the whole list every time.
+	 * `clientDigest` names the list that the client has, so that an unchanged list is not sent again. Releases up to 0.5
+	 * send no digest, and need the whole list every time.
 	 */
 	#paths(
 		holdings: Holdings,
-		known: string | undefined,
+		clientDigest: string | undefined,
 		withSpeeds: boolean,
 	): Pick<ResponseOf<typeof INVENTORY>, 'paths' | 'digest' | 'speeds' | 'listing'> {
 		const scans = this.#miners.values().map((stored) => stored.holdings);
-		const list = this.#lists.get(holdings.problems) ?? listPaths(holdings, scans, this.#mounts);
-		this.#lists.set(holdings.problems, list);
-		if (known === undefined) return { paths: list.paths.map((row, at) => ({ ...holdings.paths?.[at], ...row })) };
+		const list = this.#pathLists.get(holdings.problems) ?? listPaths(holdings, scans, this.#mounts);
+		this.#pathLists.set(holdings.problems, list);
+		if (clientDigest === undefined)
+			return { paths: list.paths.map((row, at) => ({ ...holdings.paths?.[at], ...row })) };
 		const speeds = [...(withSpeeds ? sectorsByPath(holdings).keys() : [])].flatMap((position) => {
 			const speed = holdings.paths?.[position]?.speed;
 			return speed === undefined ? [] : [{ position, speed }];
 		});
-		return { ...list, speeds, ...(known === list.digest && { paths: [] }) };
+		return { ...list, speeds, ...(clientDigest === list.digest && { paths: [] }) };
 	}
 
 	async #check({ sectors, ...challenge }: RequestOf<typeof CHECK>): Promise<ResponseOf<typeof CHECK>> {
 		const good: number[] = [];
 		const failed: (Failure & { sector: number })[] = [];
-		let isOpen = true;
+		let isResponseOpen = true;
 		const reads = sectors.map(async (sector) => {
 			const key = sectorKey(challengeGroup(challenge), sector);
 			const read = this.#unanswered.get(key) ?? this.#read(challenge, sector);
 			setBounded(this.#unanswered, key, read, limits.checkQueue);
 			const failure = await read;
-			if (!isOpen) return;
+			if (!isResponseOpen) return;
 			this.#unanswered.delete(key);
 			if (failure === null) good.push(sector.number);
 			else failed.push({ ...failure, sector: sector.number });
 		});
 		const overdue = Promise.withResolvers<void>();
-		await Promise.race([Promise.all(reads), overdue.promise]).finally(
-			this.#ports.clock.after(CHECK_ANSWER_MS, overdue.resolve),
-		);
-		isOpen = false;
+		const cancelTimer = this.#ports.clock.after(CHECK_ANSWER_MS, overdue.resolve);
+		await Promise.race([Promise.all(reads), overdue.promise]).finally(cancelTimer);
+		isResponseOpen = false;
 		return { good, failed };
 	}
 
 	async #read(challenge: SectorChallenge, sector: CommittedSector): Promise<Failure | null> {
 		const outcome = await this.#ports.reader.check(challenge, sector);
 		const failed = this.#miners.get(challenge.miner)?.failed;
-		const known = failed?.get(sector.number);
+		const earlier = failed?.get(sector.number);
 		if ('proof' in outcome) {
 			// Only the challenge that failed, or a new replica, shows that the damage is gone.
-			if (known?.challenge.randomness !== challenge.randomness && known?.sector.commR === sector.commR)
-				return this.#read(known.challenge, sector);
+			const isSameReplica = earlier?.sector.commR === sector.commR;
+			if (isSameReplica && earlier.challenge.randomness !== challenge.randomness)
+				return this.#read(earlier.challenge, sector);
 			if (failed?.delete(sector.number)) this.#announce();
 			return null;
 		}
@@ -259,10 +257,10 @@ export class SectorHealth {
 		outcome: ReadFailure,
 	): Failure {
 		const { holdings, failed } = this.#miners.get(miner) ?? {};
-		const known = failed?.get(sector.number);
+		const earlier = failed?.get(sector.number);
 		const paths = holdings?.paths ?? [];
-		const named = paths.find(({ path }) => outcome.detail.startsWith(`${path}/`));
-		const path = (named ?? paths[this.#ports.source.folderOf(miner, sector.number) ?? -1])?.path ?? null;
+		const namedInError = paths.find(({ path }) => outcome.detail.startsWith(`${path}/`));
+		const path = (namedInError ?? paths[this.#ports.source.folderOf(miner, sector.number) ?? -1])?.path ?? null;
 		const failure = {
 			path,
 			cause: outcome.failure,
@@ -270,13 +268,14 @@ export class SectorHealth {
 			...(outcome.arriving !== undefined && { arriving: true }),
 		};
 		// An outage says nothing about the files, so it does not replace known damage.
-		const isKept = failure.cause === 'unavailable' && known !== undefined && known.failure.cause !== 'unavailable';
-		const check = isKept ? known : { challenge: { miner, proofType, randomness }, sector, failure };
+		const wasDamaged = earlier !== undefined && earlier.failure.cause !== 'unavailable';
+		const keepsEarlier = wasDamaged && failure.cause === 'unavailable';
+		const check = keepsEarlier ? earlier : { challenge: { miner, proofType, randomness }, sector, failure };
 		failed?.delete(sector.number);
 		if (failed !== undefined && holdings?.pages.get(pageOf(sector.number))?.has(sector.number)) {
 			setBounded(failed, sector.number, check, limits.failedSectors);
 		}
-		if (!isDeepStrictEqual(known?.failure, failed?.get(sector.number)?.failure)) this.#announce();
+		if (!isDeepStrictEqual(earlier?.failure, failed?.get(sector.number)?.failure)) this.#announce();
 		return failure;
 	}
 }

@@ -1,4 +1,10 @@
-/** Builds the alarms `storage-unavailable` and `storage-slow`, which holdings-watch.ts raises after each scan. */
+/**
+ * Builds the alarms `storage-unavailable` and `storage-slow`, which holdings-watch.ts raises after each scan.
+ *
+ * A scan says only which paths have a problem. This file adds what is at stake, and the advice that follows from it.
+ * For example, if every sector of a dead path is also on another one, the store may just have moved. Otherwise the
+ * operator must restore the path. A slow path is critical only if it is too slow for a block.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
@@ -20,33 +26,30 @@ const COSTS_BLOCKS = {
 	component: 'block',
 } as const;
 
-/** The facts by path. `count` is the number of sectors that were last seen there. A block's read may take `blockMs`. */
-export function pathAlarms(
-	node: string,
-	scans: ReadonlyMap<ActorId, Holdings>,
-	blockMs = Infinity,
-): Record<'unavailable' | 'slow', Map<string, Facts<'storage-unavailable' | 'storage-slow'>>> {
-	const alarms = {
-		unavailable: new Map<string, Facts<'storage-unavailable' | 'storage-slow'>>(),
-		slow: new Map<string, Facts<'storage-unavailable' | 'storage-slow'>>(),
-	};
+/** Each alarm's facts by path. Their `count` is the number of sectors that were last seen there. */
+type PathAlarms = Record<'unavailable' | 'slow', Map<string, Facts<'storage-unavailable' | 'storage-slow'>>>;
+
+/** `blockMs` is the time that the read for a block may take. */
+export function pathAlarms(node: string, scans: ReadonlyMap<ActorId, Holdings>, blockMs = Infinity): PathAlarms {
+	const alarms: PathAlarms = { unavailable: new Map(), slow: new Map() };
 	// The miners usually share one list of problems.
-	const lists = new Set(scans.values().map(({ problems }) => problems));
+	const reported = new Set(scans.values().map(({ problems }) => problems));
 	const tooSlow = tooSlowForBlocks(scans, blockMs);
-	const problems = new Map([...tooSlow.values(), ...lists].flat().map((problem) => [problem.path, problem]));
+	// Each path gets one alarm. A problem that a scan has reported replaces our own prediction.
+	const problems = new Map([...tooSlow.values(), ...reported].flat().map((problem) => [problem.path, problem]));
 	if (problems.size === 0) return alarms;
-	const held = [...scans].flatMap(([miner, holdings]) =>
+	const sectorCounts = [...scans].flatMap(([miner, holdings]) =>
 		[...sectorsByPath(holdings)].map(([at, sectors]) => ({ miner, sectors, path: holdings.paths?.[at]?.path })),
 	);
-	const byPath = Map.groupBy(held, ({ path }) => path);
+	const countsByPath = Map.groupBy(sectorCounts, ({ path }) => path);
 	const broken = new Set(problems.values().flatMap(({ path, kind }) => (kind === 'slow' ? [] : [path])));
-	const needed = new Set(broken.size === 0 ? [] : scans.values().flatMap((scan) => neededPaths(scan, broken)));
+	const needed = new Set(broken.size === 0 ? [] : scans.values().flatMap((scan) => pathsWithOnlyCopy(scan, broken)));
 	for (const problem of problems.values()) {
 		const { path, kind, reason } = problem;
-		const stored = byPath.get(path) ?? [];
-		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
+		const counts = countsByPath.get(path) ?? [];
+		const count = counts.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
-		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
+		const size = count > 0 && { miner: counts.map(({ miner }) => minerAddress(miner)).join(), count };
 		const advice = adviceFor(node, problem, count > 0, needed.has(path));
 		const harm = kind === 'slow' && tooSlow.has(path) && COSTS_BLOCKS;
 		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, ...advice, node, path, ...size, ...harm });
@@ -55,17 +58,17 @@ export function pathAlarms(
 }
 
 /** The broken paths with a sector that no working path has. */
-function neededPaths({ paths = [], copies }: Holdings, broken: ReadonlySet<string>): readonly string[] {
+function pathsWithOnlyCopy({ paths = [], copies }: Holdings, broken: ReadonlySet<string>): readonly string[] {
 	const isBroken = paths.map(({ path }) => broken.has(path));
-	const hasCopy = new Uint8Array(PAGE_SECTORS);
+	const hasGoodCopy = new Uint8Array(PAGE_SECTORS);
 	const needed = new Set<number>();
 	for (const runs of copies?.values() ?? []) {
-		hasCopy.fill(0);
+		hasGoodCopy.fill(0);
 		forEachRun(runs, (first, last, at) => {
-			if (!isBroken[at]) hasCopy.fill(1, first, last + 1);
+			if (!isBroken[at]) hasGoodCopy.fill(1, first, last + 1);
 		});
 		forEachRun(runs, (first, last, at) => {
-			if (isBroken[at] && !needed.has(at) && hasCopy.subarray(first, last + 1).includes(0)) needed.add(at);
+			if (isBroken[at] && !needed.has(at) && hasGoodCopy.subarray(first, last + 1).includes(0)) needed.add(at);
 		});
 	}
 	return paths.filter((_, at) => needed.has(at)).map(({ path }) => path);
@@ -91,7 +94,7 @@ function adviceFor(
 	node: string,
 	{ path, kind, cause, reason }: StorageProblem,
 	hasSectors: boolean,
-	isNeeded: boolean,
+	hasOnlyCopy: boolean,
 ): Omit<Diagnosis, 'reason'> {
 	if (kind === 'slow') {
 		const advice = `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
@@ -100,7 +103,7 @@ function adviceFor(
 	// Proxy storage names the URL of a Lotus or Curio machine.
 	if (!path.startsWith('/')) return { advice: `Make ${path} reachable from ${node}.` };
 	if (cause === 'denied') return { advice: permissionAdvice(node, path, reason) };
-	if (hasSectors && !isNeeded) {
+	if (hasSectors && !hasOnlyCopy) {
 		const advice = `Every sector of ${path} is also on another path of ${node}. If the store has moved, remove the old path and run \`poster-node reload\` there. If it is a mirror, repair its mount or disk.`;
 		return { advice, step: 'paths' };
 	}

@@ -22,6 +22,7 @@ export type PathMounts = ReadonlyMap<string | null, NetworkMount | null>;
 /** `scans` are the latest of all miners. */
 export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Holdings>, mounts: PathMounts): PathList {
 	const outages = problems.filter(({ kind }) => kind !== 'slow');
+	// Reversed, so that a path with several problems keeps the first.
 	const reasons = new Map<string | null, string>(outages.toReversed().map(({ path, reason }) => [path, reason]));
 	const used = new Set<string | null | undefined>();
 	for (const scan of scans) for (const at of sectorsByPath(scan).keys()) used.add(scan.paths?.[at]?.path);

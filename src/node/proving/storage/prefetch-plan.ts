@@ -68,9 +68,9 @@ export class PrefetchPlan {
 
 	/** Replaces the list and keeps the progress of partitions that remain. */
 	replace(works: readonly PrefetchWork[]): void {
-		const known = new Map(this.#works.map((progress) => [progress.work.id, progress]));
+		const previous = new Map(this.#works.map((progress) => [progress.work.id, progress]));
 		this.#works = works.slice(0, limits.vanillaWorks).map((next) => {
-			const progress = known.get(next.work.id);
+			const progress = previous.get(next.work.id);
 			if (progress === undefined) return this.#begin(next);
 			return progress.sectors.equals(next.sectors) ? progress : this.#update(progress, next);
 		});
@@ -95,12 +95,12 @@ export class PrefetchPlan {
 	 * being copied may not be indexed yet, so every partition that contains it is returned.
 	 */
 	settle(read: SectorRead, outcome: ReadOutcome): readonly WorkItem[] {
-		const owners = this.#owners(read);
-		for (const { done, failed } of owners) {
+		const wanting = this.#partitionsWanting(read);
+		for (const { done, failed } of wanting) {
 			if ('proof' in outcome) done.add(read.sector.number);
 			else failed.add(read.sector.number);
 		}
-		return ('arriving' in outcome ? this.#containing(read) : owners).map(({ work }) => work);
+		return ('arriving' in outcome ? this.#partitionsWith(read) : wanting).map(({ work }) => work);
 	}
 
 	/** Queues failed sectors behind the untried ones, so that a hung disk does not delay those. */
@@ -113,14 +113,14 @@ export class PrefetchPlan {
 
 	/** Whether the sector belongs to a listed partition. */
 	wants(read: SectorRead): boolean {
-		return this.#owners(read).length > 0;
+		return this.#partitionsWanting(read).length > 0;
 	}
 
-	#owners(read: SectorRead): readonly Progress[] {
-		return this.#containing(read).filter(({ sectors }) => sectors.has(read.sector.number));
+	#partitionsWanting(read: SectorRead): readonly Progress[] {
+		return this.#partitionsWith(read).filter(({ sectors }) => sectors.has(read.sector.number));
 	}
 
-	#containing({ group, sector }: SectorRead): readonly Progress[] {
+	#partitionsWith({ group, sector }: SectorRead): readonly Progress[] {
 		const works = this.#byGroup.get(group) ?? [];
 		return works.filter(({ manifest }) => manifest[manifestIndex(manifest, sector.number)]?.commR === sector.commR);
 	}

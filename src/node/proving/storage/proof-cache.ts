@@ -13,58 +13,58 @@ interface Entry {
 export class ProofCache {
 	readonly #maxBytes: number;
 	/** The proofs that no prover has fetched yet, by `SectorRead.key`. */
-	readonly #unread = new Map<string, Entry>();
+	readonly #unserved = new Map<string, Entry>();
 	/** The proofs that have been served, in the order in which they first were. */
-	readonly #read = new Map<string, Entry>();
-	#unreadBytes = 0;
-	#readBytes = 0;
+	readonly #served = new Map<string, Entry>();
+	#unservedBytes = 0;
+	#servedBytes = 0;
 
 	constructor(maxBytes: number) {
 		this.#maxBytes = maxBytes;
 	}
 
 	get bytes(): number {
-		return this.#unreadBytes + this.#readBytes;
+		return this.#unservedBytes + this.#servedBytes;
 	}
 
 	has(key: string): boolean {
-		return this.#unread.has(key) || this.#read.has(key);
+		return this.#unserved.has(key) || this.#served.has(key);
 	}
 
 	/** Whether the bytes fit after evicting served proofs. */
 	fits(bytes: number): boolean {
-		return this.#unreadBytes + bytes <= this.#maxBytes;
+		return this.#unservedBytes + bytes <= this.#maxBytes;
 	}
 
 	/** The proof must be new and must fit. */
 	put(read: SectorRead, proof: Uint8Array): void {
 		assert(!this.has(read.key) && this.fits(proof.length), 'a proof is put once and where there is room');
-		this.#unread.set(read.key, { read, proof });
-		this.#unreadBytes += proof.length;
-		for (const [oldest, entry] of this.#read) {
+		this.#unserved.set(read.key, { read, proof });
+		this.#unservedBytes += proof.length;
+		for (const [oldest, entry] of this.#served) {
 			if (this.bytes <= this.#maxBytes) break;
-			this.#read.delete(oldest);
-			this.#readBytes -= entry.proof.length;
+			this.#served.delete(oldest);
+			this.#servedBytes -= entry.proof.length;
 		}
 	}
 
 	/** Returns the proof and makes it evictable. */
 	take(key: string): Uint8Array | undefined {
-		const entry = this.#unread.get(key);
-		if (entry === undefined) return this.#read.get(key)?.proof;
-		this.#unread.delete(key);
-		this.#unreadBytes -= entry.proof.length;
-		this.#read.set(key, entry);
-		this.#readBytes += entry.proof.length;
+		const entry = this.#unserved.get(key);
+		if (entry === undefined) return this.#served.get(key)?.proof;
+		this.#unserved.delete(key);
+		this.#unservedBytes -= entry.proof.length;
+		this.#served.set(key, entry);
+		this.#servedBytes += entry.proof.length;
 		return entry.proof;
 	}
 
 	retain(keep: (read: SectorRead) => boolean): void {
-		for (const [key, { read, proof }] of this.#unread) {
-			if (!keep(read) && this.#unread.delete(key)) this.#unreadBytes -= proof.length;
+		for (const [key, { read, proof }] of this.#unserved) {
+			if (!keep(read) && this.#unserved.delete(key)) this.#unservedBytes -= proof.length;
 		}
-		for (const [key, { read, proof }] of this.#read) {
-			if (!keep(read) && this.#read.delete(key)) this.#readBytes -= proof.length;
+		for (const [key, { read, proof }] of this.#served) {
+			if (!keep(read) && this.#served.delete(key)) this.#servedBytes -= proof.length;
 		}
 	}
 }

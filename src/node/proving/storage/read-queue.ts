@@ -23,7 +23,7 @@ import { type Folder, ReadLimiter } from './read-scheduling.ts';
 /** Requested sectors that may queue for one storage path. That allows 32 responses with `limits.vanillaWindow` each. */
 export const VANILLA_ASKED = 1024;
 /** Sectors remembered as being read during a worker crash. They are retried one at a time. */
-const VANILLA_DEATHS = 4096;
+const CRASHES_REMEMBERED = 4096;
 /** Failed sectors remembered for the rest of the epoch; beyond that they are read again when asked for. */
 const VANILLA_FAILURES = 4096;
 
@@ -75,7 +75,7 @@ export class ReadQueue {
 	/** How often the worker crashed while reading each sector, since the sector's last result. */
 	readonly #crashes = new Map<string, number>();
 	readonly #jobs = new Set<Promise<void>>();
-	#pumpsSoon = false;
+	#isStartScheduled = false;
 	/** The number of sectors logged in this epoch. */
 	#logged = 0;
 	/** Called for every proof that the source returns. */
@@ -90,14 +90,15 @@ export class ReadQueue {
 	/** Never rejects. Duplicate requests share one read at the higher priority. */
 	read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
 		const isBlock = !isWindowProofType(read.challenge.proofType);
-		const outcome = this.#add(read, isBlock ? 'block' : urgent ? 'requested' : 'prefetch');
-		this.#pump();
+		const windowPriority = urgent ? 'requested' : 'prefetch';
+		const outcome = this.#add(read, isBlock ? 'block' : windowPriority);
+		this.#startReads();
 		return outcome;
 	}
 
 	/** Like `read`, at the lowest priority. A failure is not cached. */
 	check(read: SectorRead): Promise<ReadOutcome> {
-		this.#pumpSoon();
+		this.#startReadsSoon();
 		return this.#add(read, 'check');
 	}
 
@@ -121,11 +122,11 @@ export class ReadQueue {
 
 	#add(read: SectorRead, priority: Priority): Promise<ReadOutcome> {
 		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
-		const known = this.#tasks.get(read.key);
-		if (known && (this.#running.has(known) || PRIORITIES.indexOf(known.priority) <= PRIORITIES.indexOf(priority))) {
-			return known.outcome.promise;
-		}
-		const task = known ?? { ...read, priority, outcome: Promise.withResolvers<ReadOutcome>() };
+		const existing = this.#tasks.get(read.key);
+		const isUrgentEnough = existing && PRIORITIES.indexOf(existing.priority) <= PRIORITIES.indexOf(priority);
+		if (existing && (this.#running.has(existing) || isUrgentEnough)) return existing.outcome.promise;
+		// The read is new, or it waits at a lower priority and moves up.
+		const task = existing ?? { ...read, priority, outcome: Promise.withResolvers<ReadOutcome>() };
 		const queue = this.#queueOf(task.folder, priority);
 		if (queue.size >= (QUEUE_LIMITS[priority] ?? Number.POSITIVE_INFINITY)) return Promise.resolve(QUEUE_FULL);
 		this.#queueOf(task.folder, task.priority).delete(task);
@@ -143,16 +144,16 @@ export class ReadQueue {
 	}
 
 	/** Deferred, so that a request that was just served can queue more reads before prefetches take the capacity. */
-	#pumpSoon(): void {
-		if (this.#pumpsSoon) return;
-		this.#pumpsSoon = true;
+	#startReadsSoon(): void {
+		if (this.#isStartScheduled) return;
+		this.#isStartScheduled = true;
 		void this.#clock.nextTurn().then(() => {
-			this.#pumpsSoon = false;
-			this.#pump();
+			this.#isStartScheduled = false;
+			this.#startReads();
 		});
 	}
 
-	#pump(): void {
+	#startReads(): void {
 		for (const [priority, queues] of this.#waiting) {
 			// Each round starts one read per path, so that the paths share the free jobs.
 			for (let before = -1; before < this.#running.size; ) {
@@ -179,7 +180,8 @@ export class ReadQueue {
 	/** While sectors are read for a proof, each path runs only one check at a time. */
 	#allowsCheck(folder: Folder): boolean {
 		const checks = this.#runningChecks;
-		return checks.total < this.#limiter.total ? checks.readsOf(folder) === 0 : checks.allows(folder);
+		const isReadingForProof = checks.total < this.#limiter.total;
+		return isReadingForProof ? checks.readsOf(folder) === 0 : checks.allows(folder);
 	}
 
 	/** One crash may be unrelated to the sector. After two, the sector is suspected of causing them. */
@@ -194,7 +196,7 @@ export class ReadQueue {
 		if (task.priority === 'check') this.#runningChecks.enter(task.folder);
 		const job = this.#run(task).finally(() => {
 			this.#jobs.delete(job);
-			this.#pumpSoon();
+			this.#startReadsSoon();
 		});
 		this.#jobs.add(job);
 	}
@@ -209,19 +211,19 @@ export class ReadQueue {
 		try {
 			const request = { ...task.challenge, sectors: [task.sector] };
 			for await (const generated of this.#source.generate(request, this.#stopping.signal))
-				this.#answer(task, generated);
+				this.#onResult(task, generated);
 		} catch (cause) {
 			if (this.#running.has(task)) this.#onCrash(task, cause);
 		}
 	}
 
-	#answer(task: Task, generated: VanillaResult): void {
-		const outcome = outcomeOf(generated);
+	#onResult(task: Task, generated: VanillaResult): void {
+		const { sector: _sector, ...outcome } = generated;
 		// `unavailable` is not cached, because the disk may be back for the next request.
-		if ('failure' in outcome && outcome.failure !== 'unavailable') this.#remember(task, outcome);
+		if ('failure' in outcome && outcome.failure !== 'unavailable') this.#cacheFailure(task, outcome);
 		this.#crashes.delete(task.key);
 		this.#settle(task, outcome);
-		this.#pumpSoon();
+		this.#startReadsSoon();
 		if ('proof' in outcome) this.onProof?.(task.challenge.miner, task.sector.number, outcome.proof);
 	}
 
@@ -230,7 +232,7 @@ export class ReadQueue {
 		if (this.#stopping.signal.aborted) this.#settle(task, STOPPED);
 		else if (this.#isSuspect(task)) this.#setAside(task, cause);
 		else {
-			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, VANILLA_DEATHS);
+			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, CRASHES_REMEMBERED);
 			this.#leave(task);
 			this.#queueOf(task.folder, task.priority).add(task);
 		}
@@ -245,11 +247,11 @@ export class ReadQueue {
 		if (this.#logged++ < limits.sectorsNamed) {
 			this.#log.warn({ error, sector: task.sector.number }, 'the vanilla worker keeps crashing on a sector');
 		}
-		this.#remember(task, outcome);
+		this.#cacheFailure(task, outcome);
 		this.#settle(task, outcome);
 	}
 
-	#remember({ key, priority }: Task, outcome: ReadFailure): void {
+	#cacheFailure({ key, priority }: Task, outcome: ReadFailure): void {
 		if (priority !== 'check' && this.#failures.size < VANILLA_FAILURES) this.#failures.set(key, outcome);
 	}
 
@@ -258,9 +260,4 @@ export class ReadQueue {
 		this.#tasks.delete(task.key);
 		task.outcome.resolve(outcome);
 	}
-}
-
-function outcomeOf(generated: VanillaResult): ReadOutcome {
-	const { sector: _sector, ...outcome } = generated;
-	return outcome;
 }

@@ -86,13 +86,13 @@ export class VanillaServer {
 		for (const sector of interleave(request.sectors)) {
 			const wanted = readOf(this.#ports.source, request, sector);
 			const proof = this.#cache.take(wanted.key);
-			const known = proof === undefined ? this.#queue.failureOf(wanted.key) : { proof };
-			if (known === undefined) missing.add([wanted]);
-			else ready.push(this.#served(recordOf(sector, known), 'cache'));
+			const cached = proof === undefined ? this.#queue.failureOf(wanted.key) : { proof };
+			if (cached === undefined) missing.add([wanted]);
+			else ready.push(this.#countServed(recordOf(sector, cached), 'cache'));
 			if (ready.length === limits.vanillaWindow) yield ready.splice(0);
 		}
 		// Served proofs are now evictable, so more prefetches may fit.
-		this.#pumpPrefetch();
+		this.#startPrefetches();
 		this.#responses++;
 		try {
 			yield* this.#readAll(missing, ready, signal);
@@ -113,13 +113,13 @@ export class VanillaServer {
 		let wake = Promise.withResolvers<'stalled' | undefined>();
 		const limiter = new ReadLimiter();
 		const running = new Set<SectorRead>();
-		const read = async (next: SectorRead): Promise<void> => {
+		const startRead = async (next: SectorRead): Promise<void> => {
 			running.add(next);
 			limiter.enter(next.folder);
 			const outcome = await this.#read(next, true);
 			limiter.leave(next.folder);
 			running.delete(next);
-			ready.push(this.#served(recordOf(next.sector, outcome), 'disk'));
+			ready.push(this.#countServed(recordOf(next.sector, outcome), 'disk'));
 			wake.resolve(undefined);
 		};
 		const abort = (): void => wake.resolve(undefined);
@@ -130,7 +130,7 @@ export class VanillaServer {
 				while (ready.length < limits.vanillaWindow) {
 					const next = missing.take(limiter);
 					if (next === undefined) break;
-					void read(next);
+					void startRead(next);
 				}
 				if (ready.length > 0) {
 					yield ready.splice(0);
@@ -164,7 +164,7 @@ export class VanillaServer {
 	/** The prefetcher caches the proofs of the reads that outlast their response. */
 	#handToPrefetcher(running: Set<SectorRead>): void {
 		for (const read of running) {
-			if (this.#plan.wants(read) && this.#fits(read.challenge)) void this.#prefetchSector(read);
+			if (this.#plan.wants(read) && this.#fitsCache(read.challenge)) void this.#prefetchSector(read);
 		}
 		running.clear();
 	}
@@ -194,14 +194,14 @@ export class VanillaServer {
 			this.#batches.delete(id);
 			this.#logged.delete(id);
 		}
-		this.#pumpPrefetch();
+		this.#startPrefetches();
 	}
 
 	/** Call once per epoch to retry failed sectors. */
 	epochPassed(): void {
 		this.#queue.clearFailures();
 		this.#plan.retryFailed();
-		this.#pumpPrefetch();
+		this.#startPrefetches();
 	}
 
 	async stop(): Promise<void> {
@@ -210,13 +210,13 @@ export class VanillaServer {
 		for (const batch of this.#batches.values()) batch.drop();
 	}
 
-	#fits(challenge: SectorChallenge): boolean {
+	#fitsCache(challenge: SectorChallenge): boolean {
 		return this.#cache.fits(this.#prefetchBytes + bytesOf(challenge));
 	}
 
-	#pumpPrefetch(): void {
+	#startPrefetches(): void {
 		for (;;) {
-			const next = this.#plan.next(this.#prefetchLimiter, (work) => this.#fits(work));
+			const next = this.#plan.next(this.#prefetchLimiter, (work) => this.#fitsCache(work));
 			if (next === undefined) return;
 			if (!this.#cache.has(next.key)) void this.#prefetchSector(next);
 		}
@@ -233,7 +233,7 @@ export class VanillaServer {
 			this.#cache.put(next, outcome.proof);
 			this.#ports.metrics.gauge('poster_vanilla_cache_bytes', this.#cache.bytes);
 		}
-		this.#pumpPrefetch();
+		this.#startPrefetches();
 	}
 
 	async #read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
@@ -273,7 +273,7 @@ export class VanillaServer {
 		return batch;
 	}
 
-	#served(record: VanillaRecord, from: 'cache' | 'disk'): VanillaRecord {
+	#countServed(record: VanillaRecord, from: 'cache' | 'disk'): VanillaRecord {
 		this.#ports.metrics.count('poster_vanilla_served_total', { outcome: 'proof' in record ? from : record.failure });
 		return record;
 	}

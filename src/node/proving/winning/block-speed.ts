@@ -17,8 +17,7 @@ const ADVICE =
 export class BlockSpeed {
 	readonly #ports: Needs<'clock' | 'alarms'>;
 	readonly #maxProofMs: number;
-	/** `slow` counts consecutive slow proofs. */
-	readonly #latest = new Map<PoStProofType, { readonly slow: number; readonly atMs: number }>();
+	readonly #latest = new Map<PoStProofType, { readonly slowInARow: number; readonly atMs: number }>();
 
 	constructor(ports: Needs<'clock' | 'alarms'>, maxProofMs: number) {
 		this.#ports = ports;
@@ -27,21 +26,21 @@ export class BlockSpeed {
 
 	record(proofType: PoStProofType, { ms, engine = 'stock' }: ProofDone): void {
 		const { clock, alarms } = this.#ports;
-		const slow = ms > this.#maxProofMs ? (this.#latest.get(proofType)?.slow ?? 0) + 1 : 0;
-		this.#latest.set(proofType, { slow, atMs: clock.now() });
+		const slowInARow = ms > this.#maxProofMs ? (this.#latest.get(proofType)?.slowInARow ?? 0) + 1 : 0;
+		this.#latest.set(proofType, { slowInARow, atMs: clock.now() });
 		const name = circuitName(proofType);
 		const reason = `${name} took ${Math.ceil(ms / 1000)} s with the ${engine} engine, and winning.max_proof_ms allows ${this.#maxProofMs / 1000} s`;
-		if (slow === 0) alarms.clear('winning-slow', name);
+		if (slowInARow === 0) alarms.clear('winning-slow', name);
 		else alarms.raise('winning-slow', name, { reason, advice: ADVICE });
 	}
 
 	fits(proofType: PoStProofType): boolean {
-		return this.#latest.get(proofType)?.slow === 0;
+		return this.#latest.get(proofType)?.slowInARow === 0;
 	}
 
 	isDue(proofType: PoStProofType): boolean {
-		const { slow = 0, atMs = Number.NEGATIVE_INFINITY } = this.#latest.get(proofType) ?? {};
-		const backoffMs = slow === 0 ? Number.POSITIVE_INFINITY : WINNING_MEASURE_MS * 2 ** (slow - 1);
+		const { slowInARow = 0, atMs = Number.NEGATIVE_INFINITY } = this.#latest.get(proofType) ?? {};
+		const backoffMs = slowInARow === 0 ? Number.POSITIVE_INFINITY : WINNING_MEASURE_MS * 2 ** (slowInARow - 1);
 		return this.#ports.clock.now() - atMs >= Math.min(backoffMs, WINNING_MEASURE_MAX_MS);
 	}
 }

@@ -21,46 +21,46 @@ export async function firstGood<T>(
 	signal.throwIfAborted();
 	const done = new AbortController();
 	const until = AbortSignal.any([signal, done.signal]);
-	const end = (): void =>
+	const abortOthers = (): void =>
 		done.abort(
 			new PosterError('winning-given-up', 'another attempt finished first', { advice: 'No action is needed.' }),
 		);
 	const result = Promise.withResolvers<T>();
 	const abort = (): void => result.reject(signal.reason);
 	signal.addEventListener('abort', abort, { once: true });
-	const left = [...attempts];
+	const waiting = [...attempts];
 	let running = 0;
-	const next = (): void => {
-		const attempt = left.shift();
+	const startNext = (): void => {
+		const attempt = waiting.shift();
 		if (attempt === undefined || until.aborted) return;
 		running++;
 		let replaced = false;
-		const replace = (): void => {
-			if (!replaced) next();
+		const replaceOnce = (): void => {
+			if (!replaced) startNext();
 			replaced = true;
 		};
-		const cancelPatience = clock.after(attempt.patienceMs, replace);
+		const cancelPatience = clock.after(attempt.patienceMs, replaceOnce);
 		until.addEventListener('abort', cancelPatience, { once: true });
-		const good = (value: T): void => {
+		const onSuccess = (value: T): void => {
 			result.resolve(value);
 			// Abort now, so that a simultaneous failure does not start another attempt.
-			end();
+			abortOthers();
 		};
-		attempt.go(until).then(good, (error: unknown) => {
+		attempt.go(until).then(onSuccess, (error: unknown) => {
 			cancelPatience();
 			running--;
-			replace();
+			replaceOnce();
 			if (running === 0) result.reject(error);
 		});
 	};
-	for (let i = 0; i < width; i++) next();
+	for (let i = 0; i < width; i++) startNext();
 	if (running === 0) result.reject(new PosterError('winning-nobody', 'no peer is available', { advice: NOBODY }));
 	try {
 		return await result.promise;
 	} finally {
 		signal.removeEventListener('abort', abort);
 		// Node retains a composite signal and its listeners until it aborts.
-		end();
+		abortOthers();
 	}
 }
 

@@ -1,4 +1,8 @@
-/** Runs the WinningPoSt prover's jobs through its supervisor, and keeps the latest results for the rehearsal. */
+/**
+ * Stands between the WinningPoSt prover (winning-prover.ts) and its slot's supervisor, so that the rehearsal can test
+ * the slot without proving anything itself. The rehearsal adds a proof type to `wanted`, the prover then proves a
+ * sample of that type, and the outcome appears in `latest`.
+ */
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { ProofJob, ProofOutput, ProofPhase } from '../../../ports/prover.ts';
@@ -38,7 +42,7 @@ export class ObservedSlot {
 
 	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		const { proofType } = job.statement;
-		const keep = (error: PosterError | undefined): void => {
+		const recordOutcome = (error: PosterError | undefined): void => {
 			// A trial says nothing about the engine in use.
 			if (job.isTrial !== true) this.latest.set(proofType, { error });
 		};
@@ -48,7 +52,7 @@ export class ObservedSlot {
 				purpose: { kind: 'winning' },
 				signal,
 				onPhase,
-				onVerified: (_, error) => keep(error),
+				onVerified: (_, error) => recordOutcome(error),
 			});
 			// If a sample has fallen back to another engine, the slot changes its engine only once that proof has verified.
 			// Wait for that, so that the next warm-up proof uses the new one. Only a sample has no `spareMs`.
@@ -57,7 +61,7 @@ export class ObservedSlot {
 		} catch (error) {
 			// A sector on another machine says nothing about a program that opens the files itself.
 			if (isPosterError(error) && error.code !== 'prover-cancelled' && error.meta['code'] !== 'not-held-here')
-				keep(error);
+				recordOutcome(error);
 			throw error;
 		} finally {
 			if (job.isTrial !== true) this.wanted.delete(proofType);

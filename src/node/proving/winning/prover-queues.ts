@@ -58,23 +58,26 @@ export async function proveSoonest<T>(
 			return prove({ peer, maxAhead, isRace }, until).catch((error: unknown) => {
 				// A busy prover can be asked again for a later place. So can one that failed a race, because a prover of
 				// release 0.5 takes no races. Any other error says more about a lost block, so it is the one to report.
-				if (isBusy(error) || isRace) used.delete(peer);
-				if (failure === undefined || !(isBusy(error) || isRace)) failure = error;
+				const mayAskAgain = isBusy(error) || isRace;
+				if (mayAskAgain) used.delete(peer);
+				if (failure === undefined || !mayAskAgain) failure = error;
 				throw error;
 			});
 		},
 	});
-	const queued = offers
-		.flatMap((offer) => Array.from({ length: mostAhead(offer.usualMs) + 1 }, (_, ahead) => ({ offer, ahead })))
-		.sort((a, b) => (a.ahead + 1) * a.offer.usualMs - (b.ahead + 1) * b.offer.usualMs || a.ahead - b.ahead)
-		.map(({ offer, ahead }) => attempt(offer, ahead, false));
+	const places = offers.flatMap((offer) =>
+		Array.from({ length: mostAhead(offer.usualMs) + 1 }, (_, ahead) => ({ offer, ahead })),
+	);
+	const finishMs = ({ offer, ahead }: (typeof places)[number]): number => (ahead + 1) * offer.usualMs;
+	places.sort((a, b) => finishMs(a) - finishMs(b) || a.ahead - b.ahead);
+	const queued = places.map(({ offer, ahead }) => attempt(offer, ahead, false));
 	const racing = offers.map((offer) => attempt(offer, 0, true));
 	// The race starts late, so that the other wins of this epoch get the free provers first.
-	const both = [queued, racing].map((attempts) => ({
+	const queueThenRace = [queued, racing].map((attempts) => ({
 		go: (until: AbortSignal) => firstGood(clock, attempts, 1, until),
 		patienceMs: WINNING_RACE_MS,
 	}));
-	return firstGood(clock, both, 1, signal).catch((error: unknown) => {
+	return firstGood(clock, queueThenRace, 1, signal).catch((error: unknown) => {
 		throw signal.aborted ? error : (failure ?? error);
 	});
 }

@@ -86,7 +86,9 @@ export async function openWinning(
 	await makeFolder(folder);
 	const { miners, perEpoch, maxProofMs } = config.winning;
 	// Without a chain node, a private network's epochs are never measured. A long guess would refuse real blocks.
-	const budget = (): EpochBudget => new EpochBudget(clock, perEpoch, () => core.shortEpochMs(WINNING_UNKNOWN_EPOCH_MS));
+	const newBudget = (): EpochBudget =>
+		new EpochBudget(clock, perEpoch, () => core.shortEpochMs(WINNING_UNKNOWN_EPOCH_MS));
+	// A prover that opens the sector files itself can prove only the sectors of this machine.
 	const stored = readsSectorFiles(config.winning)
 		? new StoredSamples({
 				core,
@@ -97,30 +99,19 @@ export async function openWinning(
 			})
 		: undefined;
 	const provenMiners = (): readonly ActorId[] | undefined => stored?.miners() ?? miners;
-	const prover =
-		workers.winning === undefined || winningTypes.provable.length === 0
-			? undefined
-			: new WinningProver(
-					{
-						slot: workers.winning,
-						checker: workers.checker,
-						sample: workers.sample,
-						stored,
-						pause,
-						proofTimes,
-						needsTest: node.needsTest,
-						clock,
-						log,
-						alarms,
-					},
-					{ proofTypes: winningTypes.provable, maxProofMs, folder, enqueue },
-				);
-	if (prover !== undefined) stack.defer(() => prover.stop());
+	let prover: WinningProver | undefined;
+	if (workers.winning !== undefined && winningTypes.provable.length > 0) {
+		const { winning: slot, checker, sample } = workers;
+		const ports = { slot, checker, sample, stored, pause, proofTimes, needsTest: node.needsTest, clock, log, alarms };
+		prover = new WinningProver(ports, { proofTypes: winningTypes.provable, maxProofMs, folder, enqueue });
+		stack.defer(() => prover?.stop());
+	}
+
 	const worksFor = (id: NodeId, miner: ActorId): boolean => servedMinerIds(roster(), id).includes(miner);
 	const server = new WinningServer({
 		local,
 		prover,
-		budget: budget(),
+		budget: newBudget(),
 		serves: (peer, miner) =>
 			worksFor(peer, miner) && worksFor(self, miner) && (miners === undefined || miners.includes(miner)),
 		clock,
@@ -133,11 +124,11 @@ export async function openWinning(
 		verifier: workers.verifier,
 		local,
 		prover,
-		budget: budget(),
+		budget: newBudget(),
 		proofTypes: winningTypes.verifiable,
 		holders: ({ miner, sector }) =>
-			reachable(core.members('storage', miner), core.likelyHolders(miner, Bitfield.of([sector.number]))),
-		provers: (miner) => reachable(core.members('prover', miner)),
+			inAskingOrder(core.members('storage', miner), core.likelyHolders(miner, Bitfield.of([sector.number]))),
+		provers: (miner) => inAskingOrder(core.members('prover', miner)),
 		folder,
 		clock,
 		log,
@@ -159,8 +150,8 @@ export async function openWinning(
 }
 
 /** This node, then the members that are connected or can be dialled. Those in `preferred` come first, even if they look absent. */
-function reachable(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
-	const others = members.filter(({ isReachable }) => isReachable).map(({ id }) => id);
-	const own = members.filter(({ self }) => self).map(({ id }) => id);
-	return [...new Set([...own, ...preferred.filter((id) => others.includes(id)), ...preferred, ...others])];
+function inAskingOrder(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
+	const reachable = members.filter(({ isReachable }) => isReachable).map(({ id }) => id);
+	const thisNode = members.filter(({ self }) => self).map(({ id }) => id);
+	return [...new Set([...thisNode, ...preferred.filter((id) => reachable.includes(id)), ...preferred, ...reachable])];
 }

@@ -18,9 +18,9 @@ export class WindowPause {
 	readonly #report: (slots: ReadonlySet<string>) => void;
 	/** Total length of the finished pauses, by slot. */
 	readonly #pausedMs = new Map<string, number>();
-	/** The active pause. */
+	/** The active pause. `join` adds a caller to it, and returns the function with which that caller leaves. */
 	#current:
-		| { readonly slots: ReadonlySet<string>; readonly sinceMs: number; readonly hold: () => () => void }
+		| { readonly slots: ReadonlySet<string>; readonly sinceMs: number; readonly join: () => () => void }
 		| undefined;
 	/** The earliest start of the next pause. */
 	#earliestMs = Number.NEGATIVE_INFINITY;
@@ -49,7 +49,7 @@ export class WindowPause {
 	 */
 	begin(): () => void {
 		const startedMs = this.#clock.now();
-		if (this.#current !== undefined) return this.#current.hold();
+		if (this.#current !== undefined) return this.#current.join();
 		if (startedMs < this.#earliestMs) return () => undefined;
 		const resumes = new Map<string, () => void>();
 		for (const slot of this.#slots) {
@@ -57,15 +57,15 @@ export class WindowPause {
 			if (resume !== undefined) resumes.set(slot.name, resume);
 		}
 		const slots = new Set(resumes.keys());
-		const holders = new Set<() => void>();
-		const hold = (): (() => void) => {
+		const callers = new Set<() => void>();
+		const join = (): (() => void) => {
 			const release = (): void => {
-				if (holders.delete(release) && holders.size === 0) end();
+				if (callers.delete(release) && callers.size === 0) end();
 			};
-			holders.add(release);
+			callers.add(release);
 			return release;
 		};
-		this.#current = { slots, sinceMs: startedMs, hold };
+		this.#current = { slots, sinceMs: startedMs, join };
 		let isOver = false;
 		const end = (): void => {
 			if (isOver) return;
@@ -88,6 +88,6 @@ export class WindowPause {
 			this.#report(slots);
 		};
 		tick();
-		return hold();
+		return join();
 	}
 }

@@ -5,6 +5,8 @@
  * A new worker is cold: it has yet to read the parameters. So we give it two samples of each proof type, one to load
  * them and one to be timed. The type is then warm, and the node offers to prove it. Later samples, called measurements,
  * check that the prover is still fast enough (block-speed.ts).
+ *
+ * Blocks enter at `prove`, and samples come from the loop in `#keepWarm`. Both take turns at `#proveInWorker`.
  */
 
 import { join } from 'node:path';
@@ -56,8 +58,8 @@ export interface WinningProverOptions {
 
 const ignore = (): void => undefined;
 /** Proofs of a type after which a worker is warm. */
-const WARM = 2;
-const HUNG = 'The worker is being restarted. If this repeats, check the memory of this machine.';
+const PROOFS_TO_WARM = 2;
+const HUNG_ADVICE = 'The worker is being restarted. If this repeats, check the memory of this machine.';
 
 export class WinningProver {
 	readonly #ports: WinningProverPorts;
@@ -65,12 +67,12 @@ export class WinningProver {
 	readonly #speed: BlockSpeed;
 	readonly #turn = new Semaphore(1);
 	readonly #stop = new AbortController();
-	/** Proofs per type by the current engine and process. Read it through `#madeOf`. */
-	readonly #made = new Map<PoStProofType, number>();
-	/** The worker's exit count when `#made` was last read. */
-	#deaths = 0;
+	/** Proofs per type by the current engine and process. Read it through `#proofCount`. */
+	readonly #proofCounts = new Map<PoStProofType, number>();
+	/** The worker's exit count when `#proofCounts` was last read. */
+	#workerExits = 0;
 	/** Consecutive hung proofs. Each doubles the timeout, because the machine may only be slow. */
-	#hung = 0;
+	#hangs = 0;
 	/** The engine of each type's latest proof. */
 	readonly #engines = new Map<PoStProofType, ProofOutput['engine']>();
 	/** The time of each type's latest proof by a new process, which includes reading the parameters. */
@@ -96,7 +98,7 @@ export class WinningProver {
 
 	/** Warms up each type in the background, so that the first block finds its parameters in memory. */
 	start(fatal: (error: unknown) => void): void {
-		this.#warming = this.#warmUp().catch(fatal);
+		this.#warming = this.#keepWarm().catch(fatal);
 	}
 
 	async stop(): Promise<void> {
@@ -146,7 +148,7 @@ export class WinningProver {
 		const statement = { proofType, miner, randomness, sectors: [sector] };
 		const run = withChecked(this.#ports.checker, path, challenge, vanilla, (spool) =>
 			// A block has no time for a second attempt.
-			this.#run({ statement, spool, spareMs: 0 }, signal),
+			this.#proveBlock({ statement, spool, spareMs: 0 }, signal),
 		).finally(() => this.#jobs--);
 		// An abandoned proof runs to completion. Cancelling it would kill the worker, and warming up again costs more.
 		run.catch(ignore);
@@ -154,7 +156,7 @@ export class WinningProver {
 	}
 
 	/** WindowPoSt resumes as soon as `signal` aborts. */
-	async #run(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
+	async #proveBlock(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
 		const { pause } = this.#ports;
 		// Pause before queueing, so that a running warm-up also gets all cores.
 		const resumes = [pause.begin()];
@@ -164,10 +166,10 @@ export class WinningProver {
 		signal.addEventListener('abort', resume, { once: true });
 		let releasePermit = ignore;
 		try {
-			releasePermit = await this.#turn.acquire(signal).finally(this.#interrupt(job.statement.proofType));
+			releasePermit = await this.#turn.acquire(signal).finally(this.#interruptSample(job.statement.proofType));
 			signal.throwIfAborted();
 			resumes.push(pause.begin());
-			return await this.#prove(job, this.#stop.signal, true);
+			return await this.#proveInWorker(job, this.#stop.signal, true);
 		} finally {
 			signal.removeEventListener('abort', resume);
 			resume();
@@ -180,12 +182,12 @@ export class WinningProver {
 	 * again. So we cancel at once only if the measurement should last longer than a restart. Otherwise we wait for it,
 	 * but no longer than a restart takes. Returns a function that stops this timer.
 	 */
-	#interrupt(proofType: PoStProofType): () => void {
+	#interruptSample(proofType: PoStProofType): () => void {
 		const { clock } = this.#ports;
 		const sample = this.#sample;
 		const coldMs = this.#coldMs.get(proofType);
 		const usualMs = this.#usualMs(proofType);
-		if (sample === undefined || coldMs === undefined || usualMs === undefined || this.#madeOf(proofType) === 0)
+		if (sample === undefined || coldMs === undefined || usualMs === undefined || this.#proofCount(proofType) === 0)
 			return ignore;
 		const restartMs = limits.nativeRestartMs + Math.max(0, coldMs - usualMs);
 		const leftMs = sample.startedMs + (this.#usualMs(sample.proofType) ?? coldMs) - clock.now();
@@ -196,22 +198,23 @@ export class WinningProver {
 		});
 	}
 
-	async #prove(job: ProofJob, signal: AbortSignal, isBlock: boolean): Promise<ProofOutput> {
+	async #proveInWorker(job: ProofJob, signal: AbortSignal, isBlock: boolean): Promise<ProofOutput> {
 		const { slot, clock, proofTimes, pause } = this.#ports;
 		const { proofType } = job.statement;
 		const hung = new AbortController();
 		const giveUp = (): void =>
-			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
+			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG_ADVICE }));
+		// Two limits detect a hang: this fixed one, and a watch that compares each phase with its usual time.
 		let cancelTimeout = clock.after(TIMEOUTS.winningHungMs, giveUp);
 		// The timings apply only to a warm worker that has the CPU to itself. A slow measurement must not kill it.
 		const hasTimeouts = isBlock && pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
 			known: (engine) => (hasTimeouts ? proofTimes.bounds(slot.name, proofType, engine) : {}),
-			attempts: this.#hung,
+			attempts: this.#hangs,
 			activity: () => slot.activity,
 			hung: () => {
 				if (!pause.isOn) return;
-				this.#hung++;
+				this.#hangs++;
 				giveUp();
 			},
 		});
@@ -226,16 +229,17 @@ export class WinningProver {
 			const ends = AbortSignal.any([signal, hung.signal]);
 			const made = await slot.prove(job, onPhase, ends).catch((error: unknown) => {
 				// A worker drops its resident parameters when a proof fails.
-				if (isPosterError(error) && error.meta['code'] === 'proof-failed') this.#made.delete(proofType);
+				if (isPosterError(error) && error.meta['code'] === 'proof-failed') this.#proofCounts.delete(proofType);
 				if (!signal.aborted) this.#reloading.clear();
 				throw error;
 			});
-			if (hasTimeouts) this.#hung = 0;
-			const before = this.#madeOf(proofType);
-			const isFirst = before === 0 || made.alarm !== undefined || made.engine !== this.#engines.get(proofType);
+			if (hasTimeouts) this.#hangs = 0;
+			const earlierProofs = this.#proofCount(proofType);
+			const hasEngineChanged = made.alarm !== undefined || made.engine !== this.#engines.get(proofType);
+			const isFirst = earlierProofs === 0 || hasEngineChanged;
 			this.#engines.set(proofType, made.engine);
-			this.#made.set(proofType, isFirst ? 1 : before + 1);
-			if (before === 0) this.#coldMs.set(proofType, clock.now() - startedMs);
+			this.#proofCounts.set(proofType, isFirst ? 1 : earlierProofs + 1);
+			if (earlierProofs === 0) this.#coldMs.set(proofType, clock.now() - startedMs);
 			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
 			// A first proof includes reading the parameters, so its time is not representative.
 			if (isFirst) return made;
@@ -243,9 +247,9 @@ export class WinningProver {
 			const done = { ms: clock.now() - startedMs, ...made };
 			this.#speed.record(proofType, done);
 			if (isBlock) this.#ports.log.info({ proofType, ms: done.ms }, 'proved a WinningPoSt');
-			const stored = proofTimes.learn(slot.name, proofType, done);
+			const saved = proofTimes.learn(slot.name, proofType, done);
 			// A block must not wait for a synced write. The timings are in memory already.
-			if (!isBlock) await stored;
+			if (!isBlock) await saved;
 			return made;
 		} finally {
 			cancelTimeout();
@@ -254,16 +258,16 @@ export class WinningProver {
 	}
 
 	/** A restarted worker is cold, so its counts reset. */
-	#madeOf(proofType: PoStProofType): number {
+	#proofCount(proofType: PoStProofType): number {
 		const { deaths = 0 } = this.#ports.slot;
-		if (deaths !== this.#deaths) this.#made.clear();
-		this.#deaths = deaths;
-		return this.#made.get(proofType) ?? 0;
+		if (deaths !== this.#workerExits) this.#proofCounts.clear();
+		this.#workerExits = deaths;
+		return this.#proofCounts.get(proofType) ?? 0;
 	}
 
 	/** The first proof reads the parameters, and the second is timed. */
 	#isWarm(proofType: PoStProofType): boolean {
-		return this.#madeOf(proofType) >= WARM;
+		return this.#proofCount(proofType) >= PROOFS_TO_WARM;
 	}
 
 	#isOffered(proofType: PoStProofType): boolean {
@@ -274,7 +278,7 @@ export class WinningProver {
 		return this.#ports.proofTimes.whole(this.#ports.slot.name, proofType)?.p95Ms;
 	}
 
-	#isDue(proofType: PoStProofType): boolean {
+	#needsSample(proofType: PoStProofType): boolean {
 		const { slot, needsTest } = this.#ports;
 		const isWanted = slot.wanted?.has(proofType) === true || needsTest?.(slot.name, proofType) === true;
 		return isWanted || !this.#isWarm(proofType) || this.#speed.isDue(proofType) || this.#hasTrial(proofType);
@@ -286,15 +290,15 @@ export class WinningProver {
 	}
 
 	/** Keeps running, because a restarted worker needs a new warm-up, and a machine's speed changes. */
-	async #warmUp(): Promise<void> {
+	async #keepWarm(): Promise<void> {
 		const { clock, log, stored } = this.#ports;
 		const { signal } = this.#stop;
 		while (!signal.aborted) {
-			const due = this.#options.proofTypes.find((type) => this.#isDue(type) && (stored?.mayHave(type) ?? true));
+			const due = this.#options.proofTypes.find((type) => this.#needsSample(type) && (stored?.mayHave(type) ?? true));
 			const isTrial = due !== undefined && this.#hasTrial(due);
 			try {
 				if (due === undefined || this.#jobs > 0) await clock.sleep(limits.tickMs, signal);
-				else await this.#warmOne(due, signal);
+				else await this.#warmUp(due, signal);
 			} catch (error) {
 				if (signal.aborted) return;
 				if (!isPosterError(error)) throw error;
@@ -305,13 +309,13 @@ export class WinningProver {
 		}
 	}
 
-	async #warmOne(proofType: PoStProofType, signal: AbortSignal): Promise<void> {
+	async #warmUp(proofType: PoStProofType, signal: AbortSignal): Promise<void> {
 		const { stored, sample, log } = this.#ports;
 		const job = await (stored?.job(proofType, signal) ?? sample(proofType, signal));
 		if (job === undefined) return;
 		let alarm: string | undefined;
 		try {
-			for (let i = 0; i < WARM; i++) alarm = await this.#warmOnce(job, signal);
+			for (let i = 0; i < PROOFS_TO_WARM; i++) alarm = await this.#proveSample(job, signal);
 		} finally {
 			if (stored === undefined) await dropJob(job, log);
 		}
@@ -320,17 +324,17 @@ export class WinningProver {
 	}
 
 	/** Proves the sample unless a real block has taken its place. Returns the alarm of an engine fallback. */
-	async #warmOnce(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
+	async #proveSample(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
 		const releasePermit = await this.#turn.acquire(signal);
 		const { proofType } = job.statement;
 		// Only a repeated measurement pauses WindowPoSt, to get a block's conditions.
-		const resume = this.#isWarm(proofType) && this.#isDue(proofType) ? this.#ports.pause.begin() : ignore;
+		const resume = this.#isWarm(proofType) && this.#needsSample(proofType) ? this.#ports.pause.begin() : ignore;
 		const end = new AbortController();
 		try {
-			if (this.#jobs > 0 || !this.#isDue(proofType)) return undefined;
+			if (this.#jobs > 0 || !this.#needsSample(proofType)) return undefined;
 			this.#sample = { proofType, startedMs: this.#ports.clock.now(), end };
 			const until = AbortSignal.any([signal, end.signal]);
-			return (await this.#prove({ ...job, isTrial: this.#hasTrial(proofType) }, until, false)).alarm;
+			return (await this.#proveInWorker({ ...job, isTrial: this.#hasTrial(proofType) }, until, false)).alarm;
 		} catch (error) {
 			if (end.signal.aborted) return undefined;
 			throw error;

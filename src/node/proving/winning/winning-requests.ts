@@ -85,7 +85,7 @@ export interface WinningSteps {
 
 type Vanilla = SectorRead & { readonly holder?: NodeId };
 type Check = (fetched: Vanilla) => Promise<Vanilla>;
-type Read = (signal: AbortSignal) => Promise<Uint8Array>;
+type CallerRead = (signal: AbortSignal) => Promise<Uint8Array>;
 
 const SECOND_MS = 1000;
 
@@ -105,9 +105,9 @@ export class WinningRequests {
 	 */
 	async prove(
 		challenge: WinningChallenge,
-		outer: AbortSignal,
+		callerSignal: AbortSignal,
 		supplied?: Uint8Array,
-		read?: Read,
+		read?: CallerRead,
 		steps: WinningSteps = {},
 	): Promise<WinningProof> {
 		const { clock, metrics, log } = this.#parts;
@@ -116,26 +116,14 @@ export class WinningRequests {
 		const startedMs = clock.now();
 		const timeout = new AbortController();
 		const cancelTimeout = clock.after(limits.winningMs, () => timeout.abort(tooLate()));
-		const signal = AbortSignal.any([outer, timeout.signal]);
+		const signal = AbortSignal.any([callerSignal, timeout.signal]);
 		this.#running++;
 		let outcome = 'good';
 		try {
-			const check: Check = (fetched) => {
-				steps.fetchMs ??= clock.now() - startedMs;
-				return this.#check(challenge, fetched, signal).catch((error: unknown) => {
-					if (isPosterError(error, 'winning-vanilla')) steps.fetchMs = undefined;
-					throw error;
-				});
-			};
-			const source =
-				supplied === undefined ? this.#vanilla(challenge, check, signal, read) : check({ vanilla: supplied });
-			const checked = source.then(({ vanilla, ...from }) => {
-				Object.assign(steps, from, { readMs: clock.now() - startedMs });
-				return vanilla;
-			});
+			const checked = this.#checkedVanilla(challenge, { supplied, read }, steps, startedMs, signal);
 			const offered = this.#awaitOffers(challenge, read === undefined ? WINNING_OFFER_ROUNDS : 1, signal);
 			const [vanilla, offers] = await Promise.all([checked, offered]);
-			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
+			const { proof, peer } = await this.#firstValidProof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
 			Object.assign(steps, { prover: peer, proofMs: ms - (steps.readMs ?? 0) });
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
@@ -176,33 +164,62 @@ export class WinningRequests {
 		});
 	}
 
+	/** Checks the supplied vanilla proof, or else fetches one. Notes in `steps` where it came from, and how long it took. */
+	#checkedVanilla(
+		challenge: WinningChallenge,
+		{ supplied, read }: { readonly supplied: Uint8Array | undefined; readonly read: CallerRead | undefined },
+		steps: WinningSteps,
+		startedMs: number,
+		signal: AbortSignal,
+	): Promise<Uint8Array> {
+		const { clock } = this.#parts;
+		const check: Check = (fetched) => {
+			steps.fetchMs ??= clock.now() - startedMs;
+			return this.#check(challenge, fetched, signal).catch((error: unknown) => {
+				if (isPosterError(error, 'winning-vanilla')) steps.fetchMs = undefined;
+				throw error;
+			});
+		};
+		const valid =
+			supplied === undefined ? this.#firstValidVanilla(challenge, check, signal, read) : check({ vanilla: supplied });
+		return valid.then(({ vanilla, ...origin }) => {
+			Object.assign(steps, origin, { readMs: clock.now() - startedMs });
+			return vanilla;
+		});
+	}
+
 	/** Fetches and checks the vanilla proof. An invalid one would waste a prover's time. */
-	#vanilla(challenge: WinningChallenge, check: Check, signal: AbortSignal, read?: Read): Promise<Vanilla> {
-		const own = read === undefined ? [] : [async (until: AbortSignal) => ({ vanilla: await read(until) })];
+	#firstValidVanilla(
+		challenge: WinningChallenge,
+		check: Check,
+		signal: AbortSignal,
+		read?: CallerRead,
+	): Promise<Vanilla> {
+		const fromCaller = read === undefined ? [] : [async (until: AbortSignal) => ({ vanilla: await read(until) })];
 		const holders = this.#parts.holders(challenge).map((holder) => async (until: AbortSignal) => ({
 			...(await this.#fetchVanilla(holder, challenge, until)),
 			holder,
 		}));
-		const attempts = [...own, ...holders].map((source) => ({
+		const attempts = [...fromCaller, ...holders].map((source) => ({
 			go: async (until: AbortSignal) => check(await source(until)),
 			patienceMs: limits.winningPatienceMs,
 		}));
-		const first = firstGood(this.#parts.clock, attempts, own.length + WINNING_HOLDERS, signal);
+		const first = firstGood(this.#parts.clock, attempts, fromCaller.length + WINNING_HOLDERS, signal);
 		return orFail(first, signal, 'winning-no-holder', 'no storage node supplied the vanilla proof');
 	}
 
 	/** A full disk or a dead check worker on this node must not cost the block. The prover checks the proof again. */
-	async #check(challenge: WinningChallenge, read: Vanilla, signal: AbortSignal): Promise<Vanilla> {
+	async #check(challenge: WinningChallenge, fetched: Vanilla, signal: AbortSignal): Promise<Vanilla> {
 		const { checker, folder, clock, log } = this.#parts;
 		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
-		const checked = withChecked(checker, path, challenge, read.vanilla, async () => read);
+		const checked = withChecked(checker, path, challenge, fetched.vanilla, async () => fetched);
 		const patience = { signal, timeoutMs: limits.winningPatienceMs };
 		try {
 			return await withTimeout(clock, patience, (until) => raceSignal(checked, until), 'winning-timeout');
 		} catch (error) {
 			if (signal.aborted || isPosterError(error, 'winning-vanilla')) throw error;
 			log.warn({ error }, 'cannot check the vanilla proof of a WinningPoSt, so only the prover checks it');
-			return read;
+			return fetched;
 		}
 	}
 
@@ -219,14 +236,14 @@ export class WinningRequests {
 	 */
 	async #awaitOffers(challenge: WinningChallenge, rounds: number, signal: AbortSignal): Promise<readonly Offer[]> {
 		for (let round = 1; ; round++) {
-			const offers = await this.#offers(challenge, signal);
+			const offers = await this.#askForOffers(challenge, signal);
 			if (offers.length > 0 || round === rounds) return offers;
 			await this.#parts.clock.sleep(SECOND_MS, signal);
 		}
 	}
 
 	/** The warm provers, fastest first. */
-	async #offers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
+	async #askForOffers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
 		const { self, provers, prover, clock, log } = this.#parts;
 		// The timeout of a stream grows under overload, but the time for a block does not.
 		const limit = { signal, timeoutMs: WINNING_OFFER_MS };
@@ -246,14 +263,14 @@ export class WinningRequests {
 		return (await Promise.all(answers)).flat().sort((a, b) => a.usualMs - b.usualMs);
 	}
 
-	async #proof(
+	async #firstValidProof(
 		challenge: WinningChallenge,
 		vanilla: Uint8Array,
 		offers: readonly Offer[],
 		signal: AbortSignal,
 	): Promise<{ readonly proof: Uint8Array; readonly peer: NodeId }> {
 		const prove = async (place: Place, until: AbortSignal) => {
-			const proof = await this.#ofProver(place, challenge, vanilla, until);
+			const proof = await this.#proveAt(place, challenge, vanilla, until);
 			await this.#verify(place.peer, challenge, proof, until);
 			return { proof, peer: place.peer };
 		};
@@ -262,7 +279,7 @@ export class WinningRequests {
 		return orFail(first, signal, code, 'no prover returned a valid proof');
 	}
 
-	async #ofProver(
+	async #proveAt(
 		{ peer, maxAhead, isRace }: Place,
 		challenge: WinningChallenge,
 		vanilla: Uint8Array,
@@ -287,10 +304,15 @@ export class WinningRequests {
 		});
 	}
 
-	/** `older` goes to a peer that has only version 1 of the protocol. */
-	#ask(peer: NodeId, ask: WinningRequest, older: WinningRequest | undefined, signal: AbortSignal): Promise<Uint8Array> {
-		const fallback = older && {
-			fallback: { protocol: WINNING_PROTOCOL_1, request: () => encodeWinningRequest(older) },
+	/** `version1` goes to a peer that has only version 1 of the protocol. */
+	#ask(
+		peer: NodeId,
+		ask: WinningRequest,
+		version1: WinningRequest | undefined,
+		signal: AbortSignal,
+	): Promise<Uint8Array> {
+		const fallback = version1 && {
+			fallback: { protocol: WINNING_PROTOCOL_1, request: () => encodeWinningRequest(version1) },
 		};
 		const options = { signal, timeoutMs: limits.winningMs, maxResponseBytes: limits.winningBytes, ...fallback };
 		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);

@@ -1,6 +1,7 @@
 /**
- * Serves peers' WinningPoSt requests: vanilla proofs, time estimates and SNARKs. The roster must assign the miner to
- * both nodes, and requests are rate limited.
+ * Answers the three WinningPoSt requests that a peer makes when its miner has won a block (winning-requests.ts). `open`
+ * asks a storage node for the vanilla proof, `offer` asks a prover for its usual time, and `prove` asks it for the
+ * SNARK. The roster must assign the miner to both nodes, and requests are rate limited.
  */
 
 import {
@@ -55,14 +56,14 @@ export class WinningServer {
 				protocol,
 				limits.winningBytes,
 				async (peer, bytes, signal) => {
-					const ask = asRequest(() => decodeWinningRequest(bytes));
+					const request = asRequest(() => decodeWinningRequest(bytes));
 					try {
-						const answer = await this.#answer(peer, ask, protocol === WINNING_PROTOCOL, signal);
-						this.#count(ask, 'good');
+						const answer = await this.#answer(peer, request, protocol === WINNING_PROTOCOL, signal);
+						this.#count(request, 'good');
 						return answer;
 					} catch (error) {
 						if (!isPosterError(error)) throw error;
-						this.#count(ask, error.code);
+						this.#count(request, error.code);
 						return encodeWinningRefusal(error.code);
 					}
 				},
@@ -71,17 +72,18 @@ export class WinningServer {
 		}
 	}
 
-	async #answer(peer: NodeId, ask: WinningRequest, namesPath: boolean, signal: AbortSignal): Promise<Uint8Array> {
+	async #answer(peer: NodeId, request: WinningRequest, namesPath: boolean, signal: AbortSignal): Promise<Uint8Array> {
 		const { local, prover, serves, budget, clock } = this.#parts;
-		const miner = ask.kind === 'offer' ? ask.miner : ask.challenge.miner;
+		const miner = request.kind === 'offer' ? request.miner : request.challenge.miner;
 		if (!serves(peer, miner)) throw refused('winning-not-served', 'this node does not serve that miner for the peer');
-		if (ask.kind === 'offer') return encodeWinningAnswer(present(prover).offer(ask.proofType));
+		if (request.kind === 'offer') return encodeWinningAnswer(requireProver(prover).offer(request.proofType));
 		// A request for a place in the queue that is taken does not use up the miner's budget.
-		if (ask.kind === 'prove') prover?.admit(ask.challenge.proofType, ask.maxAhead);
-		if (!budget.take(`${ask.kind} ${peer} ${miner}`)) throw refused('winning-budget', 'too many requests in one epoch');
-		if (ask.kind === 'prove')
-			return encodeWinningAnswer(await present(prover).prove(ask.challenge, ask.vanilla, signal));
-		const { vanilla, path } = await generateVanilla(local, ask.challenge, clock, signal);
+		if (request.kind === 'prove') prover?.admit(request.challenge.proofType, request.maxAhead);
+		if (!budget.take(`${request.kind} ${peer} ${miner}`))
+			throw refused('winning-budget', 'too many requests in one epoch');
+		if (request.kind === 'prove')
+			return encodeWinningAnswer(await requireProver(prover).prove(request.challenge, request.vanilla, signal));
+		const { vanilla, path } = await generateVanilla(local, request.challenge, clock, signal);
 		return encodeWinningAnswer(vanilla, namesPath ? path : undefined);
 	}
 
@@ -114,7 +116,7 @@ export async function generateVanilla(
 	}
 }
 
-function present(prover: WinningProver | undefined): WinningProver {
+function requireProver(prover: WinningProver | undefined): WinningProver {
 	if (prover === undefined) throw refused('winning-no-params', 'this node has no WinningPoSt prover');
 	return prover;
 }
