@@ -1,6 +1,8 @@
 /**
- * Finds the program that proves a miner. A record is a member's description of it: either written in
- * [[miner_software]], or implied by another section of the config, such as an adapter's.
+ * Finds out whether lotus-miner, Curio or Damocles proves a miner, so that monitoring can apply that program's timing
+ * and advice. The members' configs say so in two ways. A "written record" is an entry of [[miner_software]]. Other
+ * sections only imply a program, as a Curio adapter does. `findSoftware` collects both as claims, and `programOf` picks
+ * one.
  *
  * Invariant: the answer depends only on what the members publish, so a member without a record applies the same
  * program's rules as one that has it.
@@ -40,14 +42,13 @@ interface Claim {
 }
 
 export function findSoftware(members: readonly Member[], setups: Setups, miner: ActorId): ProvingSoftware {
-	const own = members.filter((member) => isAssigned(member, miner));
 	// A written record names its miners, so it also counts on a member that does not work for them.
-	const claims = [
-		...members.flatMap(({ profile }) => profile?.software ?? []),
-		...impliedClaims(own.flatMap(({ profile }) => profile ?? [])),
-	];
+	const written = members.flatMap(({ profile }) => profile?.software ?? []);
+	const assigned = members.filter((member) => isAssigned(member, miner));
+	const claims = [...written, ...impliedClaims(assigned.flatMap(({ profile }) => profile ?? []))];
 	const kind = programOf(claims, setups, miner);
 	if (kind === undefined) return { kind, program: unknownProgram(miner), setup: UNKNOWN_SETUP, offers: [] };
+	// An adapter's `caller` is the program that it serves. The adapters that name the miner come first.
 	const offers = offersFor(members, setups, miner)
 		.filter(({ caller, window }) => caller === kind && window)
 		.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
@@ -73,11 +74,9 @@ export function offersFor(members: readonly Member[], setups: Setups, miner: Act
 		if (miners !== null) return miners.includes(miner);
 		return recorded.length === 0 || recorded.includes(caller);
 	};
-	return members
-		.filter((member) => isAssigned(member, miner))
-		.flatMap((member) =>
-			(member.profile?.adapters ?? []).filter(isForMiner).map((adapter) => ({ ...adapter, member })),
-		);
+	const offersOf = (member: Member): Offer[] =>
+		(member.profile?.adapters ?? []).filter(isForMiner).map((adapter) => ({ ...adapter, member }));
+	return members.filter((member) => isAssigned(member, miner)).flatMap(offersOf);
 }
 
 /** What the other sections of these members' configs imply. A member before release 0.10 publishes only this. */

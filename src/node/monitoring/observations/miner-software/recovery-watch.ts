@@ -79,20 +79,20 @@ export class RecoveryWatch {
 		const state = health.state(miner);
 		if (state === undefined) return;
 		const { height, key } = state.head;
-		const near = state.deadlines.find((deadline) => isNearCutoff(deadline, height));
-		if (near === undefined || undeclared(near.partitions).size === 0) return;
+		const upcoming = state.deadlines.find((deadline) => isNearCutoff(deadline, height));
+		if (upcoming === undefined || undeclared(upcoming.partitions).size === 0) return;
 		const isDue = height - (this.#checkedEpochs.get(miner) ?? -Infinity) >= RECHECK_EPOCHS;
 		// Between two checks, an open alarm still needs the chain's state, so that it ends as soon as a declaration lands.
-		const hasAlarm = (): boolean => this.#entriesOf(miner).some(({ deadline }) => deadline === near.index);
+		const hasAlarm = (): boolean => this.#entriesOf(miner).some(({ deadline }) => deadline === upcoming.index);
 		if (!isDue && !hasAlarm()) return;
 		// The cached state of a large miner can be older than the program's declaration.
-		const partitions = await chain.partitions(miner, deadlineIndex(near.index), key);
-		this.#dropDeclared(miner, near.index, partitions);
+		const partitions = await chain.partitions(miner, deadlineIndex(upcoming.index), key);
+		this.#dropDeclared(miner, upcoming.index, partitions);
 		if (!isDue) return;
 		this.#checkedEpochs.set(miner, height);
 		// The chain refuses every declaration of a miner with fee debt, which has its own alarm.
 		if ((await chain.availableBalance(miner, key)) < 0n) return;
-		this.#record(state, near.index, await this.#findHealthy(miner, undeclared(partitions), signal));
+		this.#record(state, upcoming.index, await this.#findHealthy(miner, undeclared(partitions), signal));
 	}
 
 	/** Call this at every head, with all miners that are not known to be active. */
@@ -169,6 +169,7 @@ export class RecoveryWatch {
 			return { ...facts, reason, advice };
 		}
 		const epochsLeft = times.faultCutoff - state.head.height;
+		const timeLeft = coarseDuration(epochsLeft * core.longEpochMs());
 		const periodStart = times.open - deadline * state.current.challengeWindow;
 		const command = program.recoverAdvice?.({
 			miner: state.miner,
@@ -178,9 +179,9 @@ export class RecoveryWatch {
 		});
 		return {
 			...facts,
-			title: `Healthy sectors stay faulty for another day unless declared within ${coarseDuration(epochsLeft * core.longEpochMs())}`,
+			title: `Healthy sectors stay faulty for another day unless declared within ${timeLeft}`,
 			epochsLeft,
-			reason: `${finding} The cutoff of deadline ${deadline} is in ${coarseDuration(epochsLeft * core.longEpochMs())}. After that, this power stays lost for another day.`,
+			reason: `${finding} The cutoff of deadline ${deadline} is in ${timeLeft}. After that, this power stays lost for another day.`,
 			advice: `${command ?? 'Declare the recovery with your miner software.'} If it cannot read the sectors, repair that first.`,
 		};
 	}

@@ -32,17 +32,21 @@ export function watchMinerSoftware(
 	const funds = new SoftwareFunds(sources);
 	const recoveries = new RecoveryWatch(sources);
 	let lastHead: unknown;
-	// The pause is short, because the core forgets a failed request at once.
+	// The pause is short, because the core forgets a failed request at once. In the names of these tasks, "callers" means
+	// the miner software.
 	tasks.onChange('callers', limits.requestCheckMs, () => {
 		const miners = servedMinerIds(roster(), core.self);
 		const views = miners
 			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
 			.filter(({ mode }) => softwareProves(mode?.mode))
 			.filter(({ miner }) => core.hasRole('chain', miner));
+		// Unlike `views`, `notActive` also has the miners whose state or mode is unknown for now. They keep their alarms.
 		const isActive = (view: ChainView | undefined): boolean =>
 			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
 		const notActive = miners.filter((miner) => !isActive(core.chainView(miner)));
 		watch.update(views, notActive);
+
+		// The rest reads the full node, so it runs once per head.
 		const { head } = chain.follower;
 		if (head === undefined || head === lastHead) return;
 		lastHead = head;

@@ -1,5 +1,7 @@
 /**
- * Finds the signs that the miner software is at work: its requests, and its proofs on chain.
+ * The mesh cannot look inside the miner software. It sees only two signs that the software is at work: its requests to
+ * the mesh for proofs, and its proofs on chain. deadline-watch.ts collects these signs into one `Watched` per miner,
+ * from which the other files of this folder decide whether the software has stopped.
  *
  * Invariant: a proof that a standby mesh may have sent is no sign of the software.
  *
@@ -17,10 +19,11 @@ import type { RequestLog } from './request-log.ts';
 /** A miner's state on chain, and the software that proves it. */
 export interface Watched extends ProvingSoftware {
 	readonly view: ChainView;
+	/** The last time that the software was unable to prove, as during a restart. */
 	readonly interruption: Interruption | undefined;
-	/** From `lastActiveClose`. */
+	/** The close of the latest deadline that the software has requested or landed, or -Infinity. */
 	readonly activeClose: number;
-	/** From `lastBusyEpoch`. */
+	/** The last epoch in which the software was waiting for a proof of the mesh, or 0. */
 	readonly busyEpoch: number;
 }
 
@@ -34,8 +37,10 @@ export function lastActiveClose(
 ): number {
 	const standbyEpochs = mode?.mode === 'standby' ? mode.beforeCloseEpochs : 0;
 	const showsActivity = ({ challenge, posted }: ChallengeView): boolean => {
+		// A standby mesh usually waits until shortly before the close. While it distrusts the software, it sends first.
 		const turn = core.sendsFirst(challenge) ? 'first' : 'usual';
-		const hasLandedItself = (posted?.size ?? 0) > 0 && epoch < standbySendEpoch(challenge, standbyEpochs, turn);
+		const hasProofOnChain = (posted?.size ?? 0) > 0;
+		const hasLandedItself = hasProofOnChain && epoch < standbySendEpoch(challenge, standbyEpochs, turn);
 		return hasLandedItself || requests.of(challenge).length > 0;
 	};
 	return challenges.findLast(showsActivity)?.challenge.close ?? -Infinity;
@@ -43,8 +48,8 @@ export function lastActiveClose(
 
 /** The last epoch with an open request, or 0. For software that serves many miners, any miner's request counts. */
 export function lastBusyEpoch(requests: RequestLog, view: ChainView, { program }: ProvingSoftware): number {
-	const own = requests.list().filter(({ item }) => program.servesMany || item.miner === view.miner);
-	return Math.max(0, ...own.map(({ epoch }) => epoch));
+	const ofSoftware = requests.list().filter(({ item }) => program.servesMany || item.miner === view.miner);
+	return Math.max(0, ...ofSoftware.map(({ epoch }) => epoch));
 }
 
 /** What has become of the mesh's own proofs for the miner's recent deadlines. */

@@ -3,6 +3,10 @@
  * request, proof, message in the mpool, proof on chain. `deadline-at-risk` uses the result to say which step is
  * missing.
  *
+ * `update` runs several times per epoch, and `readMpool` once. For each miner, `#check` collects which steps have
+ * happened, asks late-proofs.ts whether the proof is late, and asks progress.ts for the cause. `explain` returns that
+ * answer. `update` also drives two related alarms, in silent-software.ts and standby-watch.ts.
+ *
  * Invariant: a missing request counts against the program only if it had no other prover since the challenge.
  * Otherwise only the lateness of its proof can raise an alarm.
  *
@@ -79,7 +83,7 @@ export class DeadlineWatch {
 	 * The last epoch in which the miner's program could have used another prover than the mesh. It starts at the epoch in
 	 * which we first watch the miner, because we know nothing about the time before.
 	 */
-	readonly #bypassEpochs = new Map<ActorId, number>();
+	readonly #otherProverEpochs = new Map<ActorId, number>();
 	/** The last epoch in which every node with an adapter for the miner was down. */
 	readonly #adapterDownEpochs = new Map<ActorId, number>();
 	/** The first epoch of this run, or -1 until it is known. We have not seen the requests that failed before it. */
@@ -101,8 +105,8 @@ export class DeadlineWatch {
 	/** Why a partition lacks a proof on chain. Undefined in active mode. */
 	explain(work: WorkId): Explanation | undefined {
 		const { miner, close } = this.#sources.core.partition(work)?.item ?? {};
-		const seen = miner === undefined ? undefined : this.#deadlines.get(miner);
-		return seen?.close === close ? seen?.explanation : undefined;
+		const tracked = miner === undefined ? undefined : this.#deadlines.get(miner);
+		return tracked?.close === close ? tracked?.explanation : undefined;
 	}
 
 	/** Call this at every head. It reads once per epoch. A failed read keeps the last one. */
@@ -114,10 +118,10 @@ export class DeadlineWatch {
 			const messages = await chain.pending(open.map(({ miner }) => minerAddress(miner)));
 			for (const challenge of open) {
 				const proofs = await proofsInMpool(chain, messages, challenge, head);
-				const seen = this.#deadlineOf(challenge);
-				if (seen.pending.keys().some((partition) => !proofs.has(partition))) seen.sentEpoch = head.height;
-				const epochOf = (partition: number): number => seen.pending.get(partition)?.epoch ?? head.height;
-				seen.pending = new Map([...proofs].map(([at, message]) => [at, { message, epoch: epochOf(at) }]));
+				const tracked = this.#deadlineOf(challenge);
+				if (tracked.pending.keys().some((partition) => !proofs.has(partition))) tracked.sentEpoch = head.height;
+				const epochOf = (partition: number): number => tracked.pending.get(partition)?.epoch ?? head.height;
+				tracked.pending = new Map([...proofs].map(([at, message]) => [at, { message, epoch: epochOf(at) }]));
 			}
 			this.#mpoolEpoch = head.height;
 		};
@@ -135,8 +139,8 @@ export class DeadlineWatch {
 		this.#late.update(core.epoch());
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
 		const watched = views.map((view) => this.#watch(view, software.get(view.miner) as ProvingSoftware));
-		for (const known of [this.#deadlines, this.#bypassEpochs, this.#adapterDownEpochs]) {
-			for (const miner of known.keys()) if (!software.has(miner)) known.delete(miner);
+		for (const byMiner of [this.#deadlines, this.#otherProverEpochs, this.#adapterDownEpochs]) {
+			for (const miner of byMiner.keys()) if (!software.has(miner)) byMiner.delete(miner);
 		}
 		this.#standby.update(watched, notActive);
 		const silent = watched.filter((one) => this.#check(one));
@@ -156,40 +160,31 @@ export class DeadlineWatch {
 	#check(watched: Watched): boolean {
 		const { view, program, setup, offers, activeClose, busyEpoch } = watched;
 		const { miner, epoch, baseFee } = view;
-		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
+		if (!this.#otherProverEpochs.has(miner) || hasOtherProver(watched)) this.#otherProverEpochs.set(miner, epoch);
 		const areAdaptersDown = offers.length > 0 && offers.every(({ member }) => member.state !== 'up');
 		if (areAdaptersDown) this.#adapterDownEpochs.set(miner, epoch);
+
+		// Find the program's latest step for the open deadline.
 		const open = unprovenIn(view);
 		if (open === undefined) return false;
 		const { challenge, due, posted } = open;
-		const seen = this.#deadlineOf(challenge);
+		const tracked = this.#deadlineOf(challenge);
 		const postedCount = posted?.size ?? 0;
-		if (postedCount > seen.posted) {
-			seen.posted = postedCount;
-			seen.sentEpoch = epoch;
+		if (postedCount > tracked.posted) {
+			tracked.posted = postedCount;
+			tracked.sentEpoch = epoch;
 		}
-		const sectors = this.#sources.health.state(miner)?.deadlines[challenge.deadline]?.partitions;
-		const unproven = due
-			.filter(({ partition }) => !posted?.has(partition))
-			.map((one) => ({
-				...one,
-				request: this.#requests.find(challenge, one, sectors?.[one.partition]?.live),
-				pending: seen.pending.get(one.partition),
-			}));
-		const steps = [
-			...this.#requests.of(challenge).map((request) => request.epoch),
-			...unproven.flatMap(({ request, pending }) => pending?.epoch ?? request?.epoch ?? []),
-			...(seen.sentEpoch === undefined ? [] : [seen.sentEpoch]),
-		];
-		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
-		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const unproven = this.#unprovenPartitions(open, tracked);
+		const stepEpoch = this.#lastStepEpoch(open, unproven, tracked);
+		const hadOtherProver = (this.#otherProverEpochs.get(miner) as number) > challenge.challenge;
 		// The program may get this proof without the mesh, in which case a missing request shows nothing.
 		const mayBypass = offers.length === 0 || (program.choosesWorker && hadOtherProver);
-		if (unproven.every(({ pending }) => pending !== undefined)) seen.allSentEpoch ??= epoch;
+
+		// Decide whether the proof is late, and why it is missing.
+		if (unproven.every(({ pending }) => pending !== undefined)) tracked.allSentEpoch ??= epoch;
 		const { lateEpoch, returnEpoch, isCatchingUp } = this.#late.check(watched, open);
-		const lateEpochs = challenge.close - allowForLanding(lateEpoch, seen);
-		const isLate = challenge.close - epoch <= lateEpochs;
-		const unreadable = this.#unreadableSectors(challenge, setup);
+		const lateEpochsLeft = challenge.close - allowForLanding(lateEpoch, tracked);
+		const isLate = challenge.close - epoch <= lateEpochsLeft;
 		const mayHaveLostCall = this.#mayHaveLostCall(watched, challenge);
 		const finding = diagnose({
 			program,
@@ -198,14 +193,14 @@ export class DeadlineWatch {
 			baseFee,
 			unproven,
 			isPartlyLanded: unproven.length < due.length,
-			unreadable,
+			unreadable: this.#unreadableSectors(challenge, setup),
 			stepEpoch,
 			busyEpoch,
 			returnEpoch,
 			isCatchingUp,
 			mayBypass,
 			mayHaveLostCall,
-			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
+			isUnusuallyLate: isLate && lateEpochsLeft > limits.atRiskEpochs,
 			epochMs: this.#sources.core.longEpochMs(),
 			unwatched: this.#unwatchedMachines(watched),
 		});
@@ -213,14 +208,34 @@ export class DeadlineWatch {
 		// that and outlasts the deadline, so the finding does not also raise an early `deadline-at-risk`.
 		const hasMadeNoStep = !mayHaveLostCall && stepEpoch === undefined;
 		const isSilent = finding.isStopped && hasMadeNoStep && activeClose < challenge.close;
-		seen.explanation = {
+		tracked.explanation = {
 			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
 			// A full node that lags hides proofs that have landed. So an alarm that is earlier than the default applies only
 			// once our own full node's head has reached that time.
-			atRiskEpochs: isLate ? lateEpochs : Math.min(lateEpochs, limits.atRiskEpochs),
+			atRiskEpochs: isLate ? lateEpochsLeft : Math.min(lateEpochsLeft, limits.atRiskEpochs),
 			isKnownOutage: this.#standby.hasOutage(miner),
 		};
 		return isSilent;
+	}
+
+	/** The last epoch with a request, a message or a landed proof for this deadline. Undefined if there was none. */
+	#lastStepEpoch(open: ChallengeView, unproven: readonly Unproven[], { sentEpoch }: OpenDeadline): number | undefined {
+		const epochs = [
+			...this.#requests.of(open.challenge).map((request) => request.epoch),
+			...unproven.flatMap(({ request, pending }) => pending?.epoch ?? request?.epoch ?? []),
+			...(sentEpoch === undefined ? [] : [sentEpoch]),
+		];
+		return epochs.length === 0 ? undefined : Math.max(...epochs);
+	}
+
+	/** The partitions without a proof on chain, each with its request to the mesh and its message in the mpool. */
+	#unprovenPartitions({ challenge, due, posted }: ChallengeView, { pending }: OpenDeadline): Unproven[] {
+		const partitions = this.#sources.health.state(challenge.miner)?.deadlines[challenge.deadline]?.partitions;
+		const unposted = due.filter(({ partition }) => !posted?.has(partition));
+		return unposted.map((one) => {
+			const request = this.#requests.find(challenge, one, partitions?.[one.partition]?.live);
+			return { ...one, request, pending: pending.get(one.partition) };
+		});
 	}
 
 	/**
@@ -254,9 +269,9 @@ export class DeadlineWatch {
 
 	#deadlineOf({ miner, close }: ChallengeView['challenge']): OpenDeadline {
 		const known = this.#deadlines.get(miner);
-		const seen = known?.close === close ? known : { close, pending: new Map(), posted: 0 };
-		this.#deadlines.set(miner, seen);
-		return seen;
+		const tracked = known?.close === close ? known : { close, pending: new Map(), posted: 0 };
+		this.#deadlines.set(miner, tracked);
+		return tracked;
 	}
 }
 

@@ -1,6 +1,9 @@
 /**
- * Says when the miner software will have the proofs of a deadline, on an ordinary day and after a restart. The forecast
- * and the rule for a late proof both ask here.
+ * Predicts when the miner software ("the program") will have the proofs of a deadline, if it is restarted or not. After
+ * a restart it warms up, may prove the previous deadline again, and then needs its usual time.
+ *
+ * The forecast asks how long the program may stay down (`latestReturn`). late-proofs.ts asks how long to wait for a
+ * proof afterwards (`lateAfter`). Both keep the "safety margin", the last `limits.marginEpochs` before the close.
  *
  * Invariant: a restart delays the page for a late proof only as much as it delays the proof, and never beyond the safety
  * margin. A program that is back by `latestReturn` is expected to have its proofs by then.
@@ -25,7 +28,7 @@ export interface ExpectedDeadline {
 	readonly challenge: number;
 	readonly open: number;
 	readonly close: number;
-	/** The epochs that the program usually leaves of such a deadline (usual-time.ts). */
+	/** How many epochs before the close the proofs of such a deadline usually land (usual-time.ts). */
 	readonly usualMargin: number;
 	/** The miner's previous deadline has sectors to prove. */
 	readonly followsDueDeadline: boolean;
@@ -39,26 +42,28 @@ export interface Outage {
 export class Expectation {
 	/** The time from the program's start on the deadline until its last message. */
 	readonly workEpochs: number;
-	readonly #start: number;
+	/** The epoch in which the program begins on the deadline on an ordinary day. */
+	readonly #usualStart: number;
 	readonly #open: number;
 	readonly #close: number;
 	readonly #repeatsPrevious: boolean;
 
 	constructor(software: ProvingSoftware, deadline: ExpectedDeadline) {
-		this.#start = deadline.challenge + startEpochsOf(software);
+		this.#usualStart = deadline.challenge + startEpochsOf(software);
 		this.#open = deadline.open;
 		this.#close = deadline.close;
 		this.#repeatsPrevious = software.program.forgetsProofs && deadline.followsDueDeadline;
-		this.workEpochs = Math.max(0, deadline.close - deadline.usualMargin - LANDING_EPOCHS - this.#start);
+		const usuallySent = deadline.close - deadline.usualMargin - LANDING_EPOCHS;
+		this.workEpochs = Math.max(0, usuallySent - this.#usualStart);
 	}
 
 	/** When the proofs are ready. `returnEpoch` is the end of the program's last outage, which may have hidden a restart. */
 	ready(returnEpoch = -Infinity): number {
-		const warm = returnEpoch + WARM_UP_EPOCHS;
+		const warmedUp = returnEpoch + WARM_UP_EPOCHS;
 		// After a restart, some programs first prove the previous deadline again. They abandon that at its close, which is
 		// the opening of this one.
-		const free = this.#repeatsPrevious ? Math.min(warm + this.workEpochs, this.#open) : warm;
-		return Math.max(this.#start, warm, free) + this.workEpochs;
+		const doneWithPrevious = this.#repeatsPrevious ? Math.min(warmedUp + this.workEpochs, this.#open) : warmedUp;
+		return Math.max(this.#usualStart, warmedUp, doneWithPrevious) + this.workEpochs;
 	}
 
 	isDelayedBy(returnEpoch: number): boolean {
@@ -70,8 +75,8 @@ export class Expectation {
 	 * deadlines may need it to begin this one by `beginBy`.
 	 */
 	latestReturn({ restarts }: Outage, beginBy = Infinity): number {
-		const begin = Math.min(this.#close - limits.marginEpochs - this.workEpochs, beginBy);
-		const latest = Math.max(this.#start, restarts ? begin - WARM_UP_EPOCHS : begin);
+		const latestStart = Math.min(this.#close - limits.marginEpochs - this.workEpochs, beginBy);
+		const latest = Math.max(this.#usualStart, restarts ? latestStart - WARM_UP_EPOCHS : latestStart);
 		// A program that repeats the previous deadline can be busy with it until this one opens. If starting only then is
 		// too late, it must return early enough to finish the repeat first.
 		const fitsAfterOpening = this.#open + this.workEpochs <= this.#close - limits.lastEpochs;

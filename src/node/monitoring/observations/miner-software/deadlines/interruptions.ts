@@ -1,7 +1,9 @@
 /**
- * Remembers when the software of each miner was last unable to prove at all, because its next proofs then come later.
- * That is narrower than standby's faults (standby/last-fault.ts), which include it. The restart of one of several
- * machines, or a lost store, can cause a skip, but must not delay the page for a late proof.
+ * After the miner software ("the program") has been down, its next proof comes later than usual, and late-proofs.ts
+ * waits longer before it pages. This file remembers each miner's last such interruption.
+ *
+ * Only a time in which the program could not prove at all counts. The restart of one of several machines, or a lost
+ * store, can make it skip sectors (see standby/last-fault.ts), but must not delay that page.
  *
  * Invariant: an interruption needs evidence. That is a failed probe, a new process, a request without a prover, or the
  * operator's mute for a time in which no probe could see the program. A restart of this node alone delays no page.
@@ -23,7 +25,7 @@ import type { Outage } from './expectation.ts';
 export type Announcement = 'in-force' | 'ended' | 'none';
 
 export interface Interruption extends Outage {
-	/** -Infinity if it began before this node started. */
+	/** The epoch in which it began, or -Infinity if that was before this node started. */
 	readonly from: number;
 	/** The last epoch in which the program could not work. */
 	readonly until: number;
@@ -48,15 +50,15 @@ interface Signs {
 
 export class Interruptions {
 	readonly #sources: InterruptionSources;
-	/** Has an entry for each watched miner. `session` is the last one in its setup, which needs no written record. */
-	readonly #known = new Map<ActorId, { last: Interruption | undefined; session?: string | undefined }>();
+	/** Each watched miner's last interruption, and its program's session id, which changes with each start. */
+	readonly #byMiner = new Map<ActorId, { last: Interruption | undefined; session?: string | undefined }>();
 
 	constructor(sources: InterruptionSources) {
 		this.#sources = sources;
 	}
 
 	last(miner: ActorId): Interruption | undefined {
-		return this.#known.get(miner)?.last;
+		return this.#byMiner.get(miner)?.last;
 	}
 
 	/** Call this several times per epoch. */
@@ -64,26 +66,32 @@ export class Interruptions {
 		const { core, values } = this.#sources;
 		const epoch = core.epoch();
 		if (epoch < 0) return;
-		for (const miner of this.#known.keys()) if (!miners.includes(miner)) this.#known.delete(miner);
+		for (const miner of this.#byMiner.keys()) if (!miners.includes(miner)) this.#byMiner.delete(miner);
 		const announcement = this.#sources.announcement();
 		const isAnnounced = announcement === 'in-force';
 		const hasPassed = passedProbesIn(values);
 		for (const miner of miners) {
-			const isSeen = members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
-			const { last, session: before } = this.#known.get(miner) ?? { last: beforeStart(announcement, epoch) };
-			const session = software.get(miner)?.setup.session ?? before;
+			const passesProbe = members.some(({ id, state }) => state !== 'down' && hasPassed(id, 'caller-process', miner));
+			const { last, session: lastSession } = this.#byMiner.get(miner) ?? { last: beforeStart(announcement, epoch) };
+			const session = software.get(miner)?.setup.session ?? lastSession;
 			const isDown = outageOf(values, miner)?.isDown ?? false;
-			const lacksProver =
-				waiting.includes(miner) && !members.some((one) => one.state === 'up' && isGranted(one, 'prover', miner));
-			const isInterrupted = isDown || lacksProver || (isAnnounced && !isSeen);
+			const hasProver = (): boolean =>
+				members.some((member) => member.state === 'up' && isGranted(member, 'prover', miner));
+			const waitsInVain = waiting.includes(miner) && !hasProver();
+			const isInPlannedWork = isAnnounced && !passesProbe;
+			const isInterrupted = isDown || waitsInVain || isInPlannedWork;
 			// A quick restart can fall between two probes. The program's session id still shows it.
-			const isUnseenRestart = before !== undefined && session !== before && !isInterrupted && !isRecent(last, epoch);
-			const restarts = isUnseenRestart || (isDown && !isSeen);
-			// A pass stays published until the second failed probe, so it shows nothing at the start of an interruption.
-			const wasRunning = last?.isOver === false && epoch > last.from + 1 && isSeen;
-			const found = { isAnnounced, restarts, wasRunning };
-			const next = isInterrupted || isUnseenRestart ? extended(last, epoch, found) : last && ended(last, epoch);
-			this.#known.set(miner, { last: next, session });
+			const hasNewSession = lastSession !== undefined && session !== lastSession;
+			const isUnseenRestart = hasNewSession && !isInterrupted && !isRecent(last, epoch);
+			if (!isInterrupted && !isUnseenRestart) {
+				this.#byMiner.set(miner, { last: last && ended(last, epoch), session });
+				continue;
+			}
+			const restarts = isUnseenRestart || (isDown && !passesProbe);
+			// A member withdraws its passed probe only after two failures. So in the first epochs of an interruption, even a
+			// dead program still seems to pass.
+			const wasRunning = last?.isOver === false && epoch > last.from + 1 && passesProbe;
+			this.#byMiner.set(miner, { last: extended(last, epoch, { isAnnounced, restarts, wasRunning }), session });
 		}
 	}
 }
@@ -100,6 +108,7 @@ function isRecent(last: Interruption | undefined, epoch: number): boolean {
 	return last !== undefined && (!last.isOver || epoch - last.until <= limits.restartEpochs);
 }
 
+/** Extends the last interruption to this epoch if it is recent, and otherwise begins a new one. */
 function extended(
 	last: Interruption | undefined,
 	epoch: number,

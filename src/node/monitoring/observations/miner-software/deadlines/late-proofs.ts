@@ -1,5 +1,9 @@
 /**
- * Decides when a missing proof of the miner software is late, from its usual time and its last interruption.
+ * Decides from which epoch a missing proof of the miner software ("the program") is late, so that deadline-watch.ts
+ * pages for it. `check` gives one of two answers:
+ *
+ * - `ordinary`: a little after the time at which the program's recent proofs have landed (usual-time.ts).
+ * - `excused`: later than that, because the program was down and needs time to catch up (expectation.ts).
  *
  * Invariant: an interruption excuses only a proof that was not yet late when it began. Otherwise a restart, which is the
  * first thing that an operator tries, would resolve the page without a repair.
@@ -59,18 +63,19 @@ export class LateProofs {
 		const { from, until, previousUntil, isAnnounced } = interruption;
 		if (!expectation.isDelayedBy(until)) return ordinary;
 		this.#noteDelay(open);
-		if (from >= usuallyLate) return ordinary;
+		const wasAlreadyLate = from >= usuallyLate;
+		if (wasAlreadyLate) return ordinary;
 		// A program that keeps crashing would otherwise postpone its page with each start, until a rescue is too late.
 		if (!isAnnounced && expectation.isDelayedBy(previousUntil)) return ordinary;
 		const excused = { lateEpoch: Math.max(usuallyLate, expectation.lateAfter(until)), returnEpoch: until };
-		// An attached program shows each of its steps, so progress.ts finds it stopped without waiting for this time.
+		// A program with an adapter requests its proofs from the mesh. If it stops, progress.ts sees that from its
+		// requests, so the longer wait is safe.
 		if (watched.offers.length > 0) return excused;
 		if (mayHaveGivenUp(watched, open, interruption)) return ordinary;
 		// A program that came back too late to keep the safety margin gets no extra time. Waiting for it would use up the
 		// time for a rescue.
-		return expectation.hasOverrun(until, interruption)
-			? { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) }
-			: excused;
+		if (!expectation.hasOverrun(until, interruption)) return excused;
+		return { ...ordinary, isCatchingUp: expectation.landsBeforeClose(until) };
 	}
 
 	/** Marks the delayed proofs once the history has their rows, so that they do not become the usual time. */
@@ -116,6 +121,8 @@ export class LateProofs {
  */
 function mayHaveGivenUp(watched: Watched, { challenge }: ChallengeView, interruption: Interruption): boolean {
 	const { from, isAnnounced, restarts, wasRunning } = interruption;
-	if (restarts && !wasRunning && watched.view.mode?.mode === 'standby') return false;
-	return watched.program.givesUpOn.length > 0 && !isAnnounced && from >= challenge.challenge + startEpochsOf(watched);
+	const seemedDead = restarts && !wasRunning;
+	if (seemedDead && watched.view.mode?.mode === 'standby') return false;
+	const wasAtWork = from >= challenge.challenge + startEpochsOf(watched);
+	return watched.program.givesUpOn.length > 0 && !isAnnounced && wasAtWork;
 }

@@ -2,6 +2,15 @@
  * Finds the step at which the miner software's proof of the open deadline is stuck, and what the operator should do.
  * A partition is requested, proven, sent to the mpool, and then lands.
  *
+ * deadline-watch.ts collects the facts in a `Progress`, and calls `diagnose`. One function examines each state:
+ *
+ *     the partition has              function
+ *     no request to the mesh         missingRequest
+ *     a request that has failed      failedRequest
+ *     an open request                unfinishedProof
+ *     a proof, but no message        unsentProof
+ *     a message in the mpool         inMpool
+ *
  * Invariant: `isStopped` raises an alarm early, so it is set only for a step that is overdue. Such a finding comes
  * before any step that may still be running.
  *
@@ -90,11 +99,11 @@ export function diagnose(progress: Progress): Finding {
 		const other = rest.length === 0 ? undefined : diagnose({ ...progress, unproven: rest });
 		return other?.isStopped ? other : { reason, advice, component: 'proof', isStopped: false };
 	}
-	const all = [
+	const findings = [
 		...unproven.flatMap(({ pending }) => (pending ? inMpool(progress, pending) : [])),
 		...[failedRequest, unfinishedProof, missingRequest, unsentProof].flatMap((step) => step(progress) ?? []),
 	];
-	return all.find(({ isStopped }) => isStopped) ?? withCatchingUp(progress, all[0] as Finding);
+	return findings.find(({ isStopped }) => isStopped) ?? withCatchingUp(progress, findings[0] as Finding);
 }
 
 function withCatchingUp({ program, isCatchingUp }: Progress, finding: Finding): Finding {
@@ -108,18 +117,18 @@ function partitionsIn({ unproven }: Progress, state: Request['state'] | undefine
 	return unproven.filter(({ request, pending }) => pending === undefined && request?.state === state);
 }
 
-function partitionsText(all: readonly Unproven[]): string {
-	return `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
+function partitionsText(affected: readonly Unproven[]): string {
+	return `partition${affected.length === 1 ? '' : 's'} ${affected.map(({ partition }) => partition).join(', ')}`;
 }
 
 /** Appends how to make a program that has given up try these partitions again. */
 function withRetry(
 	{ program, challenge }: Progress,
-	all: readonly Unproven[],
+	affected: readonly Unproven[],
 	advice: string,
 	retry: 'requestAgain' | 'sendAgain' = 'requestAgain',
 ): string {
-	const partitions = all.map(({ partition }) => partition);
+	const partitions = affected.map(({ partition }) => partition);
 	return [advice, program[retry]?.(challenge, partitions)].filter(Boolean).join(' ');
 }
 
@@ -158,20 +167,17 @@ function inMpool(
 
 function failedRequest(progress: Progress): Finding | undefined {
 	const { program, challenge, epoch, mayBypass } = progress;
-	const all = partitionsIn(progress, 'failed');
-	if (all.length === 0) return undefined;
+	const affected = partitionsIn(progress, 'failed');
+	if (affected.length === 0) return undefined;
 	// An adapter before release 0.7 can answer a request without telling the mesh, so it only seems to have failed.
 	// The program's message would then follow soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open, progress.returnEpoch) >= STALL_EPOCHS;
+	const advice = "Look for `requested proof failed` in the log of the adapter's node, and fix the cause.";
 	return {
-		reason: `${program.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
-		advice: withRetry(
-			progress,
-			all,
-			"Look for `requested proof failed` in the log of the adapter's node, and fix the cause.",
-		),
-		isStopped: !mayBypass && all.some(isOverdue),
+		reason: `${program.name} requested ${partitionsText(affected)}, got no proof, and has not asked again.`,
+		advice: withRetry(progress, affected, advice),
+		isStopped: !mayBypass && affected.some(isOverdue),
 	};
 }
 
@@ -187,21 +193,21 @@ function unfinishedProof(progress: Progress): Finding | undefined {
 
 function missingRequest(progress: Progress): Finding | undefined {
 	const { program, challenge, epoch, mayBypass, isUnusuallyLate } = progress;
-	const all = partitionsIn(progress, undefined);
-	if (all.length === 0) return undefined;
-	if (mayBypass) return withUnwatched(progress, provenElsewhere(progress, all));
+	const affected = partitionsIn(progress, undefined);
+	if (affected.length === 0) return undefined;
+	if (mayBypass) return withUnwatched(progress, provenElsewhere(progress, affected));
 	const shouldHaveAsked = epoch >= challenge.open + program.askEpochs;
 	const isStopped = isUnusuallyLate || (shouldHaveAsked && hasStalled(progress));
 	if (progress.mayHaveLostCall) {
 		return {
-			reason: `${program.name} has no open request for ${partitionsText(all)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
-			advice: withRetry(progress, all, `Check that ${program.name} and the adapter's node are running.`),
+			reason: `${program.name} has no open request for ${partitionsText(affected)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
+			advice: withRetry(progress, affected, `Check that ${program.name} and the adapter's node are running.`),
 			isStopped,
 		};
 	}
 	return withUnwatched(progress, {
-		reason: `${program.name} has not requested ${partitionsText(all)}.`,
-		advice: withRetry(progress, all, program.noRequestAdvice(minerAddress(challenge.miner))),
+		reason: `${program.name} has not requested ${partitionsText(affected)}.`,
+		advice: withRetry(progress, affected, program.noRequestAdvice(minerAddress(challenge.miner))),
 		isStopped,
 	});
 }
@@ -214,9 +220,9 @@ function withUnwatched({ unwatched = [] }: Progress, finding: Finding): Finding 
 }
 
 /** The program proves without the mesh, so nothing shows whether its proof or its message has failed. */
-function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding {
+function provenElsewhere(progress: Progress, affected: readonly Unproven[]): Finding {
 	const { program, challenge, epoch, epochMs, isUnusuallyLate } = progress;
-	const proofs = all.length === 1 ? 'the proof' : `${all.length} proofs`;
+	const proofs = affected.length === 1 ? 'the proof' : `${affected.length} proofs`;
 	const deadline = `deadline ${challenge.deadline} of ${minerAddress(challenge.miner)}`;
 	const timeLeft = coarseDuration((challenge.close - epoch) * epochMs);
 	const comparison = isUnusuallyLate ? ' Its recent proofs had landed well before this time.' : '';
@@ -227,7 +233,7 @@ function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding 
 		title: `${program.name} is late with a proof`,
 		reason: `${program.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
 		// A program that gives up, or has dropped a partition from its batch, must be made to try again after the repair.
-		advice: withRetry(progress, all, program.sendAgain ? check : program.noMessageAdvice, retry),
+		advice: withRetry(progress, affected, program.sendAgain ? check : program.noMessageAdvice, retry),
 		isStopped: false,
 	};
 }
@@ -235,12 +241,12 @@ function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding 
 /** Lotus sends its proofs only when it has them all. So a message is overdue only once every request is answered. */
 function unsentProof(progress: Progress): Finding | undefined {
 	const { program, unproven } = progress;
-	const all = partitionsIn(progress, 'answered');
-	if (all.length === 0) return undefined;
+	const affected = partitionsIn(progress, 'answered');
+	if (affected.length === 0) return undefined;
 	const isComplete = unproven.every(({ request, pending }) => pending !== undefined || request?.state === 'answered');
 	return {
-		reason: `The mesh has proven ${partitionsText(all)} for ${program.name}, which has not sent the proof.`,
-		advice: withRetry(progress, all, program.noMessageAdvice, 'sendAgain'),
+		reason: `The mesh has proven ${partitionsText(affected)} for ${program.name}, which has not sent the proof.`,
+		advice: withRetry(progress, affected, program.noMessageAdvice, 'sendAgain'),
 		isStopped: isComplete && hasStalled(progress),
 	};
 }

@@ -55,11 +55,13 @@ export class RequestLog {
 	update(answered: readonly SharedValue<readonly Answered[]>[]): void {
 		const core = this.#core;
 		const epoch = core.epoch();
+		// Drop old requests. An open one that has vanished from the core has failed.
 		for (const [work, request] of this.#requests) {
 			if (epoch - request.epoch > KEPT_EPOCHS) this.#requests.delete(work);
 			else if (request.state === 'open' && core.partition(work) === undefined)
 				this.#requests.set(work, { ...request, state: 'failed', epoch });
 		}
+		// Copy the state of the requests that the core still has.
 		for (const partition of core.partitions().filter(({ item }) => item.kind === 'request')) {
 			const { item } = partition;
 			const state = stateOf(core.outcomeOf(partition));
@@ -69,6 +71,7 @@ export class RequestLog {
 			const sectors = core.sectorsOf(partition) ?? known?.sectors ?? null;
 			setBounded(this.#requests, item.id, { item, sectors, state, epoch }, limits.works);
 		}
+		// If an adapter says that it has answered a request, that overrules the core's state.
 		for (const request of answered.flatMap(({ value }) => value)) {
 			const item = requestItem(core.config.network, request);
 			const { state, sectors = null } = this.#requests.get(item.id) ?? {};
@@ -101,11 +104,14 @@ export class RequestLog {
 		// before release 0.7 does not publish such an answer, so we infer it.
 		if (best?.state === 'failed' && meshJob && this.#core.outcomeOf(meshJob).result?.skipped === 0)
 			return { state: 'answered', epoch: best.epoch };
+		if (best !== undefined) return best;
 		// This node has not seen the requests from before its start, but the history has those that were answered.
 		const { id } = requestItem(network, { ...challenge, ...due });
-		return best ?? (this.#history.get(id) && { state: 'answered', epoch: challenge.challenge });
+		if (this.#history.get(id) === undefined) return undefined;
+		return { state: 'answered', epoch: challenge.challenge };
 	}
 
+	/** All requests for this deadline. */
 	of({ miner, randomness }: Challenge): Request[] {
 		return this.list().filter(({ item }) => item.miner === miner && item.randomness === randomness);
 	}

@@ -1,5 +1,7 @@
 /**
- * Tells the operator that a rescue has worked. The page about the miner software cannot, because it stays open.
+ * Tells the operator that a rescue has worked, with the warning `standby-sending`. Otherwise they would hear nothing,
+ * because the page about their failed miner software stays open. The warning also says how to return to the earlier
+ * mode.
  *
  * In a "rescue", the operator switches a miner to active mode because its software has failed.
  *
@@ -23,10 +25,11 @@ import { MinerNotes, noteType } from '../miner-notes.ts';
 import { skipsConcerning } from '../skips/skipped-stores.ts';
 import { meshPosts } from './activity.ts';
 
+/** The first deadline that the mesh has landed for a rescued miner. It is stored, and so survives a restart. */
 const Landing = z.object({
 	deadline: z.int(),
 	skipped: z.int(),
-	/** The close of the first deadline that landed among the rescued miners. It makes their warnings one message. */
+	/** The close of the first such deadline of any miner. Warnings with the same value share one notification. */
 	firstClose: z.int(),
 });
 type Landing = z.infer<typeof Landing>;
@@ -77,7 +80,7 @@ export class RescueWatch {
 		return (operators.length > 0 ? operators : running).some(({ needsSudo }) => needsSudo);
 	}
 
-	/** A miner whose mode is unknown for now stays as it was. */
+	/** Updates `#rescued` from the miners' modes. A miner whose mode is unknown for now stays as it was. */
 	#followModes(): void {
 		const { core, roster } = this.#node;
 		const listed = new Set(minerIds(roster()));
@@ -95,16 +98,16 @@ export class RescueWatch {
 		}
 	}
 
+	/** Finds a deadline since the rescue whose proofs are all on chain, and for which the mesh has sent a message. */
 	#firstLanding(miner: ActorId, sinceEpoch: number): Landing | null {
-		const posts = meshPosts(this.#node.core, miner).filter(
-			({ item, rejected }) => item.close > sinceEpoch && !rejected,
-		);
-		for (const [close, all] of Map.groupBy(posts, ({ item }) => item.close)) {
-			const ours = all.find(({ message }) => message !== null);
-			if (ours === undefined || !all.every(({ posted }) => posted)) continue;
-			const skipped = all.reduce((sum, { message }) => sum + (message?.skipped ?? 0), 0);
-			const [other] = this.#landings.list().values();
-			return { deadline: ours.item.deadline, skipped, firstClose: other?.firstClose ?? close };
+		const { core } = this.#node;
+		const posts = meshPosts(core, miner).filter(({ item, rejected }) => item.close > sinceEpoch && !rejected);
+		for (const [close, partitions] of Map.groupBy(posts, ({ item }) => item.close)) {
+			const ours = partitions.find(({ message }) => message !== null);
+			if (ours === undefined || !partitions.every(({ posted }) => posted)) continue;
+			const skipped = partitions.reduce((sum, { message }) => sum + (message?.skipped ?? 0), 0);
+			const [earlierLanding] = this.#landings.list().values();
+			return { deadline: ours.item.deadline, skipped, firstClose: earlierLanding?.firstClose ?? close };
 		}
 		return null;
 	}

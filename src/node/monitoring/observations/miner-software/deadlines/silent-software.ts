@@ -2,6 +2,9 @@
  * Raises `requests-missing` for miner software that must use the mesh and requests no proofs, or whose WindowPoSt is
  * switched off.
  *
+ * deadline-watch.ts finds the miners whose request is overdue. This file stores a "silence" for each, so that the alarm
+ * outlasts that deadline. If the same process serves other miners and is idle, it infers a silence for them too.
+ *
  * Invariant: a silence ends only when the software requests or lands a proof, or the miner no longer depends on it. A
  * missed deadline or a restart of this node repairs nothing, so neither ends it.
  *
@@ -63,29 +66,29 @@ export class SilentSoftware {
 		this.#node.alarms.replace('requests-missing', new Map([...missing, ...watched.flatMap(switchedOffAlarm)]));
 	}
 
-	#endIfResolved(own: Watched, watched: readonly Watched[]): void {
-		const { miner, mode } = own.view;
+	#endIfResolved(current: Watched, watched: readonly Watched[]): void {
+		const { miner, mode } = current.view;
 		const silence = this.#silences.list().get(miner);
 		if (silence === undefined) return;
 		// If we only inferred this silence from another miner's, activity for any miner of the software ends it.
-		const witnesses = silence.miner === minerAddress(miner) ? [own] : withSameSoftware(own, watched);
-		const hasEnded = witnesses.some(({ activeClose }) => activeClose >= silence.close);
+		const relevant = silence.miner === minerAddress(miner) ? [current] : withSameSoftware(current, watched);
+		const hasEnded = relevant.some(({ activeClose }) => activeClose >= silence.close);
 		this.#silences.set(miner, hasEnded ? null : { ...silence, isStandby: mode?.mode === 'standby' });
 	}
 
 	/** Software that requests nothing for any miner has stopped for all, also for those whose deadline comes later. */
-	#begin(own: Watched, watched: readonly Watched[]): void {
-		const { miner: id, deadline, close } = (unprovenIn(own.view) as ChallengeView).challenge;
+	#begin(current: Watched, watched: readonly Watched[]): void {
+		const { miner: id, deadline, close } = (unprovenIn(current.view) as ChallengeView).challenge;
 		const miner = minerAddress(id);
-		const kind = own.offers[0]?.caller;
+		const kind = current.offers[0]?.caller;
 		if (kind === undefined) return;
-		const all = withSameSoftware(own, watched);
-		const isIdle = own.view.epoch - own.busyEpoch >= STALL_EPOCHS;
-		const known = this.#silences.list();
-		const hasStoppedForAll = isIdle && all.every(({ activeClose }) => activeClose < close);
-		for (const { view } of hasStoppedForAll ? all : [own]) {
+		const siblings = withSameSoftware(current, watched);
+		const isIdle = current.view.epoch - current.busyEpoch >= STALL_EPOCHS;
+		const silences = this.#silences.list();
+		const hasStoppedForAll = isIdle && siblings.every(({ activeClose }) => activeClose < close);
+		for (const { view } of hasStoppedForAll ? siblings : [current]) {
 			// An entry keeps its first deadline. Only a miner's own silence replaces one that was inferred.
-			const isRecorded = view === own.view ? known.get(id)?.miner === miner : known.has(view.miner);
+			const isRecorded = view === current.view ? silences.get(id)?.miner === miner : silences.has(view.miner);
 			if (isRecorded) continue;
 			const isStandby = view.mode?.mode === 'standby';
 			this.#silences.set(view.miner, { caller: kind, miner, deadline, close, isStandby });
@@ -93,14 +96,14 @@ export class SilentSoftware {
 	}
 }
 
-/** The miner and those that the same process serves. */
-function withSameSoftware(own: Watched, watched: readonly Watched[]): readonly Watched[] {
-	const [first] = own.offers;
+/** The miner and those that the same process serves. We recognize a process by the adapter (`offer`) that it calls. */
+function withSameSoftware(current: Watched, watched: readonly Watched[]): readonly Watched[] {
+	const [first] = current.offers;
 	const isShared = ({ program, offers: [offer] }: Watched): boolean => {
 		if (offer === undefined || !program.servesMany) return false;
 		return offer.member === first?.member && offer.name === first.name;
 	};
-	return watched.filter((one) => one === own || isShared(one));
+	return watched.filter((one) => one === current || isShared(one));
 }
 
 function switchedOffAlarm(watched: Watched): (readonly [string, Facts<'requests-missing'>])[] {

@@ -2,8 +2,8 @@
  * Raises `standby-sending` when the mesh sends a proof for a miner in standby mode. The power is safe then, but
  * whatever has stopped the proofs of the miner software may also have stopped its blocks and recoveries.
  *
- * Its note only keeps that alarm open, and never decides what is sent. It records a missed proof, which a program that
- * hangs can cause without any fault that a probe shows.
+ * The alarm must survive a restart, so an `Outage` is stored for each such miner. That record never decides what the
+ * mesh sends. It does not depend on the probes of the software either, because a program that hangs can pass them.
  *
  * Invariant: while the miner stays in standby mode, the alarm lasts until its software proves a whole deadline again.
  * So one outage sends one notification. If a probe has found the outage, the alarm belongs to that page and ends with it.
@@ -63,8 +63,8 @@ export class StandbyWatch {
 
 	/** `miners` are all that are not known to be active. One whose chain state is unknown for now keeps its alarm. */
 	update(watched: readonly Watched[], miners: readonly ActorId[]): void {
-		const left = watched.flatMap(({ view }) => (view.mode?.mode === 'standby' ? [] : view.miner));
-		const kept = miners.filter((miner) => !left.includes(miner));
+		const inOtherMode = watched.flatMap(({ view }) => (view.mode?.mode === 'standby' ? [] : view.miner));
+		const kept = miners.filter((miner) => !inOtherMode.includes(miner));
 		this.#outages.keepOnly(kept);
 		for (const miner of this.#seen.keys()) if (!kept.includes(miner)) this.#seen.delete(miner);
 		for (const one of watched) if (one.view.mode?.mode === 'standby') this.#check(one, one.view.mode.beforeCloseEpochs);
@@ -73,6 +73,11 @@ export class StandbyWatch {
 		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
 	}
 
+	/**
+	 * Begins the miner's outage if the mesh has to step in for the open deadline, and ends it if the software proves that
+	 * deadline alone. The mesh normally sends `beforeCloseEpochs` before the close. While it distrusts the software, it
+	 * "sends first", without that wait.
+	 */
 	#check({ view, program, interruption }: Watched, beforeCloseEpochs: number): void {
 		const hasFailedProbe = outageOf(this.#node.values, view.miner) !== undefined;
 		this.#followProbes(view.miner, hasFailedProbe);
@@ -85,24 +90,29 @@ export class StandbyWatch {
 		const { miner, deadline, close } = challenge;
 		const outage = this.#outages.list().get(miner);
 		const isDecided = outage?.close === close || seen.provenOpen === challenge.open;
-		// The outage explains a late proof for the deadline during which it was repaired.
-		const wasRepaired = !hasFailedProbe && (interruption?.until ?? -Infinity) >= challenge.challenge;
 		if (isDecided) return;
-		// If the mesh borrows the software's key, an early message can look like ours. Unless the mesh sends first, it is
-		// the software's.
+
+		// The mesh may share the software's key, so a message of the software can look like ours. It cannot be ours before
+		// it is the mesh's time to send.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
 		const sendsFirst = this.#node.core.sendsFirst(challenge);
 		const posts = isLate || sendsFirst ? meshPosts(this.#node.core, miner) : [];
-		const sent = posts.flatMap(({ item, message }) => (item.close === close && message ? item.partition : []));
-		// A program that the mesh has overtaken had no chance to prove in time. Only its probes can tell that it is down.
-		const hasMissed = sendsFirst ? view.software?.isDown === true : isLate;
-		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
+		const sentByMesh = posts.filter(({ item, message }) => item.close === close && message).map(({ item }) => item);
+		const isPosted = ({ partition }: { partition: number }): boolean => posted?.has(partition) === true;
+		if (sentByMesh.length === 0 && due.every(isPosted)) {
 			seen.provenOpen = challenge.open;
 			this.#outages.set(miner, null);
-		} else if (hasMissed && !wasRepaired && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
-			const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
-			this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
+			return;
 		}
+
+		// If the mesh sends first, the software has no chance to prove in time. Only its probes can tell that it is down.
+		const hasMissed = sendsFirst ? view.software?.isDown === true : isLate;
+		// Software that was repaired after this deadline's challenge is expected to be late. That is no new outage.
+		const wasRepaired = !hasFailedProbe && (interruption?.until ?? -Infinity) >= challenge.challenge;
+		const isNewOutage = outage === undefined && hasMissed && !wasRepaired;
+		if (!isNewOutage || sentByMesh.every(isPosted)) return;
+		const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
+		this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
 	}
 
 	/** Once a probe has seen the outage too, the alarm ends as soon as the probes pass again. */

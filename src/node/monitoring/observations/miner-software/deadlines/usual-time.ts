@@ -2,6 +2,9 @@
  * Learns from the history when the proofs of the miner software land on an ordinary day, and when one is late on such a
  * day. A fixed time would page too late for a fast miner, and every day for a slow one.
  *
+ * All times are "margins": the epochs left until the close, so a smaller number is slower. `findLandings` collects the
+ * margins of comparable past deadlines, `usualOf` reduces them to one, and `lateEpochsLeft` adds a tolerance.
+ *
  * Invariant: the page comes later than the default of 20 epochs before the close only if most deadlines were slow,
  * and never later than the safety margin.
  *
@@ -49,7 +52,7 @@ interface Search {
 	readonly before: { readonly deadline: number; readonly close: number };
 	readonly windowEpochs: number;
 	/** The number of partitions in each of the miner's deadlines. */
-	readonly sizes: readonly number[];
+	readonly partitionCounts: readonly number[];
 }
 
 /** The recent deadlines that were about as large as the open one, or larger. The newest comes first. */
@@ -64,7 +67,7 @@ export function recentLandings(
 		dueSectors: due.reduce((sum, { sectorCount }) => sum + sectorCount, 0),
 		before: challenge,
 		windowEpochs: current.challengeWindow,
-		sizes: deadlines.map(({ partitions }) => partitions.length),
+		partitionCounts: deadlines.map(({ partitions }) => partitions.length),
 	});
 }
 
@@ -86,23 +89,24 @@ export function usualMargin(
 		dueSectors: dueSectors(deadline),
 		before: { deadline: currentDeadline + ahead, close: current.close + ahead * (close - open) },
 		windowEpochs: close - open,
-		sizes: deadlines.map(({ partitions }) => partitions),
+		partitionCounts: deadlines.map(({ partitions }) => partitions),
 	});
 	if (landings.length === 0) return undefined;
 	return pace === 'slow' ? usualOf(landings, index) : medianOf(landings);
 }
 
+/** Walks back through the past deadlines. It leaves out the smaller ones, and those that an outage has delayed. */
 function findLandings(history: Pick<History, 'get'>, search: Search): readonly Landing[] {
-	const { miner, partitions, before, windowEpochs, sizes } = search;
-	const searched = RECENT_PERIODS * sizes.length;
+	const { miner, partitions, before, windowEpochs, partitionCounts } = search;
+	const searched = RECENT_PERIODS * partitionCounts.length;
 	const landings: Landing[] = [];
 	for (let back = 1; back <= searched && landings.length < RECENT_DEADLINES; back++) {
 		// `searched` is a whole number of periods. Adding it only keeps the index from becoming negative.
-		const deadline = (before.deadline + searched - back) % sizes.length;
+		const deadline = (before.deadline + searched - back) % partitionCounts.length;
 		const close = before.close - back * windowEpochs;
-		const size = sizes[deadline] ?? 0;
-		if (size === 0 || size < partitions) continue;
-		const rows = Array.from({ length: size })
+		const partitionCount = partitionCounts[deadline] ?? 0;
+		if (partitionCount === 0 || partitionCount < partitions) continue;
+		const rows = Array.from({ length: partitionCount })
 			.flatMap((_, partition) => history.get(rowKey({ work: '', kind: 'post', miner, close, partition })) ?? [])
 			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);

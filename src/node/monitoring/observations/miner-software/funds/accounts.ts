@@ -2,6 +2,10 @@
  * Reads a miner's owner, worker and control addresses, and finds out for which of them its software has the key.
  * Funds on any other address cannot pay for a proof.
  *
+ * software-funds.ts calls `read`. If some member's full node has the software's wallet, that member shares which keys
+ * are in it (`#shareWallet`). Otherwise we guess: the software has the worker's key and the control keys, except for
+ * the mesh's own sender. It has the owner's key only if the owner seems to send proofs (`#followOwner`).
+ *
  * Invariant: what a member sees in the software's wallet overrules every guess. A full node's wallet counts as that
  * wallet if it has the worker's key.
  *
@@ -85,15 +89,11 @@ export class AccountReader {
 			if (address === owner) return this.#sendsProofs(miner, owner);
 			return !meshSenders.includes(address);
 		};
-		const seen = this.#shareWallet(
-			miner,
-			worker,
-			found.flatMap(({ address, isInWallet }) => (isInWallet ? address : [])),
-		);
-		const all = found.map(({ isInWallet, ...one }) => ({
-			...one,
-			hasKey: isInWallet || (seen.length > 0 ? seen.includes(one.address) : isAssumed(one.address)),
-		}));
+		const inOurWallet = found.filter(({ isInWallet }) => isInWallet).map(({ address }) => address);
+		const inSoftwareWallet = this.#shareWallet(miner, worker, inOurWallet);
+		const softwareHasKey = (address: string): boolean =>
+			inSoftwareWallet.length > 0 ? inSoftwareWallet.includes(address) : isAssumed(address);
+		const all = found.map(({ isInWallet, ...one }) => ({ ...one, hasKey: isInWallet || softwareHasKey(one.address) }));
 		const find = (wanted: string): Account => all.find(({ address }) => address === wanted) as Account;
 		const controls = all.filter(({ address }) => address !== owner && address !== worker);
 		if (owner !== worker) this.#followOwner(view, find(owner));
@@ -106,29 +106,33 @@ export class AccountReader {
 		return ids.filter((id) => id !== undefined);
 	}
 
-	/** If the wallet cannot be asked, its last answer stays. */
+	/** Resolves an ID address, and asks our wallet for its key. If the wallet cannot be asked, its last answer stays. */
 	async #keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
-		const known = this.#keys.get(id);
-		const isKnown = known !== undefined && (known.key !== id || epoch - known.askedEpoch < known.pauseEpochs);
-		const key = isKnown ? known.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
-		const mayAsk = key !== id && epoch - this.#refusedEpoch >= WALLET_RETRY_EPOCHS;
-		const answer = mayAsk ? await this.#chain.walletHas(key).catch(expected) : undefined;
+		const cached = this.#keys.get(id);
+		// If the last lookup found no key, the entry has the ID address instead, and holds only until its pause is over.
+		const isCacheValid = cached !== undefined && (cached.key !== id || epoch - cached.askedEpoch < cached.pauseEpochs);
+		const key = isCacheValid ? cached.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
+
+		const mayAskWallet = key !== id && epoch - this.#refusedEpoch >= WALLET_RETRY_EPOCHS;
+		const answer = mayAskWallet ? await this.#chain.walletHas(key).catch(expected) : undefined;
 		if (isPosterError(answer, 'chain-permission')) this.#refusedEpoch = epoch;
-		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : known?.isInWallet === true };
-		const pauseEpochs = Math.min(MAX_KEY_RETRY_EPOCHS, 4 * (known?.pauseEpochs ?? 1));
-		setBounded(this.#keys, id, { ...(isKnown ? known : { askedEpoch: epoch, pauseEpochs }), ...found }, MAX_ACCOUNTS);
+		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : cached?.isInWallet === true };
+
+		const pauseEpochs = Math.min(MAX_KEY_RETRY_EPOCHS, 4 * (cached?.pauseEpochs ?? 1));
+		const lastLookup = isCacheValid ? cached : { askedEpoch: epoch, pauseEpochs };
+		setBounded(this.#keys, id, { ...lastLookup, ...found }, MAX_ACCOUNTS);
 		return found;
 	}
 
 	/**
-	 * Returns the accounts in the software's wallet, or none if no member sees it. `own` are those in our full node's
+	 * Returns the accounts in the software's wallet, or none if no member sees it. `ourAccounts` are those in our full node's
 	 * wallet. If that is the software's, they are published for the other members.
 	 */
-	#shareWallet(miner: ActorId, worker: string, own: string[]): readonly string[] {
-		if (own.includes(worker)) {
-			this.#values.publish(WALLET_KEYS, String(miner), own);
+	#shareWallet(miner: ActorId, worker: string, ourAccounts: string[]): readonly string[] {
+		if (ourAccounts.includes(worker)) {
+			this.#values.publish(WALLET_KEYS, String(miner), ourAccounts);
 			this.#sharedWallets.add(miner);
-			return own;
+			return ourAccounts;
 		}
 		if (this.#sharedWallets.delete(miner)) this.#values.retract(WALLET_KEYS, String(miner));
 		return this.#values

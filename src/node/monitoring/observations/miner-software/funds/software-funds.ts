@@ -7,8 +7,9 @@
  * Example: Curio reserves 5 FIL for each proof, and the address that it picks has 2. The check at epoch 1000 raises
  * the alarm. The operator adds funds at 1001, and the next check, at 1004, clears it.
  *
- * A program that gives up on a message does not send it once it has the funds. So if the fault has met an open
- * deadline, the alarm lasts until that deadline's proofs have landed. A second one follows if they are overdue.
+ * Adding funds is not always enough, because some programs never retry a message that they could not pay for. If that
+ * may have happened in the open deadline, `#afterRepair` keeps the alarm until the proofs have landed. If they become
+ * overdue, it raises a second alarm, which says how to send them again.
  */
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../../core/api.ts';
@@ -47,8 +48,8 @@ export class SoftwareFunds {
 		for (const miner of this.#checked.keys())
 			if (!views.some((view) => view.miner === miner)) this.#checked.delete(miner);
 		// All miners are checked in the same epochs, so that one rise of the base fee raises their alarms together.
-		const turnOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
-		const due = views.filter(({ miner, epoch }) => turnOf(epoch) !== turnOf(this.#checked.get(miner)?.epoch ?? -1));
+		const roundOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
+		const due = views.filter(({ miner, epoch }) => roundOf(epoch) !== roundOf(this.#checked.get(miner)?.epoch ?? -1));
 		for (const view of due) {
 			const facts = await this.#check(view, at).catch(expected);
 			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
@@ -83,7 +84,7 @@ export class SoftwareFunds {
 			partitions: Math.max(1, ...livePartitions),
 		});
 		if (fault === null) return this.#afterRepair(view, program);
-		// With a low fee limit the message is sent, and waits in the mpool.
+		// A fault with a severity is only a warning. With a low fee limit the message is sent too, and waits in the mpool.
 		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
 		if (failsToSend) this.#unpaidEpochs.set(view.miner, view.epoch);
 		const resend = failsToSend ? unsentIn(view, program)?.advice : undefined;
@@ -98,16 +99,16 @@ export class SoftwareFunds {
 	#afterRepair(view: ChainView, program: Program): Facts<'sender-refused'> | null {
 		const unsent = unsentIn(view, program);
 		const unpaidEpoch = this.#unpaidEpochs.get(view.miner) ?? -Infinity;
-		const last = this.#checked.get(view.miner);
-		if (unsent === undefined || !last?.facts || unpaidEpoch < unsent.challenge.open) return null;
-		const { sender, miner } = last.facts;
+		const lastCheck = this.#checked.get(view.miner);
+		if (unsent === undefined || !lastCheck?.facts || unpaidEpoch < unsent.challenge.open) return null;
+		const { sender, miner } = lastCheck.facts;
 		const { deadline } = unsent.challenge;
 		const advice = `Check that ${program.name} has finished the proofs. ${unsent.advice}`;
 		// At the first check after the repair, the operator may already have made the software send again. So we keep the
 		// old alarm, and raise the second only if the proofs are still missing later.
-		if (last.epoch === unpaidEpoch || this.#mayStillProve(view, unsent.challenge)) {
+		if (lastCheck.epoch === unpaidEpoch || this.#mayStillProve(view, unsent.challenge)) {
 			const reason = `${program.name} can pay again. This alarm ends when the proofs of deadline ${deadline} have landed.`;
-			return { ...last.facts, reason, advice };
+			return { ...lastCheck.facts, reason, advice };
 		}
 		return {
 			component: 'caller-sender',

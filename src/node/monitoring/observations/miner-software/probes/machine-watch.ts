@@ -1,11 +1,15 @@
 /**
- * Keeps and publishes this node's list of the machines of the miner software (machines.ts).
+ * Remembers the machines of the miner software from one round of probes to the next: whether each is up, when it last
+ * stopped or started, and which storage paths ("stores") it serves. Standby uses this to decide whether it can trust
+ * the software with a deadline (standby/soundness.ts).
  *
- * Invariant: a machine that does not answer keeps its tasks and its stores, also across a restart of this node. They
+ * In each round, software-watch.ts calls `describe` for each entry of [[miner_software]], and then `publish` once.
+ *
+ * Invariant: a machine that does not answer keeps its miners and its stores, also across a restart of this node. They
  * tell what its outage costs.
  *
- * This is the only memory of when a single machine has stopped or started. Any member with the record keeps it, also
- * without a full node, and standby compares their lists (standby/soundness.ts).
+ * Example: store-1 serves the store A, and stops answering at epoch 100. Its entry gets `isUp: false` and `failedEpoch:
+ * 100`, and still lists A. When it returns at 110, `failedEpoch` becomes 110.
  */
 
 import type { RpcTarget } from '../../../../../compat/rpc-client.ts';
@@ -28,7 +32,7 @@ type Ports = Needs<'clock' | 'http' | 'core' | 'values'>;
 export class MachineWatch {
 	readonly #ports: Ports;
 	/** By host: when its stores are read next. */
-	readonly #readings = new Map<string, { readonly pauseMs: number; readonly dueMs: number }>();
+	readonly #storeReadings = new Map<string, { readonly pauseMs: number; readonly dueMs: number }>();
 	/** The previous round's list. Undefined in the first round, which takes the list of the previous run. */
 	#clusters: readonly Cluster[] | undefined;
 
@@ -43,13 +47,16 @@ export class MachineWatch {
 		{ localStores, workers }: ProbedWorkers,
 		signal: AbortSignal,
 	): Promise<SharedMachine[]> {
-		const known = new Map(this.#previous().flatMap(({ machines }) => machines.map((one) => [one.address, one])));
+		const previousByAddress = new Map(
+			this.#previous().flatMap(({ machines }) => machines.map((one) => [one.address, one])),
+		);
 		const targets = targetsOf(record).machines;
-		const describeOne = async (server: Server, index: number): Promise<SharedMachine> => {
+		const describeServer = async (server: Server, index: number): Promise<SharedMachine> => {
 			const { host, problem, isRefusing = false, idle, miners, session } = server;
-			const before = known.get(host) ?? newMachine(host);
+			const before = previousByAddress.get(host) ?? newMachine(host);
 			// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
-			if (problem !== undefined || hasRestarted(before, session)) this.#schedule(host, FIRST_PAUSE_MS);
+			if (problem !== undefined || hasRestarted(before, session)) this.#scheduleStoreReading(host, FIRST_PAUSE_MS);
+			// A machine that only refuses our token is up.
 			if (problem !== undefined) return this.#withState(before, isRefusing);
 			const proves = (miner: ActorId): boolean => idle === undefined && (miners?.includes(miner) ?? true);
 			const stores = await this.#storesIfDue(record, host, targets[index] as RpcTarget, signal);
@@ -61,10 +68,11 @@ export class MachineWatch {
 		};
 		const describeWorker = ({ address, problem, stores, proofs }: ProbedWorker): SharedMachine[] => {
 			const isUp = problem === undefined;
-			const before = known.get(address) ?? (isUp ? newMachine(address) : undefined);
+			// A worker joins the list only once it has answered, because it may be in a network that we cannot reach.
+			const before = previousByAddress.get(address) ?? (isUp ? newMachine(address) : undefined);
 			return before === undefined ? [] : [{ ...this.#withState(before, isUp), stores, workerFor: proofs ?? [] }];
 		};
-		return [...(await Promise.all(servers.map(describeOne))), ...workers.flatMap(describeWorker)];
+		return [...(await Promise.all(servers.map(describeServer))), ...workers.flatMap(describeWorker)];
 	}
 
 	publish(clusters: readonly Cluster[]): void {
@@ -72,11 +80,17 @@ export class MachineWatch {
 		this.#clusters = clusters;
 	}
 
+	/**
+	 * Applies a probe to a machine's entry. `failedEpoch` dates its last stop or start, and `watchedEpoch` says since
+	 * when we would have noticed one. `session` is an id that changes with each start of its process.
+	 */
 	#withState(before: SharedMachine, isUp: boolean, session?: string): SharedMachine {
 		const epoch = this.#ports.core.epoch();
 		const hasChanged = isUp !== before.isUp || hasRestarted(before, session);
 		// It may have restarted while this node was down. Only an unchanged session shows that it has not.
-		const hasGap = this.#clusters === undefined && isUp && (session === undefined || session !== before.session);
+		const hasSameSession = session !== undefined && session === before.session;
+		const isFirstRound = this.#clusters === undefined;
+		const hasGap = isFirstRound && isUp && !hasSameSession;
 		// The epoch is -1 until a starting node has learned it. What we saw until then gets the first real epoch.
 		return {
 			...before,
@@ -99,16 +113,16 @@ export class MachineWatch {
 		signal: AbortSignal,
 	): Promise<string[] | undefined> {
 		const { clock, http } = this.#ports;
-		const last = this.#readings.get(host);
+		const last = this.#storeReadings.get(host);
 		if (last !== undefined && clock.now() < last.dueMs) return undefined;
-		this.#schedule(host, last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS));
+		this.#scheduleStoreReading(host, last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS));
 		const ids = await PROGRAMS[program].readStores?.(target, http, signal).catch(expected);
 		if (isPosterError(ids)) return undefined;
 		return ids?.map(storeKey).sort();
 	}
 
-	#schedule(host: string, pauseMs: number): void {
-		this.#readings.set(host, { pauseMs, dueMs: this.#ports.clock.now() + pauseMs });
+	#scheduleStoreReading(host: string, pauseMs: number): void {
+		this.#storeReadings.set(host, { pauseMs, dueMs: this.#ports.clock.now() + pauseMs });
 	}
 }
 

@@ -1,5 +1,10 @@
 /**
- * Probes the workers of the miner software (programs/common/workers.ts), so that they count as its machines.
+ * The miner software ("the program") can depend on workers, such as lotus-workers. They compute its proofs, or serve
+ * its storage paths ("stores"). The members share a list of them (programs/common/workers.ts), and this file uses it:
+ *
+ * - `workersOf` chooses the workers that this node should probe, and `probeWorkers` probes them.
+ * - `withProbedWorkers` counts the running workers for each kind of proof.
+ * - `unwatchedMachines` tells the operator which machines nobody probes.
  *
  * Invariant: a worker counts as down only for a node that has once seen it answer. The operator has not chosen these
  * addresses, and they may lie in a network that the node cannot reach.
@@ -49,23 +54,25 @@ export interface ProbedWorkers {
 
 /** The workers whose death could cost something. One that has only empty stores, and makes no proofs, is left out. */
 function neededWorkers(list: WorkerList | undefined, sectors: Sectors): Worker[] {
-	const counts = sectorsByStore(sectors);
+	const sectorCounts = sectorsByStore(sectors);
 	return (list?.workers ?? []).flatMap((worker) => {
 		// No storage node lists a store that the mesh reads through the program. Once the program has forgotten its
 		// worker, such a store matters only if the mesh misses sectors.
 		const mayHaveSectors = !worker.isDetached || (sectors?.atRisk ?? 0) > 0;
-		const stores = worker.stores.filter((key) => (counts.has(key) ? counts.get(key) !== 0 : mayHaveSectors));
+		const stores = worker.stores.filter((key) =>
+			sectorCounts.has(key) ? sectorCounts.get(key) !== 0 : mayHaveSectors,
+		);
 		return stores.length > 0 || worker.proofs?.length ? { ...worker, stores } : [];
 	});
 }
 
 /** By `storeKey`. Several storage nodes may list the same store. */
 export function sectorsByStore(summary: Sectors): ReadonlyMap<string, number> {
-	const counts = new Map<string, number>();
+	const sectorCounts = new Map<string, number>();
 	for (const { id, sectors } of summary?.paths ?? []) {
-		if (id !== null) counts.set(storeKey(id), Math.max(sectors, counts.get(storeKey(id)) ?? 0));
+		if (id !== null) sectorCounts.set(storeKey(id), Math.max(sectors, sectorCounts.get(storeKey(id)) ?? 0));
 	}
-	return counts;
+	return sectorCounts;
 }
 
 /** The workers that this node probes for one of its written records. */
@@ -75,7 +82,7 @@ export function workersOf(
 	summaries: readonly MinerSummary[],
 ): ProbedWorkers {
 	// A program with workers proves one miner.
-	const [miner] = PROGRAMS[record.program].workers === undefined ? [] : (record.miners ?? []);
+	const miner = PROGRAMS[record.program].workers === undefined ? undefined : record.miners?.[0];
 	const list = miner === undefined ? undefined : workerListOf(values, miner);
 	const [api] = targetsOf(record).machines;
 	if (list?.program !== record.program || api === undefined) return { localStores: undefined, workers: [] };
@@ -83,10 +90,8 @@ export function workersOf(
 	const { host } = splitAddress(api.label);
 	const isBesideProgram = isLoopback(host) || machine.addresses().includes(host);
 	const sectors = summaries.find(({ minerId }) => minerId === miner);
-	const workers = neededWorkers(list, sectors).filter(
-		({ address }) => isBesideProgram || !isLoopback(splitAddress(address).host),
-	);
-	return { localStores: list.localStores, workers };
+	const isAddressable = ({ address }: Worker): boolean => isBesideProgram || !isLoopback(splitAddress(address).host);
+	return { localStores: list.localStores, workers: neededWorkers(list, sectors).filter(isAddressable) };
 }
 
 export function probeWorkers(
@@ -119,11 +124,14 @@ export function withProbedWorkers(
 	sectors: Sectors,
 ): ProgramSetup {
 	const list = setup.workers;
-	if (list === undefined || setup.window.otherWorkers >= 0) return setup;
-	const counts = sectorsByStore(sectors);
-	const isRemote = (key: string): boolean => !list.localStores.includes(key) && Boolean(counts.get(key));
-	const hasRemoteSectors = list.workers.some(({ stores }) => stores.some(isRemote));
-	const fallback = (kind: ProofKind): ProgramSetup['window'] => {
+	const isCountKnown = setup.window.otherWorkers >= 0;
+	if (list === undefined || isCountKnown) return setup;
+	const sectorCounts = sectorsByStore(sectors);
+	const isRemoteWithSectors = (key: string): boolean =>
+		!list.localStores.includes(key) && Boolean(sectorCounts.get(key));
+	const hasRemoteSectors = list.workers.some(({ stores }) => stores.some(isRemoteWithSectors));
+	const proversFor = (kind: ProofKind): ProgramSetup['window'] => {
+		// The program's built-in prover does not read other machines, so it is no help if sectors are stored there.
 		const hasBuiltin = hasRemoteSectors ? false : setup[kind].hasBuiltin;
 		const workerHosts = list.workers.flatMap(({ address, proofs }) => (proofs?.includes(kind) ? address : []));
 		const probesOf = (address: string): typeof machines => machines.filter((one) => one.address === address);
@@ -132,7 +140,7 @@ export function withProbedWorkers(
 		const running = workerHosts.filter((address) => probesOf(address).some(({ isUp }) => isUp));
 		return { hasBuiltin, otherWorkers: running.length, workerHosts };
 	};
-	return { ...setup, hasRemoteSectors, window: fallback('window'), winning: fallback('winning') };
+	return { ...setup, hasRemoteSectors, window: proversFor('window'), winning: proversFor('winning') };
 }
 
 /** One sentence for each kind of machine whose failure would raise no alarm. */
@@ -144,7 +152,10 @@ export function unwatchedMachines(
 	const paths = sectors?.paths.filter((path) => path.sectors > 0) ?? [];
 	const hasSectorsElsewhere = machines.some(({ namedBy }) => paths.some(({ node }) => node !== namedBy.name));
 	const sentences = program.unwatchedWorkers?.(withProbedWorkers(setup, machines, sectors), hasSectorsElsewhere) ?? [];
-	if (machines.length === 0 || (program.readStores ?? setup.workers) === undefined) return sentences;
+	const knowsStores = program.readStores !== undefined || setup.workers !== undefined;
+	if (machines.length === 0 || !knowsStores) return sentences;
+
+	// Look for listed workers that have never answered a probe.
 	const unreached = neededWorkers(setup.workers, sectors)
 		.map(({ address }) => address)
 		.filter((address) => !machines.some((one) => one.address === address));
@@ -152,6 +163,8 @@ export function unwatchedMachines(
 		const where = listText(unreached, 'addresses');
 		return [...sentences, `The ${program.workers?.name} on ${where} is not watched, because no member has reached it.`];
 	}
+
+	// Look for a path with sectors that none of the probed machines serves.
 	const watched = new Set(machines.flatMap(({ stores }) => stores ?? []));
 	const unwatched = paths.find(({ id }) => id !== null && !watched.has(storeKey(id)));
 	if (unwatched === undefined) return sentences;
@@ -159,8 +172,6 @@ export function unwatchedMachines(
 		setup.workers === undefined
 			? 'no machine in miner_software.api reports that store.'
 			: `the list of workers lacks that store. To renew the list, run ${READ_WORKERS}.`;
-	return [
-		...sentences,
-		`The ${program.name} machine that serves ${unwatched.path} on ${unwatched.node} is not watched, because ${why}`,
-	];
+	const machine = `The ${program.name} machine that serves ${unwatched.path} on ${unwatched.node}`;
+	return [...sentences, `${machine} is not watched, because ${why}`];
 }

@@ -2,6 +2,9 @@
  * What the members know about each machine of the miner software: whether it answers, whether it proves, and which
  * stores it serves to the others. The alarms, the standby rule and the forecast all take it from here.
  *
+ * Each member probes the machines in its own entries of [[miner_software]] ("records"), and publishes the result as
+ * `MACHINES`. Below, that member is the "author". A "store" is a storage path of the software.
+ *
  * Invariant: a store is unserved only if no member reaches a machine that serves it.
  *
  * Example: post-1 makes Curio's proofs, and store-1 alone has attached the store A. If store-1 dies, A is unserved.

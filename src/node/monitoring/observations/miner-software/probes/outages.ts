@@ -1,6 +1,11 @@
 /**
- * Shares for which miners the software cannot do all its work right now. Standby acts on this before any alarm is
- * raised. Nothing here outlasts the repair.
+ * When a probe finds that the miner software cannot do all its work, the member publishes an outage for each affected
+ * miner, and retracts it after the repair. Standby reads it with `outageOf`, and so can act before any alarm is raised.
+ *
+ * There are two kinds of outage, with one format:
+ *
+ * - The software is down, and sends no proofs. The outage lists no sectors.
+ * - The software runs, but has lost a machine that serves sectors. The outage lists the sectors that it will skip.
  */
 
 import { z } from 'zod';
@@ -17,7 +22,7 @@ const POSSIBLE_RUNS = 1_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Those sectors, and all others that it may skip. Releases 0.11 and 0.12 send these first. */
+	/** Those sectors, and all others that it may skip. Standby reads this only in releases 0.11 and 0.12. */
 	possible: bitfield(Number.MAX_SAFE_INTEGER),
 	/** It skips at most this many. `possible` has more if it was simplified to fit. */
 	count: z.int(),
@@ -36,7 +41,10 @@ const OUTAGES: ValueType<Skips> = {
 	renew: true,
 };
 
-/** Fits the sets into one statement. That can only remove sectors from `certain`, and only add some to `possible`. */
+/**
+ * A shared value has a size limit, so large sets are simplified. That can only remove sectors from `certain`, and only
+ * add some to `possible`. A bitfield's `bounds` has two numbers for each run of sectors: its start and its end.
+ */
 export function skipsOf(certain: Bitfield, possible = certain): Skips {
 	const { bounds, size } = possible;
 	return {

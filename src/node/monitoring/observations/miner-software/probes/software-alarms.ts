@@ -1,5 +1,7 @@
 /**
- * Writes the forms of `miner-software-down`: an outage, skipped sectors, lost blocks, and a failed server with a spare.
+ * Writes the texts of `miner-software-down`. software-watch.ts groups the results of its probes, and chooses one of
+ * four forms for each group: an outage, skipped sectors, lost blocks, or a failed server that has a spare. A group is
+ * never empty. In the names of components, "caller" means the miner software.
  *
  * Invariant: the component of each form tells the verdict whether power is at risk.
  *
@@ -20,8 +22,9 @@ import type { Fault, Part, PartState } from './software-faults.ts';
 /** One alarm describes at most this many servers. */
 const NAMED_SERVERS = 3;
 
-/** The state of one part for one miner. */
+/** What a round of probes has found for one miner and one part of its software: the machines or the full nodes. */
 export interface Result extends PartState {
+	/** The config's description of the software, such as an entry of [[miner_software]]. */
 	readonly record: MinerSoftware;
 	/** Names the record in the same way on every member, so that their alarms become one incident. */
 	readonly subject: string;
@@ -40,9 +43,7 @@ export function minersIn(results: readonly Result[]): ActorId[] {
 }
 
 function addressesIn(results: readonly Result[]): string {
-	return minersIn(results)
-		.map((miner) => minerAddress(miner))
-		.join();
+	return minersIn(results).map(minerAddress).join();
 }
 
 /**
@@ -58,12 +59,14 @@ export function outageFacts(
 	const { title, advice, isStalled, sparesBlocks, skipped } = faults[0] as Fault;
 	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
 	const lost = sparesBlocks ? 'sends no proofs' : 'mines no blocks, sends no proofs and declares no recoveries';
+	const consequence = skipped ? 'cannot prove those sectors' : lost;
 	return {
 		component: part,
 		miner: addressesIn(results),
 		title,
-		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${skipped ? 'cannot prove those sectors' : lost}.`,
+		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${consequence}.`,
 		advice,
+		// The notification waits, in case this is only a restart. A stall has already lasted longer than one.
 		...(!isStalled && { graceEpochs: limits.restartEpochs }),
 	};
 }

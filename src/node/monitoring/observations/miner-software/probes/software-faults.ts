@@ -44,8 +44,10 @@ export interface PartState {
 }
 
 /**
- * Undefined if the record names no API. In active mode the program only mines blocks, and the operator has switched its
- * WindowPoSt off, so `needsWindow` is false.
+ * Whether some machine of the software does the miner's work. Undefined if the config names no machine. In active mode
+ * the software only mines blocks, so `needsWindow` is false.
+ *
+ * A machine has a `problem` if it can do nothing at all, and is `idle` if it runs but makes no WindowPoSt.
  */
 export function processState(
 	name: string,
@@ -55,11 +57,11 @@ export function processState(
 ): PartState | undefined {
 	if (machines.length === 0) return undefined;
 	const running = machines.filter(({ problem }) => problem === undefined);
-	const own = running.filter(({ miners }) => miners?.includes(miner) ?? true);
+	const servingMiner = running.filter(({ miners }) => miners?.includes(miner) ?? true);
 	// A machine that takes no work at all is as useless as a dead one. One that only has other tasks is healthy.
 	const isPaused = ({ idle }: Server): boolean => idle !== undefined && !idle.sparesBlocks;
-	const faults = [...faultsOf(machines), ...idleFaults(own.filter(isPaused))];
-	const working = own.filter((machine) => !isPaused(machine));
+	const faults = [...faultsOf(machines), ...idleFaults(servingMiner.filter(isPaused))];
+	const working = servingMiner.filter((machine) => !isPaused(machine));
 	const doesJob = ({ idle, minesBlocks = true }: Server): boolean => {
 		if (needsWindow) return idle === undefined;
 		// If every machine answers and none mines, the operator has left the blocks to another program.
@@ -70,6 +72,7 @@ export function processState(
 	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
 	const idle = needsWindow ? idleFaults(working) : [];
 	if (faults.length + idle.length > 0) return { state: 'down', faults: [...faults, ...idle] };
+	// Every machine is healthy, but none has this miner in its config.
 	const address = minerAddress(miner);
 	const unlisted = running.map(({ host }) => ({
 		host,
@@ -111,11 +114,15 @@ export function fullNodeState(
 
 /** Adds the workers that this node has seen before, and that do not answer now. */
 export function withDeadWorkers(process: PartState, dead: readonly ProbedWorker[]): PartState {
-	// A dead PoSt worker needs no fault for its proofs in two cases. If the program has no such worker left, that fault
-	// already names it. If the program has forgotten it and works without it, it was retired. Only its stores count then.
-	const isNamed = process.faults.some(({ isSelfReported }) => isSelfReported);
+	// With `onlyStores`, a fault counts only if sectors are lost with the worker. Its proofs do not matter if:
+	// - the program has no PoSt worker left, because the fault for that (worker-watch.ts) already names this one;
+	// - the program no longer lists it (`isDetached`) and works without it, so it was retired;
+	// - it computes no proofs.
+	const lacksWorker = process.faults.some(({ isSelfReported }) => isSelfReported);
 	const faults = dead.flatMap(({ address, problem, proofs, isDetached = false }) =>
-		problem === undefined ? [] : { ...problem, host: address, onlyStores: isNamed || isDetached || !proofs?.length },
+		problem === undefined
+			? []
+			: { ...problem, host: address, onlyStores: lacksWorker || isDetached || !proofs?.length },
 	);
 	return { ...process, faults: [...process.faults, ...faults] };
 }

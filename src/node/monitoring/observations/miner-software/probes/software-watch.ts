@@ -1,5 +1,12 @@
 /**
- * Probes the miner software of this node's records in rounds, shares the passes, and raises `miner-software-down`.
+ * Probes the miner software, and raises `miner-software-down`. The config describes each installation in a "record". A
+ * written record is an entry of [[miner_software]]. An implied one follows from another section, such as an adapter's,
+ * and has `miners: null`. Each `round` has three stages:
+ *
+ * 1. Ask every machine, worker and full node of each record. That gives each miner one `Result` for its software's
+ *    machines (`caller-process`), and one for its full nodes (`caller-full-node`).
+ * 2. Publish the outages and the passed probes ("passes") for the other members.
+ * 3. Raise one alarm for each outage, and one for each other server that fails.
  *
  * Invariant: one call can fail by chance, so a fault raises the alarm or withdraws a pass only when two rounds in a
  * row have found it.
@@ -100,9 +107,9 @@ class SoftwareWatch {
 		if (results.length === 0 && !hasPublished()) return;
 		const passed = [...results, ...this.#lastResults].filter(({ state }) => state === 'works');
 		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
-		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
-		shared[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
-		values.publish(PASSED_PROBES, '', shared);
+		const passesByPart = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
+		passesByPart[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
+		values.publish(PASSED_PROBES, '', passesByPart);
 		this.#reportToAdapters(results.filter(isForAdapter));
 		const alarms = this.#alarmsOf(results.filter((result) => !isForAdapter(result)));
 		const confirmed = [...alarms].filter(([subject]) => this.#lastAlarms.has(subject));
@@ -111,6 +118,7 @@ class SoftwareWatch {
 		this.#lastResults = results;
 	}
 
+	/** Hands over the outages that an adapter reports (see `isForAdapter`), once two rounds have found them. */
 	#reportToAdapters(outages: readonly Result[]): void {
 		const before = minersIn(this.#lastResults.filter(isForAdapter));
 		const faults = outages
@@ -134,8 +142,8 @@ class SoftwareWatch {
 				this.#answers.set(machine.host, machine);
 				if (machine.idle === undefined) this.#provingHosts.add(machine.host);
 			}
-			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
-			const results = this.#resultsOf(record, { machines, fullNodes: judged });
+			const checkedFullNodes = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
+			const results = this.#resultsOf(record, { machines, fullNodes: checkedFullNodes });
 			if (record.miners === null) return { results };
 			const described = await this.#machines.describe(record, machines, { ...listed, workers }, signal);
 			const round = withWorkers(this.#ports, { results, machines: described }, workers);
@@ -166,8 +174,8 @@ class SoftwareWatch {
 		const { clock, core } = this.#ports;
 		const { host, height } = server;
 		if (height === undefined) return server;
-		const known = this.#heads.get(host);
-		const sinceMs = known?.height === height ? known.sinceMs : clock.now();
+		const lastHead = this.#heads.get(host);
+		const sinceMs = lastHead?.height === height ? lastHead.sinceMs : clock.now();
 		this.#heads.set(host, { height, sinceMs });
 		const quietMs = clock.now() - sinceMs;
 		const quietEpochs = quietMs < STALL_MIN_MS ? 0 : Math.floor(quietMs / core.longEpochMs());
@@ -202,9 +210,10 @@ class SoftwareWatch {
 	#impliedMiners({ program }: MinerSoftware, { machines: [machine] }: Probe): readonly ActorId[] {
 		const { settings, roster, core, members, values } = this.#ports;
 		if (machine === undefined) return [];
-		const possible = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
+		const defaultMiners = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
 		const written = settings.current.minerSoftware?.flatMap(({ api, miners }) => (api.length > 0 ? miners : []));
-		return (this.#answers.get(machine.host)?.miners ?? possible).filter((miner) => {
+		const candidates = this.#answers.get(machine.host)?.miners ?? defaultMiners;
+		return candidates.filter((miner) => {
 			if (written?.includes(miner)) return false;
 			const { kind } = findSoftware(members.list(), setupsIn(values), miner);
 			return kind === undefined || kind === program;
@@ -218,6 +227,13 @@ class SoftwareWatch {
 			part === 'caller-process' ? subject : `${subject} (full node)`;
 		for (const [subject, group] of Map.groupBy(outages, outageSubject))
 			alarms.set(subject, outageFacts(group, this.#provingHosts));
+
+		return new Map([...alarms, ...this.#serverAlarms(results, outages)]);
+	}
+
+	/** One alarm for each failed server, by host. It says whether sectors, blocks or only a spare are lost with it. */
+	#serverAlarms(results: readonly Result[], outages: readonly Result[]): Alarms {
+		const alarms: Alarms = new Map();
 		// The adapter reports the lesser faults of an implied record, such as a refused token.
 		const faults = results
 			.filter(({ record }) => record.miners !== null)

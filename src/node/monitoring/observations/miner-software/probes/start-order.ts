@@ -1,13 +1,17 @@
 /**
- * Finds the order in which the machines of a stopped program can start without losing a sector.
+ * When all of the miner software is down, as after a power cut, the order in which its machines start matters. A
+ * machine that makes WindowPoSt (a "prover" in this file) begins on the open deadline as soon as it runs. It skips the
+ * sectors of every storage path ("store") whose machine has not started yet, and those become faulty.
  *
- * A "prover" here is a machine of that program which makes WindowPoSt, and not a member of the mesh.
+ * So `withStartOrder` adds a safe order to the advice of `miner-software-down`. An order is safe if every store is
+ * served by the time the first prover runs.
  *
- * Invariant: a prover that starts in an open deadline reads at once, and skips the stores that no machine serves yet. So
- * an order is safe only if every store is served by the time the first prover runs.
+ * Example: the machines a and b are both down.
  *
- * Example: post-1 proves and has the store A, and store-1 has B. Then store-1 starts first. If store-1 proves too, no
- * order is safe, and one of them must start without its proving.
+ *     a                      b                      advice
+ *     proves, has a store    only has a store       start b first
+ *     proves, has a store    only proves            start a first
+ *     proves, has a store    proves, has a store    no order is safe: start b with its proving off, and then a
  */
 
 import { listText } from '../../../../../text/lists.ts';
@@ -21,48 +25,73 @@ interface Machine extends Pick<SharedMachine, 'address' | 'stores'> {
 	readonly proves: boolean;
 }
 
-/** The prover that can start first, once the machines that do not prove are running. `needed` are store keys. */
-export function firstProver<T extends Machine>(machines: readonly T[], needed: readonly string[]): T | undefined {
-	const served = new Set(machines.flatMap(({ proves, stores }) => (!proves && stores) || []));
-	const rest = needed.filter((key) => !served.has(key));
-	return machines.find(({ proves, stores }) => proves && rest.every((key) => stores?.includes(key)));
+/**
+ * Finds a prover that can start before the other provers without skipping a sector. The machines that do not prove are
+ * assumed to run by then, so the prover itself must have all the other `neededStores`.
+ */
+export function firstProver<T extends Machine>(machines: readonly T[], neededStores: readonly string[]): T | undefined {
+	const servedStores = new Set(machines.filter(({ proves }) => !proves).flatMap(({ stores }) => stores ?? []));
+	const remainingStores = neededStores.filter((key) => !servedStores.has(key));
+	return machines.find(({ proves, stores }) => proves && remainingStores.every((key) => stores?.includes(key)));
 }
 
-/** Begins the advice of an outage with the order. `unserved` are the keys of the stores whose sectors it would skip. */
-export function withStartOrder(result: Result, own: readonly SharedMachine[], unserved: readonly string[]): Result {
-	const down = own.filter(({ isUp }) => !isUp).map((one) => ({ ...one, proves: one.provesFor.includes(result.miner) }));
-	const { name, workers, withoutProving } = PROGRAMS[result.record.program];
-	const servers = down.filter(({ stores }) => stores?.some((key) => unserved.includes(key)));
-	const safeFirst = firstProver(down, unserved);
-	const first = safeFirst ?? servers.find(({ proves }) => proves);
-	const before = servers.filter((one) => one !== first && !one.proves);
-	const hosts = listText(
-		before.map(({ address }) => address),
-		'machines',
-	);
-	const sentences: string[] = [];
-	if (safeFirst === undefined && first !== undefined && withoutProving !== undefined) {
-		sentences.push(
-			`Do not simply start all machines: the first one would skip the sectors of the others. First start ${name} on every machine except ${first.address}, ${withoutProving}. When they answer, start that last one as usual.`,
+/**
+ * `outage` has one fault, with its own advice, for each machine that has failed its probe. `neededStores` are the keys
+ * of the stores with sectors that no running machine serves.
+ */
+export function withStartOrder(
+	outage: Result,
+	machines: readonly SharedMachine[],
+	neededStores: readonly string[],
+): Result {
+	const { name, workers, withoutProving } = PROGRAMS[outage.record.program];
+	const down = machines
+		.filter(({ isUp }) => !isUp)
+		.map((machine) => ({ ...machine, proves: machine.provesFor.includes(outage.miner) }));
+	const hasNeededStore = ({ stores }: Machine): boolean => neededStores.some((key) => stores?.includes(key));
+	const provers = down.filter(({ proves }) => proves);
+	const storageOnly = down.filter((machine) => !machine.proves && hasNeededStore(machine));
+	const safeProver = firstProver(down, neededStores);
+	const chosenProver = safeProver ?? provers.find(hasNeededStore);
+	const order: string[] = [];
+
+	// What must run before the chosen prover.
+	const hasNoSafeOrder = safeProver === undefined && chosenProver !== undefined;
+	if (hasNoSafeOrder && withoutProving !== undefined) {
+		order.push(
+			`Do not simply start all machines: the first one would skip the sectors of the others. First start ${name} on every machine except ${chosenProver.address}, ${withoutProving}. When they answer, start that last one as usual.`,
 			'Afterwards restore the settings of one machine at a time, when `poster-node maintenance --software HOST` allows its restart.',
 		);
-	} else if (before.length > 0) {
-		const isWorker = before.some(({ workerFor }) => workerFor !== undefined);
-		const process = isWorker ? `the ${workers?.name}` : name;
-		sentences.push(`First make sure that ${process} runs on ${hosts}, or the proofs will skip the sectors there.`);
+	} else if (storageOnly.length > 0) {
+		const process = storageOnly.some(isWorker) ? `the ${workers?.name}` : name;
+		const addresses = storageOnly.map(({ address }) => address);
+		const hosts = listText(addresses, 'machines');
+		order.push(`First make sure that ${process} runs on ${hosts}, or the proofs will skip the sectors there.`);
 	}
-	// The order among the provers matters only if another one would skip a store by starting first.
-	if (safeFirst !== undefined && down.some((one) => one.proves && !firstProver([one, ...before], unserved)))
-		sentences.push(`Of the machines that make WindowPoSt, ${safeFirst.address} must run first.`);
-	const hasStorageWorkers = own.some(({ workerFor, stores }) => workerFor !== undefined && stores?.length);
-	if (workers !== undefined && hasStorageWorkers && down.some(({ proves }) => proves))
-		sentences.push(workers.startRisk);
-	// The page shows the advice of its first fault, which must then be about the prover that starts first.
-	const faults = result.faults.toSorted(
-		(a, b) => Number(b.host === first?.address) - Number(a.host === first?.address),
-	);
-	if (sentences.length === 0) return result;
-	const adviceOf = ({ advice, needsNoStart }: Fault): string =>
-		(needsNoStart ? [advice, 'If you restart it, keep this order.', ...sentences] : [...sentences, advice]).join(' ');
-	return { ...result, faults: faults.map((fault) => ({ ...fault, advice: adviceOf(fault) })) };
+
+	// The order among the provers matters only if one of them would skip a store by starting first.
+	const wouldSkip = (prover: Machine): boolean => firstProver([prover, ...storageOnly], neededStores) === undefined;
+	if (safeProver !== undefined && provers.some(wouldSkip))
+		order.push(`Of the machines that make WindowPoSt, ${safeProver.address} must run first.`);
+
+	// A program that reads sectors through workers has a warning of its own about starting.
+	const hasStorageWorkers = machines.some((machine) => isWorker(machine) && machine.stores?.length);
+	if (workers !== undefined && hasStorageWorkers && provers.length > 0) order.push(workers.startRisk);
+	if (order.length === 0) return outage;
+
+	// The alarm shows the advice of its first fault, so the chosen prover's fault goes to the front.
+	const isChosen = ({ host }: Fault): boolean => host === chosenProver?.address;
+	const faults = outage.faults.toSorted((a, b) => Number(isChosen(b)) - Number(isChosen(a)));
+	return { ...outage, faults: faults.map((fault) => ({ ...fault, advice: adviceWithOrder(fault, order) })) };
+}
+
+/** A worker is a helper process of the program, such as a lotus-worker. */
+function isWorker({ workerFor }: SharedMachine): boolean {
+	return workerFor !== undefined;
+}
+
+/** The order comes first, unless the machine is running and needs another repair before any restart. */
+function adviceWithOrder({ advice, needsNoStart }: Fault, order: readonly string[]): string {
+	if (needsNoStart) return [advice, 'If you restart it, keep this order.', ...order].join(' ');
+	return [...order, advice].join(' ');
 }

@@ -1,6 +1,8 @@
 /**
- * Finds the sectors in the stores that no machine of the miner software serves. The mesh's storage nodes list the
- * sectors of each store, so this needs no access to the software's index.
+ * When a machine of the miner software dies, the others can no longer read its storage paths ("stores"). A store is
+ * "unserved" if no running machine has it. This file finds the sectors that the software will then skip, so that the
+ * alarm can count them and standby can step in. The mesh's storage nodes list the sectors of each store, so this needs
+ * no access to the software's index.
  *
  * Example: the store A has the sectors 1 and 2, and B has a copy of 2. If only A is unserved, the result is sector 1.
  */
@@ -40,17 +42,25 @@ export class UnservedSectors {
 		this.#ports = ports;
 	}
 
-	/** Adds what the stores of the failed machines mean for the result. `own` are this round's machines. */
-	async addTo(result: Result, own: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
+	/**
+	 * Completes the result of a probe. If the software is down, it adds the order in which to start the machines. If it
+	 * still works, it adds the sectors that it will skip. `probedHere` are the machines that this node has just probed.
+	 */
+	async addTo(result: Result, probedHere: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
 		const { part, state, miner } = result;
 		if (part !== 'caller-process' || result.faults.length === 0) return result;
 		const { members, values, health } = this.#ports;
-		const ofOthers = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
-		const { skips, stores } = await this.#find(miner, [...own, ...ofOthers], signal);
-		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
+		const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
+		const { skips, stores } = await this.#find(miner, [...probedHere, ...probedElsewhere], signal);
+		const hosts = probedHere
+			.filter((machine) => machine.stores?.some((key) => stores.includes(key)))
+			.map(({ address }) => address);
+		// A dead worker that only serves stores may have been retired. It is a fault only if sectors are lost with it.
 		const faults = result.faults.filter(({ onlyStores, host }) => !onlyStores || hosts.includes(host));
-		if (state === 'down') return withStartOrder({ ...result, faults }, own, stores);
+		if (state === 'down') return withStartOrder({ ...result, faults }, probedHere, stores);
 		if (state !== 'works' || hosts.length === 0) return { ...result, faults };
+
+		// If our storage node for those stores is absent too, the whole machine is off, and the two alarms are one fault.
 		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
 		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
 		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
@@ -63,12 +73,11 @@ export class UnservedSectors {
 		const summary = this.#ports.health.summaries().find(({ minerId }) => minerId === miner);
 		const paths = summary?.paths.map(({ id, problem, sectors }) => [id, problem, sectors]);
 		const inputs = JSON.stringify([[...unserved], paths, summary?.currentDeadline, summary?.noHolder]);
-		const known = this.#results.get(miner);
-		if (known?.inputs === inputs) return known.result;
+		const cached = this.#results.get(miner);
+		if (cached?.inputs === inputs) return cached.result;
 		await ownTurn(this.#ports.clock);
-		const listed = new Map(
-			[...(await this.#ports.health.stores(miner, signal))].map(([id, sectors]) => [storeKey(id), sectors]),
-		);
+		const byStoreId = await this.#ports.health.stores(miner, signal);
+		const listed = new Map([...byStoreId].map(([id, sectors]) => [storeKey(id), sectors]));
 		const partitions = this.#ports.health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
 		const result = unservedSectors(machines, listed, partitions);
 		this.#results.set(miner, { inputs, result });
@@ -86,7 +95,7 @@ function unservedSectors(
 	partitions: readonly PartitionState[] | undefined,
 ): Unserved {
 	const live = partitions && unionOf(partitions.map((partition) => partition.live));
-	const servedKeys = new Set(machines.flatMap(({ isUp, stores }) => (isUp && stores) || []));
+	const servedKeys = new Set(machines.filter(({ isUp }) => isUp).flatMap(({ stores }) => stores ?? []));
 	const served = unionOf([...servedKeys].flatMap((key) => listed.get(key) ?? []));
 	// No storage node lists a store whose whole machine is off, or one that the mesh reads through a proxy. Such a
 	// store may have any due sector that is not listed elsewhere.

@@ -1,10 +1,13 @@
 /**
- * Adds a program's workers to a round of probes, and decides what their failures mean for its miner.
+ * The miner software ("the program") can answer its probe and still be unable to prove, because it leaves its proofs to
+ * workers that are dead. So software-watch.ts passes each round's results through `withWorkers`, which adds two kinds
+ * of fault: a kind of proof for which no worker is left, and each single worker that does not answer.
  *
- * Invariant: an adapter is a worker too, and has its own alarm. So only the proofs that no adapter takes need another one.
+ * Invariant: a kind of proof that an adapter of the mesh takes needs no worker. A failed adapter has its own alarm.
  *
- * Example: gpu-1 is the only WindowPoSt worker of a program without its own prover. If it dies, the program counts as
- * down. If an adapter takes those proofs, and gpu-1 is stopped so that the program forgets it, it is retired.
+ * Example: gpu-1 is the only WindowPoSt worker of a lotus-miner whose own prover is off. If gpu-1 dies, the program
+ * counts as down. But if the operator attaches the mesh and then shuts gpu-1 down, lotus-miner stops listing it and
+ * lacks nothing. gpu-1 then counts as retired.
  */
 import type { Needs } from '../../../../base/node-base.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
@@ -30,41 +33,45 @@ interface Round {
 
 export function withWorkers(ports: Ports, { results, machines }: Round, workers: readonly ProbedWorker[]): Round {
 	const watched = workers.filter(({ address }) => machines.some((one) => one.address === address));
-	const judged = results.map((result) => {
+	const withFaults = results.map((result) => {
+		// `caller-process` is the result for the program's machines. Workers do not affect the one for its full nodes.
 		if (result.part !== 'caller-process') return result;
 		return { ...result, ...withDeadWorkers(withMissingWorkers(ports, result, machines), watched) };
 	});
-	// A PoSt worker that the program has forgotten, and does not miss, is retired.
-	const faults = judged.flatMap((result) => (result.part === 'caller-process' ? result.faults : []));
-	// If the program has forgotten a PoSt worker and has all the workers that it needs, that one was retired.
-	const isMissed = faults.some(({ isSelfReported }) => isSelfReported);
-	const retired = watched.flatMap(({ address, isDetached }) => (isDetached && !isMissed ? address : []));
-	return {
-		results: judged,
-		machines: machines.map((one) => (retired.includes(one.address) ? { ...one, workerFor: [] } : one)),
-	};
+
+	// A worker is retired if the program no longer lists it (`isDetached`), and has all the workers that it needs.
+	const faults = withFaults.flatMap((result) => (result.part === 'caller-process' ? result.faults : []));
+	const lacksWorker = faults.some(({ isSelfReported }) => isSelfReported);
+	const retired = watched.flatMap(({ address, isDetached }) => (isDetached && !lacksWorker ? address : []));
+	const updatedMachines = machines.map((one) => (retired.includes(one.address) ? { ...one, workerFor: [] } : one));
+	return { results: withFaults, machines: updatedMachines };
 }
 
 /**
  * A running program that proves only through workers fails without one, like a machine that does not answer. These
  * faults are marked `isSelfReported`, which is how `withWorkers` and `withDeadWorkers` recognize them.
  */
-function withMissingWorkers({ members, values, health }: Ports, result: Result, own: readonly SharedMachine[]): Result {
+function withMissingWorkers(
+	{ members, values, health }: Ports,
+	result: Result,
+	probedHere: readonly SharedMachine[],
+): Result {
 	const { record, miner, state, needsWindow } = result;
 	const { missingWorker } = PROGRAMS[record.program];
 	if (missingWorker === undefined || state !== 'works') return result;
 	const setups = setupsIn(values);
-	const offers = offersFor(members.list(), setups, miner);
+	const adapters = offersFor(members.list(), setups, miner);
 	const kinds = needsWindow ? (['window', 'winning'] as const) : (['winning'] as const);
-	const needed = kinds.filter((kind) => !offers.some((offer) => offer[kind]));
-	const ofOthers = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
+	const kindsWithoutAdapter = kinds.filter((kind) => !adapters.some((adapter) => adapter[kind]));
+	const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
 	const sectors = health.summaries().find(({ minerId }) => minerId === miner);
-	const setup = withProbedWorkers(setups(record.program, miner), [...own, ...ofOthers], sectors);
-	const faults = needed
+	const setup = withProbedWorkers(setups(record.program, miner), [...probedHere, ...probedElsewhere], sectors);
+	const faults = kindsWithoutAdapter
 		.flatMap((kind) => missingWorker(setup, kind) ?? [])
-		.map((problem) => ({ ...problem, host: (own[0] as SharedMachine).address, isSelfReported: true }));
+		.map((problem) => ({ ...problem, host: (probedHere[0] as SharedMachine).address, isSelfReported: true }));
 	if (faults.length === 0) return result;
-	// Of these faults, only a missing WindowPoSt worker spares the blocks.
+	// Without a WindowPoSt worker, the program can still mine (`sparesBlocks`) but counts as down. Without a WinningPoSt
+	// worker, it loses only its blocks.
 	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
 	return lacksWindow ? { ...result, faults, state: 'down' } : { ...result, faults, minesBlocks: false };
 }

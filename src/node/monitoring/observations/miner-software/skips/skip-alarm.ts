@@ -1,6 +1,9 @@
 /**
  * Builds the alarm `sectors-at-risk` after the miner software has skipped sectors that the mesh could read.
  *
+ * A "store" is a storage path of the software. After a skip, a mesh in standby mode "sends first": it no longer waits
+ * for the software's proof, because only the first proof of a partition counts.
+ *
  * Invariant: the alarm lasts exactly as long as that skip is open; skipped-stores.ts says what ends it. It is critical
  * while further sectors can be lost, and a warning if standby sends their proofs in time.
  *

@@ -1,7 +1,11 @@
 /**
- * Looks at each proof that the miner software lands. If it skips sectors that the mesh can read, it records their
- * stores, and standby sends first while such a skip is open. A skip after a fault that the mesh has seen needs no
- * record, because the mesh also sees that fault end.
+ * The miner software ("the program") can skip healthy sectors for a reason that no probe shows, and may do so again in
+ * the next deadline. So this file looks at each proof that the program lands. If the mesh can read a skipped sector, it
+ * records a "skip" for that sector's storage path ("store"). While a skip is open, an alarm is raised, and a mesh in
+ * standby mode sends its proofs without waiting for the program.
+ *
+ * `check` reads the new proofs. `#unexplainedSkips` opens skips, and `#provenAgain` ends them. If a fault that the mesh
+ * has seen explains the skipped sectors, nothing is recorded, because the mesh also sees that fault end.
  *
  * Invariant: a skip ends only when the program lands a later deadline that has sectors of the store and skips none of
  * them, or by `sectors forget`. A declared recovery is no evidence, because it can read on another machine than the proof
@@ -60,9 +64,10 @@ export class SkipWatch {
 			for (const deadline of recentDeadlines(state))
 				changes.push(...(await this.#examine(state, deadline, seen, signal)));
 		} finally {
-			for (const one of new Set([miner, ...changes.map((skip) => skip.miner)])) {
-				const own = changes.flatMap(({ miner: of, ...skip }) => (of === one ? skip : []));
-				recordSkips(this.#sources, one, own);
+			// Keep what was found before an error. A proof for this miner can also end the skip of another.
+			for (const affected of new Set([miner, ...changes.map((skip) => skip.miner)])) {
+				const skips = changes.flatMap(({ miner: skipMiner, ...skip }) => (skipMiner === affected ? skip : []));
+				recordSkips(this.#sources, affected, skips);
 			}
 		}
 		for (const [close, { proofs }] of seen) {
@@ -74,17 +79,16 @@ export class SkipWatch {
 	/** Returns the skips that the deadline's new proofs begin or end. */
 	async #examine(state: MinerState, deadline: DeadlineSectors, seen: Seen, signal: AbortSignal): Promise<MinerSkip[]> {
 		const { close, proven } = deadline;
-		const known = seen.get(close);
-		const hasNews = state.head.height >= close ? !known?.isComplete : proven.size !== (known?.proofs.length ?? 0);
-		if (!hasNews) return [];
+		const lastReading = seen.get(close);
+		const isClosed = state.head.height >= close;
+		const mayHaveNewProofs = isClosed ? !lastReading?.isComplete : proven.size !== (lastReading?.proofs.length ?? 0);
+		if (!mayHaveNewProofs) return [];
 		const landed = await readLandedProofs(this.#sources.chain, state, deadline);
-		const own = landed.proofs.filter((proof) => this.#isFromProgram(state.miner, close, proof));
-		const changes = [
-			...(await this.#unexplainedSkips(state, deadline, own, signal)),
-			...(landed.isComplete ? await this.#provenAgain(state.miner, close, own, signal) : []),
-		];
+		const programProofs = landed.proofs.filter((proof) => this.#isFromProgram(state.miner, close, proof));
+		const newSkips = await this.#unexplainedSkips(state, deadline, programProofs, signal);
+		const endedSkips = landed.isComplete ? await this.#provenAgain(state.miner, close, programProofs, signal) : [];
 		seen.set(close, landed);
-		return changes;
+		return [...newSkips, ...endedSkips];
 	}
 
 	/**
@@ -107,9 +111,9 @@ export class SkipWatch {
 		signal: AbortSignal,
 	): Promise<MinerSkip[]> {
 		const { chain, health, isExplained } = this.#sources;
-		const all = unionOf(proofs.map(({ skipped }) => skipped));
-		if (all.size === 0 || isExplained(miner, deadline.challenge)) return [];
-		const stores = [...byStore(await health.stores(miner, signal), all)];
+		const allSkipped = unionOf(proofs.map(({ skipped }) => skipped));
+		if (allSkipped.size === 0 || isExplained(miner, deadline.challenge)) return [];
+		const stores = [...byStore(await health.stores(miner, signal), allSkipped)];
 		const samples = stores.map(([, sectors]) => Bitfield.of(Iterator.from(sectors).take(SAMPLE_SECTORS)));
 		// Partial damage fails only some challenges, so the mesh must pass the very one that the program has failed.
 		const randomness = await chain.postRandomness(miner, epoch(deadline.challenge), head.key);
@@ -147,9 +151,8 @@ export class SkipWatch {
 		// A sector with a copy in a store without an open skip may have been read from there.
 		const trusted = [...proven].filter(([store]) => !earlier.some((skip) => skip.store === store));
 		const elsewhere = unionOf(trusted.map(([, sectors]) => sectors));
-		return earlier
-			.filter(({ store }) => !skipped.has(store) && proven.get(store)?.isSubsetOf(elsewhere) === false)
-			.map(ended);
+		const wasRead = (store: string): boolean => proven.get(store)?.isSubsetOf(elsewhere) === false;
+		return earlier.filter(({ store }) => !skipped.has(store) && wasRead(store)).map(ended);
 	}
 
 	#addToHistory(miner: ActorId, close: number, { partition, skipped }: LandedProof): void {

@@ -2,6 +2,9 @@
  * Records the stores in which the miner software has skipped sectors that the mesh could read. The records are shared
  * values that never expire, so they outlast restarts and the member that wrote them.
  *
+ * A "store" is a storage path, and a "skip" is the record for one store. skip-watch.ts opens and ends skips with
+ * `recordSkips`, and `sectors forget` ends them all. Standby and the alarm read the open ones with `skipsConcerning`.
+ *
  * Invariant: for each store the latest skip wins, and a skip that has ended stays in the list. So a member that returns
  * with an old record cannot open it again.
  *
@@ -66,15 +69,15 @@ function openSkips(values: Values, miner: ActorId): StoreSkip[] {
 export function skipsConcerning(values: Values, members: Pick<MemberDirectory, 'list'>, miner: ActorId): MinerSkip[] {
 	const all = recordedMiners(values).flatMap((one) => openSkips(values, one).map((skip) => ({ ...skip, miner: one })));
 	if (all.length === 0) return all;
-	const listed = members.list();
-	const { kind, program } = findSoftware(listed, setupsIn(values), miner);
-	const machines = new Set(probedMachines(values, listed, miner).map(machineKey));
+	const allMembers = members.list();
+	const { kind, program } = findSoftware(allMembers, setupsIn(values), miner);
+	const machines = new Set(probedMachines(values, allMembers, miner).map(machineKey));
 	const sharesProgram = (other: ActorId): boolean => {
 		if (other === miner) return true;
-		if (!program.servesMany || findSoftware(listed, setupsIn(values), other).kind !== kind) return false;
+		if (!program.servesMany || findSoftware(allMembers, setupsIn(values), other).kind !== kind) return false;
 		// A mesh may serve several clusters. Their machines tell them apart, if members probe both.
-		const others = new Set(probedMachines(values, listed, other).map(machineKey));
-		return machines.size === 0 || others.size === 0 || !machines.isDisjointFrom(others);
+		const otherMachines = new Set(probedMachines(values, allMembers, other).map(machineKey));
+		return machines.size === 0 || otherMachines.size === 0 || !machines.isDisjointFrom(otherMachines);
 	};
 	const concerned = recordedMiners(values).filter(sharesProgram);
 	return all.filter((skip) => concerned.includes(skip.miner)).sort((a, b) => b.close - a.close);
@@ -87,8 +90,8 @@ export function skipsConcerning(values: Values, members: Pick<MemberDirectory, '
 export function recordSkips(node: Needs<'core' | 'values'>, miner: ActorId, changes: readonly StoreSkip[]): void {
 	const records = recordsOf(node.values, miner);
 	const merged = fitStatement(merge([...changes, ...records.flatMap(({ value }) => value)]));
-	const own = records.find(({ author }) => author === node.core.self)?.value ?? [];
-	if (!isDeepStrictEqual(merged, own)) node.values.publish(SKIPPED_STORES, String(miner), merged);
+	const published = records.find(({ author }) => author === node.core.self)?.value ?? [];
+	if (!isDeepStrictEqual(merged, published)) node.values.publish(SKIPPED_STORES, String(miner), merged);
 }
 
 /** Ends every open skip, because the operator says so. Returns the miners that had one. */
@@ -114,6 +117,7 @@ function recordedMiners(values: Values): ActorId[] {
 /** Keeps one skip for each store. Every member gets the same list, in which the open ones come first. */
 function merge(skips: readonly StoreSkip[]): StoreSkip[] {
 	const isEnded = (skip: StoreSkip): number => Number(skip.isEnded);
+	// The later deadline wins, and for the same deadline an ended skip. The other keys only make the choice unique.
 	const byPrecedence = skips.toSorted(
 		(a, b) => b.close - a.close || isEnded(b) - isEnded(a) || b.count - a.count || a.sector - b.sector,
 	);
