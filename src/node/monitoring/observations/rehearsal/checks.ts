@@ -42,6 +42,7 @@ export type MeshParts = Omit<
 export function listChecks(local: LocalParts, mesh?: MeshParts): readonly RehearsalCheck[] {
 	const params = paramsSteps(local);
 	const spool = new SpoolStep(local, mesh?.gatherer);
+	// Only a running prover has a gatherer, which fetches vanilla proofs. Other nodes have no storage or proof steps.
 	const storage =
 		mesh?.gatherer && new StorageStep({ ...mesh, gatherer: mesh.gatherer, spool, pools: new SectorPools(mesh) });
 	const proofs =

@@ -17,14 +17,11 @@ import { DiskCheck, hungFacts } from './disk-check.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
 import type { Step, StepSource } from './step.ts';
 
-export function keyFileSteps({
-	settings,
-	core,
-	clock,
-	wallet,
-}: Pick<LocalParts, 'settings' | 'core' | 'clock'> & {
+interface KeyFileParts extends Pick<LocalParts, 'settings' | 'core' | 'clock'> {
 	readonly wallet?: Pick<Wallets, 'sendersInFiles'> | undefined;
-}): StepSource {
+}
+
+export function keyFileSteps({ settings, core, clock, wallet }: KeyFileParts): StepSource {
 	const paths = (): readonly string[] => walletsOf(settings.current.submitter).filter((path) => path !== IN_FULL_NODE);
 	const problemOf = async (path: string): Promise<Diagnosis | undefined> => {
 		const { errors, directory } = await readKeyFiles([path]);
@@ -57,13 +54,8 @@ export function keyFileSteps({
 			const found = await disk.run(attempt);
 			if (found === undefined) return [];
 			const { reason, advice } = found === 'hung' ? hungFacts(path) : found;
-			return [
-				ownProblem({ core }, 'key-file-unusable', path, {
-					reason: `A running node still signs, but ${reason}`,
-					advice,
-					path,
-				}),
-			];
+			const facts = { reason: `A running node still signs, but ${reason}`, advice, path };
+			return [ownProblem({ core }, 'key-file-unusable', path, facts)];
 		},
 	});
 	return () => paths().map(stepOf);

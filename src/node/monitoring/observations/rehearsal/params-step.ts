@@ -34,15 +34,16 @@ const VERIFIER = { subject: 'verifier', component: 'verifier' } as const;
 /** `of` always returns the same `ParamsStep` for a circuit, so that all slots share its checks and its hash. */
 export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
 	const { config, proofTypes, slotFilters, winningTypes } = parts;
-	const known = new Map<PoStProofType, ParamsStep>();
+	const stepsByType = new Map<PoStProofType, ParamsStep>();
 	// Only the circuits of built-in slots need the large parameter file. An external worker has its own parameters.
-	const builtIn = (config.prover?.slots ?? []).flatMap((slot, index) =>
-		slot.worker ? [] : (slotFilters.find((filter) => filter.slot === slotName(slot, index))?.proofTypes ?? proofTypes),
-	);
-	const proven = [...builtIn, ...(config.winning?.worker ? [] : (winningTypes?.provable ?? []))];
+	const typesOfSlot = (name: string): readonly PoStProofType[] =>
+		slotFilters.find(({ slot }) => slot === name)?.proofTypes ?? proofTypes;
+	const slots = config.prover?.slots ?? [];
+	const builtIn = slots.flatMap((slot, index) => (slot.worker ? [] : typesOfSlot(slotName(slot, index))));
+	const typesWithParameters = [...builtIn, ...(config.winning?.worker ? [] : (winningTypes?.provable ?? []))];
 	const of = (type: PoStProofType): ParamsStep => {
-		const step = known.get(type) ?? new ParamsStep(parts, type, proven.includes(type));
-		known.set(type, step);
+		const step = stepsByType.get(type) ?? new ParamsStep(parts, type, typesWithParameters.includes(type));
+		stepsByType.set(type, step);
 		return step;
 	};
 	return { of, steps: () => [...verifiedTypes(parts)].flatMap((type) => of(type).steps()) };
@@ -53,14 +54,11 @@ function verifiedTypes(parts: LocalParts): ReadonlySet<PoStProofType> {
 	const { config, core, health, keys, proofTypes, winningTypes } = parts;
 	const takesRequests = attachedPrograms(config).length > 0;
 	const submitted = health.summaries().filter(({ minerId }) => core.hasRole('submitter', actorId(minerId)));
-	return new Set([
-		...proofTypes,
-		...(winningTypes?.provable ?? []),
-		...submitted.map(({ proofType }) => proofType),
-		...keys
-			.map(({ proofType }) => proofType)
-			.filter((type) => takesRequests && (isWindowProofType(type) || config.winning !== undefined)),
-	]);
+	const submittedTypes = submitted.map(({ proofType }) => proofType);
+	const requestedTypes = keys
+		.map(({ proofType }) => proofType)
+		.filter((type) => takesRequests && (isWindowProofType(type) || config.winning !== undefined));
+	return new Set([...proofTypes, ...(winningTypes?.provable ?? []), ...submittedTypes, ...requestedTypes]);
 }
 
 export class ParamsStep {

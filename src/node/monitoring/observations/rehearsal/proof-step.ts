@@ -1,6 +1,10 @@
 /**
- * Connects one slot and proof type to the rehearsal. The step proves nothing itself: the sample scheduler runs the
- * samples, and the slot's supervisor records their results. The step reports those, and finds the cause of a failure.
+ * Reports whether one slot can make proofs of one type. Between real proofs, the sample scheduler gives the slot test
+ * jobs ("samples"), and the slot's supervisor records their results. This class proves nothing itself. It has two
+ * callers:
+ *
+ * - The rehearsal's runner calls `steps`, to learn those results and the cause of a failure.
+ * - The sample scheduler calls `everyEpochs`, `isReady` and `localJob`, to learn when and what to prove.
  *
  * Invariant: only a proof that has verified makes the step pass, and each failed sample is reported at most once.
  *
@@ -74,11 +78,13 @@ export class ProofStep implements Rehearsal {
 		return [step];
 	}
 
+	/** How often the slot should prove a sample, or 0 if the rehearsal needs none. */
 	everyEpochs(): number {
 		const { enabled, proofIntervalEpochs } = this.#parts.settings.current.rehearsal;
 		return enabled && this.#miners().length > 0 ? proofIntervalEpochs : 0;
 	}
 
+	/** Checks the parameter files and the verifier before a sample starts. */
 	async isReady(signal: AbortSignal): Promise<boolean> {
 		const problems = await this.#files.check({ signal, timeoutMs: this.#target.supervisor.patienceMs });
 		this.#retestIfFilesChanged();
@@ -122,6 +128,7 @@ export class ProofStep implements Rehearsal {
 		const sample = storage.ownSample(this.#target.proofType);
 		const sector = sample?.sectors[0];
 		if (sample === undefined || sector === undefined) return undefined;
+		// We do not know whether the sector has had a SnapDeals update, so look for both kinds of replica.
 		for (const updated of [true, false]) {
 			const sectors = [{ ...sector, updated }];
 			const found = await findReplicas(settings.current.storage?.paths ?? [], sample.miner, sectors).catch(expected);

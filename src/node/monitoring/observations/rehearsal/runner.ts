@@ -117,6 +117,7 @@ export class RehearsalRunner {
 	tick(): void {
 		this.#listSteps();
 		const now = this.#ports.clock.now();
+		// The step that has waited longest goes first.
 		const due = [...this.#steps]
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
 			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
@@ -142,7 +143,8 @@ export class RehearsalRunner {
 			this.#steps.set(key, progress);
 			// Real work, such as a proof that has verified, counts as a pass if it is newer than what we know.
 			const { passedMs } = step;
-			const knownMs = progress.passed === null && progress.failures === undefined ? -1 : lastFindingMs(progress);
+			const isUntested = progress.passed === null && progress.failures === undefined;
+			const knownMs = isUntested ? -1 : lastFindingMs(progress);
 			if (passedMs === undefined || passedMs <= knownMs) continue;
 			progress.inputs = step.inputs ?? [];
 			pass(progress, passedMs);
@@ -223,32 +225,35 @@ export class RehearsalRunner {
 		this.#raised = current;
 	}
 
-	/** Publishes a miner's evidence when a result changes, and otherwise often enough that it does not become stale. */
+	/** Keeps the evidence of the served miners up to date, and retracts that of the others. */
 	#publish(): void {
-		const { clock, core, values } = this.#ports;
-		const { enabled } = this.#config();
+		const { values } = this.#ports;
 		const miners = this.#ports.miners();
 		for (const miner of this.#published.keys()) {
 			if (!miners.includes(miner) && this.#published.delete(miner)) values.retract(EVIDENCE, minerAddress(miner));
 		}
-		for (const miner of miners) {
-			const listed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
-			const results = new Map(listed.map(([key, one]) => [key, passedFor(one, miner)]));
-			const summary = [enabled, this.#renewalEpochs(), ...results].join();
-			const before = this.#published.get(miner);
-			const isWorse = results
-				.entries()
-				.some(([key, passed]) => !passed && passed !== (before?.results.get(key) ?? null));
-			// Each member that starts adds a step, which then passes. A large mesh collects such changes for an epoch, to
-			// publish less often. A result that has become worse is never delayed.
-			const publishesAtOnce = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1;
-			const collectEpochs = publishesAtOnce ? 0 : 1;
-			const waitEpochs = before?.summary === summary ? this.#renewalEpochs() : collectEpochs;
-			if (before && clock.now() - before.atMs < waitEpochs * core.shortEpochMs()) continue;
-			this.#published.set(miner, { summary, results, atMs: clock.now() });
-			const outcomes = listed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
-			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
-		}
+		for (const miner of miners) this.#publishIfDue(miner);
+	}
+
+	/** Publishes a miner's evidence when a result changes, and otherwise often enough that it does not become stale. */
+	#publishIfDue(miner: ActorId): void {
+		const { clock, core, values } = this.#ports;
+		const { enabled } = this.#config();
+		const listed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
+		const results = new Map(listed.map(([key, one]) => [key, passedFor(one, miner)]));
+		const summary = [enabled, this.#renewalEpochs(), ...results].join();
+		const before = this.#published.get(miner);
+		const publishedResult = (key: string): boolean | null => before?.results.get(key) ?? null;
+		const isWorse = results.entries().some(([key, passed]) => !passed && passed !== publishedResult(key));
+		// Each member that starts adds a step, which then passes. A large mesh collects such changes for an epoch, to
+		// publish less often. A result that has become worse is never delayed.
+		const publishesAtOnce = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1;
+		const collectEpochs = publishesAtOnce ? 0 : 1;
+		const waitEpochs = before?.summary === summary ? this.#renewalEpochs() : collectEpochs;
+		if (before && clock.now() - before.atMs < waitEpochs * core.shortEpochMs()) return;
+		this.#published.set(miner, { summary, results, atMs: clock.now() });
+		const outcomes = listed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
+		values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 	}
 
 	#renewalEpochs(): number {
@@ -265,8 +270,8 @@ export class RehearsalRunner {
 		const { clock, core } = this.#ports;
 		const { intervalEpochs } = this.#config();
 		const epochs = everyEpochs ?? intervalEpochs;
-		const validMs =
-			(epochs + Math.max(this.#renewalEpochs(), epochs / 4)) * core.longEpochMs() + 3 * this.#patienceMs();
+		const publicationEpochs = Math.max(this.#renewalEpochs(), epochs / 4);
+		const validMs = (epochs + publicationEpochs) * core.longEpochMs() + 3 * this.#patienceMs();
 		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedMs));
 		return { step, target, passed: passedFor(progress, miner), wallMs, validMs: Math.round(validMs) };
 	}
@@ -281,7 +286,8 @@ function hasConfirmedResult({ passed, failures }: Progress): boolean {
 function passedFor({ step, passed, problems }: Progress, miner: ActorId): boolean | null {
 	if (passed && step.isOverdue) return null;
 	if (problems.some(({ doubted }) => doubted?.includes(miner))) return null;
-	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
+	if (passed !== false) return passed;
+	return problems.every(({ miners }) => miners?.includes(miner) === false);
 }
 
 function keyOf({ step, target, variant }: Step): string {

@@ -58,8 +58,8 @@ export class SectorPools {
 		const key = `${miner}/${peer}`;
 		const hasChain = proofTypeOfMiner(this.#parts, miner) !== undefined;
 		this.#expire(this.#pools);
-		const known = this.#pools.get(key);
-		const kept = known?.hasChain === hasChain ? this.stillHeld(peer, miner, known.value) : undefined;
+		const cached = this.#pools.get(key);
+		const kept = cached?.hasChain === hasChain ? this.stillHeld(peer, miner, cached.value) : undefined;
 		if (kept !== undefined) return kept;
 		const drawn = await this.#draw(peer, miner, hasChain, signal).catch(expected);
 		if (drawn === undefined || drawn instanceof PosterError) return undefined;
@@ -79,8 +79,10 @@ export class SectorPools {
 	}
 
 	async #draw(peer: NodeId, miner: ActorId, hasChain: boolean, signal: AbortSignal): Promise<SectorPool | undefined> {
-		const onChain = hasChain ? await this.#fromChain(peer, miner, signal).catch(expected) : undefined;
-		if (hasChain && !(onChain instanceof PosterError)) return onChain;
+		if (hasChain) {
+			const pool = await this.#fromChain(peer, miner, signal).catch(expected);
+			if (!(pool instanceof PosterError)) return pool;
+		}
 		return (await this.#fromJobs(peer, miner)) ?? this.#fromStorage(peer, miner, signal);
 	}
 
@@ -91,11 +93,7 @@ export class SectorPools {
 		for (const { index } of rotated(this.#parts.random, dueDeadlines)) {
 			signal.throwIfAborted();
 			for (const partition of rotated(this.#parts.random, await this.#partitionsOf(miner, index, signal))) {
-				const sectors = randomSectors(
-					this.#parts.random,
-					this.#held(peer, miner, partition),
-					limits.rehearsalPoolSectors,
-				);
+				const sectors = this.#pickHeld(peer, miner, partition);
 				if (sectors.size === 0) continue;
 				const found = await health.ask(COMMITMENTS, { miner, sectors }, { signal });
 				const committed = found.sectors.map(({ number, commR }) => ({ number, commR }));
@@ -108,8 +106,8 @@ export class SectorPools {
 	#partitionsOf(miner: ActorId, deadline: number, signal: AbortSignal): Promise<readonly Bitfield[]> {
 		const key = `${miner}/${deadline}`;
 		this.#expire(this.#partitions);
-		const known = this.#partitions.get(key);
-		if (known !== undefined) return known.value;
+		const cached = this.#partitions.get(key);
+		if (cached !== undefined) return cached.value;
 		const value = this.#parts.health
 			.ask(PARTITIONS, { miner, deadline: deadlineIndex(deadline) }, { signal })
 			.then((partitions) => partitions.map(({ live, faulty }) => live.subtract(faulty)));
@@ -127,11 +125,7 @@ export class SectorPools {
 		const jobs = core.partitions().filter(({ item }) => item.miner === miner);
 		for (const { item } of rotated(this.#parts.random, jobs)) {
 			const manifest = (await manifestStore.get(item.sectorRoot)) ?? [];
-			const chosen = randomSectors(
-				this.#parts.random,
-				this.#held(peer, miner, numbersOf(manifest)),
-				limits.rehearsalPoolSectors,
-			);
+			const chosen = this.#pickHeld(peer, miner, numbersOf(manifest));
 			if (chosen.size > 0)
 				return { proofType: item.proofType, sectors: manifest.filter(({ number }) => chosen.has(number)) };
 		}
@@ -144,6 +138,11 @@ export class SectorPools {
 		if (found === null) return undefined;
 		const sectors = found.sectors.map(({ number, commR }) => ({ number: sectorNumber(number), commR: hex32(commR) }));
 		return { proofType: found.proofType, sectors };
+	}
+
+	/** Picks enough random sectors for a pool, among the candidates that the storage node lists. */
+	#pickHeld(peer: NodeId, miner: ActorId, candidates: Bitfield): Bitfield {
+		return randomSectors(this.#parts.random, this.#held(peer, miner, candidates), limits.rehearsalPoolSectors);
 	}
 
 	#held(peer: NodeId, miner: ActorId, sectors: Bitfield): Bitfield {

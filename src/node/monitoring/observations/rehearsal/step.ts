@@ -1,18 +1,30 @@
 /**
- * The interface between the rehearsal's steps and the code that runs them. A step tests one part of the proving path
- * for one target: for example, the step `storage` fetches sectors from one storage node.
+ * Between deadlines, a node keeps testing what its next proof will need: disks, links, parameter files and keys. That
+ * is the "rehearsal", and one such test is a `Step`. checks.ts lists the files that provide steps.
+ *
+ * runner.ts repeats the steps, raises the alarms of those that keep failing, and publishes the results for each miner's
+ * verdict. run-checks.ts runs the same steps once, for `doctor`.
+ *
+ * Example: a prover tests whether it can fetch sectors of f01000 from the storage node s.
+ *
+ *     { step: 'storage', target: <id of s>, miners: [1000], run }
+ *
+ *     if                                  `run` returns                      the runner
+ *     the sectors arrive                  []                                 records a pass
+ *     a firewall blocks s                 a `storage-unreachable` problem    retries, and then raises that alarm
+ *     a real partition is being fetched   'later'                            keeps the last result, and retries
  */
 import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 
-/** The alarm that a step raises once its failure is confirmed. Steps that name the same alarm share it. */
+/** What a failed step has found, as an alarm. If several steps return the same code and subject, it is raised once. */
 export type Problem = Alarm & {
 	readonly facts: Diagnosis;
 	/** The miners that the problem affects. The step passes for its other miners. @default the step's miners */
 	readonly miners?: readonly ActorId[];
 	/**
-	 * The miners that may have the same problem, but have not been tested since. Their result is unknown.
-	 * `POST /checks` returns this key, so it cannot be renamed.
+	 * The miners whose result is now unknown. For example, a sector of f01000 cannot be read. Those of f01001 may be on
+	 * the same disk, so f01001 is listed here until it has been tested too. `POST /checks` returns this key.
 	 */
 	readonly doubted?: readonly ActorId[];
 };
@@ -20,6 +32,7 @@ export type Problem = Alarm & {
 /** An empty list is a pass. `later` is neither a pass nor a failure, as when the step has given way to real work. */
 export type StepResult = readonly Problem[] | 'later';
 
+/** The limits for one call of `Step.run`. */
 export interface Attempt {
 	/** Aborts at shutdown, and when the step's source no longer lists it. */
 	readonly signal: AbortSignal;
@@ -28,33 +41,37 @@ export interface Attempt {
 }
 
 export interface Step {
-	/** The kind of step, such as `storage`. evidence.ts describes the kinds that are published, and their targets. */
+	// What is tested. The first three fields identify the step.
+	/** The kind of test, such as `storage` or `proof`. */
 	readonly step: string;
+	/** The thing under test, such as a storage node's id or a slot's name. */
 	readonly target: string;
-	/** Tells apart steps with the same name and target. */
+	/** Needed if a target has several steps of one kind. For example, a slot has one for each proof type. */
 	readonly variant?: string;
-	/** The miners whose evidence lists the outcome. They become the `miner` fact of each problem. */
+	/** The miners for which the result is published, and which its alarm names. Empty if it concerns only the node. */
 	readonly miners: readonly ActorId[];
-	/** Values on which the result depends. When one changes, by `Object.is`, the step runs again within an epoch. */
-	readonly inputs?: readonly unknown[];
-	/** @default `[rehearsal] interval_epochs` */
-	readonly everyEpochs?: number;
-	/** When real work last showed that the step passes, by `Clock.now`. That counts as a run. */
-	readonly passedMs?: number | undefined;
-	/** When the failure began, for a step that only reads the results of other work. @default the attempt's start */
-	readonly failingSinceMs?: number | undefined;
 	/**
-	 * True while the slot's current sample takes so long that its last pass no longer counts. The result is then
-	 * unknown.
+	 * Makes the test once. Calls can overlap, because `doctor` may run beside the rehearsal. A fault must be returned as
+	 * a problem: a rejection is a bug, and raises `task-failed`.
 	 */
-	readonly isOverdue?: boolean;
-	/**
-	 * True if a result takes long to get, as with a whole proof. A failure then needs no second attempt, which would
-	 * delay the alarm too much. `runChecks` omits such steps.
-	 */
-	readonly isCostly?: boolean;
-	/** The runner starts one attempt at a time, but `runChecks` may start another. A rejection is a bug, and raises `task-failed`. */
 	run(attempt: Attempt): Promise<StepResult>;
+
+	// When it runs.
+	/** The pause after a pass. @default `[rehearsal] interval_epochs` */
+	readonly everyEpochs?: number;
+	/** Values on which the result depends, such as the roster. When one changes, by `Object.is`, the step runs early. */
+	readonly inputs?: readonly unknown[];
+
+	// The rest is for proof-step.ts. A whole proof takes minutes, so its `run` makes none. The slot proves samples in the
+	// background, and these fields tell the runner how that is going. The times are by `Clock.now`.
+	/** When a proof last verified. The runner counts that as a pass. */
+	readonly passedMs?: number | undefined;
+	/** When the samples began to fail. The wait before an alarm counts from then. @default the start of `run` */
+	readonly failingSinceMs?: number | undefined;
+	/** The current sample is taking too long. The runner then publishes an unknown result instead of the last pass. */
+	readonly isOverdue?: boolean;
+	/** A second attempt would take too long, so one failure can raise the alarm. `doctor` omits such a step. */
+	readonly isCostly?: boolean;
 }
 
 /**

@@ -2,6 +2,9 @@
  * A prover fetches and checks a few sectors from each storage node, as it would for a real proof. That tests the link,
  * the node's disks and the workers at both ends. A node's miners share these, so each round samples only one.
  *
+ * `#run` tests the link, and `#sample` chooses the miner. `#fetch` fetches its sectors, and looks for a fault first on
+ * this prover, then in the stream, and last in the sectors. A node's "holdings" are its published list of sectors.
+ *
  * Invariant: when a miner's sample newly fails, the node's other miners have no result until each has been sampled,
  * because their sectors may be on the same disk.
  *
@@ -145,7 +148,8 @@ export class StorageStep {
 	 */
 	async #linkProblems({ member }: StorageNode, { signal }: Attempt): Promise<StepResult | undefined> {
 		const facts = await this.#parts.links.test(member, signal);
-		return facts === 'down' ? 'later' : facts && [{ code: 'storage-unreachable', subject: member.name, facts }];
+		if (facts === 'down') return 'later';
+		return facts && [{ code: 'storage-unreachable', subject: member.name, facts }];
 	}
 
 	/**
@@ -205,11 +209,8 @@ export class StorageStep {
 		const share = Math.max(1, Math.floor(REHEARSAL_SECTORS_PER_NODE / core.members('prover').length));
 		const wanted = Math.min(settings.current.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
 		const chosen = randomSectors(random, numbersOf(pool.sectors), wanted);
-		return {
-			...challenge,
-			proofType: pool.proofType,
-			sectors: pool.sectors.filter(({ number }) => chosen.has(number)),
-		};
+		const sectors = pool.sectors.filter(({ number }) => chosen.has(number));
+		return { ...challenge, proofType: pool.proofType, sectors };
 	}
 
 	/** Undefined if the stream works. */
@@ -252,18 +253,19 @@ export class StorageStep {
 		node.damaged.delete(miner);
 		if (failed.length === 0) return [];
 		pools.forget(node.member.id, miner);
-		if (core.members('chain', miner).length > 0 && unanswered.size === 0) {
+		const hasChainNode = core.members('chain', miner).length > 0;
+		if (unanswered.size === 0 && hasChainNode) {
 			// Repeat the challenge as a sector check. The storage node remembers the sectors that fail it, and the chain
 			// node's `sectors-at-risk` then names their path.
 			const sectors = Bitfield.of(failed.map(({ sector }) => sector));
 			await withTimeout(clock, attempt, (signal) =>
 				health.check(miner, sectors, { signal, randomness }).catch(expected),
 			);
-		} else {
-			const sectors = request.sectors.filter(({ number }) =>
-				failed.some(({ sector, code }) => sector === number && DAMAGE.has(code)),
-			);
-			if (sectors.length > 0 && unanswered.size === 0) node.damaged.set(miner, { ...request, sectors });
+		} else if (unanswered.size === 0) {
+			// Nothing else tracks the damage, so the next attempts repeat this challenge.
+			const damaged = new Set(failed.filter(({ code }) => DAMAGE.has(code)).map(({ sector }) => sector));
+			const sectors = request.sectors.filter(({ number }) => damaged.has(number));
+			if (sectors.length > 0) node.damaged.set(miner, { ...request, sectors });
 		}
 		// One good sector shows that fetching works. The step then fails only for damage that nothing else tracks.
 		if (result.ok.size > 0 && !node.damaged.has(miner)) return [];

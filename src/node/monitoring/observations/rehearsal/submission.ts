@@ -32,16 +32,13 @@ export interface SubmissionParts {
 	readonly signs: (miner: ActorId) => boolean;
 }
 
+interface NodeParts extends Pick<StepParts, 'roster' | 'core' | 'settings'> {
+	readonly wallet: Pick<Wallets, 'sendersInFiles'> | undefined;
+}
+
 /** `chain` is undefined without a full node. */
-export function submissionSteps(
-	{
-		roster,
-		core,
-		settings,
-		wallet,
-	}: Pick<StepParts, 'roster' | 'core' | 'settings'> & { readonly wallet: Pick<Wallets, 'sendersInFiles'> | undefined },
-	chain: SubmissionParts | undefined,
-): StepSource {
+export function submissionSteps(node: NodeParts, chain: SubmissionParts | undefined): StepSource {
+	const { roster, core, settings, wallet } = node;
 	if (chain === undefined) return () => [];
 	/**
 	 * A lost full node, a refused token and a refused sender have their own alarms, so the step returns `later` for
@@ -90,12 +87,8 @@ function stuckMessage(view: ChainView | undefined): PoolMessage | undefined {
 }
 
 function blockedSender(view: ChainView, isInFile: () => boolean): readonly Problem[] {
-	const {
-		miner,
-		mode,
-		baseFee,
-		sender: { address },
-	} = view;
+	const { miner, mode, baseFee } = view;
+	const { address } = view.sender;
 	const stuck = stuckMessage(view);
 	if (stuck === undefined || sendsNothing(mode?.mode)) return [];
 	const { nonce, gasFeeCap } = stuck.signed.message;

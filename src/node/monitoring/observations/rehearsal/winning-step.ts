@@ -51,37 +51,37 @@ export class WinningStep {
 
 	steps(): readonly Step[] {
 		const { core, settings } = this.#parts;
-		const proven = this.#parts.winningMiners();
+		const winningMiners = this.#parts.winningMiners();
 		const miners = minersOfSize(this.#parts, this.#proofType).filter(
-			(miner) => core.hasRole('prover', miner) && (proven?.includes(miner) ?? true),
+			(miner) => core.hasRole('prover', miner) && (winningMiners?.includes(miner) ?? true),
 		);
 		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
 		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];
 		const everyEpochs = settings.current.rehearsal.proofIntervalEpochs;
-		return miners.length === 0 || everyEpochs === 0
-			? []
-			: [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt, everyEpochs) }];
+		if (miners.length === 0 || everyEpochs === 0) return [];
+		return [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt, everyEpochs) }];
 	}
 
 	async #run(attempt: Attempt, everyEpochs: number): Promise<StepResult> {
 		if (this.#fileChanges !== this.#files.changes) this.#reloadProver();
 		const latest = this.#slot.latest.get(this.#proofType);
 		if (latest === undefined) return 'later';
-		const proof = { slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
+		const prover = { slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
 		const now = this.#parts.clock.now();
-		const passed = latest === this.#passed?.result ? this.#passed : undefined;
-		if (passed !== undefined && now - passed.atMs >= everyEpochs * this.#parts.core.shortEpochMs()) {
+		const earlierPass = latest === this.#passed?.result ? this.#passed : undefined;
+		if (earlierPass !== undefined && now - earlierPass.atMs >= everyEpochs * this.#parts.core.shortEpochMs()) {
+			// The latest proof has already passed, and is now too old. Ask the prover for a new sample.
 			this.#slot.wanted.add(this.#proofType);
-			passed.askedMs ??= now;
-			if (now - passed.askedMs < attempt.timeoutMs) return 'later';
+			earlierPass.askedMs ??= now;
+			if (now - earlierPass.askedMs < attempt.timeoutMs) return 'later';
 			const error = new PosterError('prover-hung', 'its sample proof does not end', { advice: HUNG_ADVICE });
-			return diagnose(this.#parts, this.#files, { ...proof, error }, attempt);
+			return diagnose(this.#parts, this.#files, { ...prover, error }, attempt);
 		}
 		const { error } = latest;
-		const result = error === undefined ? [] : await diagnose(this.#parts, this.#files, { ...proof, error }, attempt);
+		const result = error === undefined ? [] : await diagnose(this.#parts, this.#files, { ...prover, error }, attempt);
 		if (result === 'later') return result;
 		if (result.length === 0) {
-			this.#passed = passed ?? { result: latest, atMs: now };
+			this.#passed = earlierPass ?? { result: latest, atMs: now };
 			return result;
 		}
 		// Reloading takes the prover out of use for a while. If the fault is in the verifier or a file, the prover may

@@ -44,12 +44,10 @@ export function workerProblem(
 		return problem(`${what}, probably for lack of memory`, advice);
 	}
 	const spawnError = causesOf(error).find(isSpawnError);
-	if (spawnError !== undefined)
-		return ownProblem(parts, 'rehearsal-failed', spawnError.path, {
-			...spawnFacts(spawnError),
-			component,
-			path: spawnError.path,
-		});
+	if (spawnError !== undefined) {
+		const { path } = spawnError;
+		return ownProblem(parts, 'rehearsal-failed', path, { ...spawnFacts(spawnError), component, path });
+	}
 	const advised = causesOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
 	const advice = isPosterError(advised) ? `${sentence(advised.advice ?? '')} ` : '';
 	return problem(
@@ -66,15 +64,11 @@ function isSpawnError(error: NodeJS.ErrnoException): error is SpawnError {
 }
 
 function spawnFacts({ code, path }: SpawnError): Diagnosis {
-	return code === 'EACCES'
-		? {
-				reason: `the program ${path} is not executable`,
-				advice: `Run \`${shellCommand(['chmod', '+x', path])}\`.`,
-			}
-		: {
-				reason: `the program ${path} does not exist`,
-				advice: `Install it again at ${path}. No restart is needed.`,
-			};
+	if (code === 'EACCES') {
+		const advice = `Run \`${shellCommand(['chmod', '+x', path])}\`.`;
+		return { reason: `the program ${path} is not executable`, advice };
+	}
+	return { reason: `the program ${path} does not exist`, advice: `Install it again at ${path}. No restart is needed.` };
 }
 
 /** The worker's advice is in lower case and has no period. */
