@@ -119,10 +119,9 @@ export class FullNodeWatch {
 			this.#progress = { height: head.height, at: now, minMs };
 		}
 		const quietMs = now - this.#progress.at;
-		const ageMs = Math.max(
-			quietMs < this.#progress.minMs ? 0 : quietMs,
-			isPublic ? this.#clock.wallMs() - head.timestamp * 1000 : 0,
-		);
+		const stalledMs = quietMs < this.#progress.minMs ? 0 : quietMs;
+		const timestampAgeMs = isPublic ? this.#clock.wallMs() - head.timestamp * 1000 : 0;
+		const ageMs = Math.max(stalledMs, timestampAgeMs);
 		const behind = Math.max(Math.floor(ageMs / epochMs()), meshEpoch() - head.height);
 		return behind < limits.chainStallEpochs ? 0 : behind;
 	}

@@ -71,13 +71,18 @@ export class Arrivals {
 	 * challenge is still far enough away.
 	 */
 	async awaited({ miner, head, deadlines }: MinerState, candidates: readonly DueSector[]): Promise<Bitfield> {
+		// Read the replica epochs of the new candidates. If that fails, they count as old until a retry at the next epoch.
 		const numbers = Bitfield.of(candidates.map(({ sector }) => sector));
 		for (const sector of this.#replicaEpochs.keys()) if (!numbers.has(sector)) this.#replicaEpochs.delete(sector);
 		const unread = numbers.subtract(Bitfield.of(this.#replicaEpochs.keys()));
-		const read = unread.size === 0 ? [] : await this.#chain.sectors(miner, unread, head.key).catch(expected);
-		this.nextUpdateEpoch = read instanceof Error ? head.height + 1 : Number.POSITIVE_INFINITY;
-		for (const { number, replicaEpoch } of read instanceof Error ? [] : read)
-			this.#replicaEpochs.set(number, replicaEpoch);
+		const onChain = unread.size === 0 ? [] : await this.#chain.sectors(miner, unread, head.key).catch(expected);
+		if (onChain instanceof Error) {
+			this.nextUpdateEpoch = head.height + 1;
+		} else {
+			this.nextUpdateEpoch = Number.POSITIVE_INFINITY;
+			for (const { number, replicaEpoch } of onChain) this.#replicaEpochs.set(number, replicaEpoch);
+		}
+
 		const awaited: number[] = [];
 		for (const { sector, deadline } of candidates) {
 			const { open = 0, challenge = 0 } = deadlines[deadline] ?? {};

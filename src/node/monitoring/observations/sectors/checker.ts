@@ -49,7 +49,7 @@ export async function checkBatch(
 	{ signal, progress }: CheckOptions,
 ): Promise<CheckResult> {
 	const all = Bitfield.of(sectors.map(({ number }) => number));
-	const places = new Map<number, Place | null>(sectors.map(({ number, lastSeen }) => [number, lastSeen]));
+	const lastPlaces = new Map<number, Place | null>(sectors.map(({ number, lastSeen }) => [number, lastSeen]));
 	const holders = ports.members
 		.storage(challenge.miner)
 		.map((member) => ({ member, held: member.listed?.intersect(all) ?? Bitfield.empty }));
@@ -69,21 +69,17 @@ export async function checkBatch(
 			);
 			good.push(...answer.good);
 			for (const { sector, path, cause, detail } of failed) {
-				const place = places.get(sector);
-				problems.push({
-					sector,
-					node: member.name,
-					path: path ?? (place?.node === member.name ? place.path : null),
-					cause,
-					detail,
-				});
+				const place = lastPlaces.get(sector);
+				const lastPath = place?.node === member.name ? place.path : null;
+				problems.push({ sector, node: member.name, path: path ?? lastPath, cause, detail });
 			}
 			for (const sector of [...answer.good, ...failed.map((one) => one.sector)]) answered.add(sector);
 			progress?.(answered.size);
 		}
 	};
 	await Promise.all(holders.map(checkOn));
-	for (const [sector, place] of places) {
+	// No node has reported on the remaining sectors. Name their last place, or else the chain node's guess (`unseen`).
+	for (const [sector, place] of lastPlaces) {
 		if (answered.has(sector)) continue;
 		problems.push({ sector, cause: 'missing', ...(place === null ? unseen : { ...place, detail: FILES_GONE }) });
 	}
@@ -102,7 +98,8 @@ async function* answersOf(
 	let detail = member.reachable ? 'the disks did not finish the reads' : 'the node is not connected';
 	// A request holds only `checkSectors`. Allow enough further attempts to ask for each remaining sector once.
 	const maxAttempts = (): number => CHECK_ATTEMPTS + Math.floor((pending.length - 1) / limits.checkSectors);
-	for (let attempts = 0; member.reachable && pending.length > 0 && attempts < maxAttempts(); ) {
+	let fruitlessAttempts = 0;
+	while (member.reachable && pending.length > 0 && fruitlessAttempts < maxAttempts()) {
 		const sectors = pending.slice(0, limits.checkSectors);
 		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);
 		signal.throwIfAborted();
@@ -112,9 +109,10 @@ async function* answersOf(
 			break;
 		}
 		const unfinished = new Set<number>(sectors.map(({ number }) => number));
+		// `delete` returns false for a sector that we did not ask for, or that the answer has twice.
 		const good = answer.good.filter((sector) => unfinished.delete(sector));
 		const failed = answer.failed.filter(({ sector }) => unfinished.delete(sector));
-		attempts = unfinished.size < sectors.length ? 0 : attempts + 1;
+		fruitlessAttempts = unfinished.size < sectors.length ? 0 : fruitlessAttempts + 1;
 		// Unfinished sectors go to the back, so that a hung path does not keep those of other paths from being asked for.
 		pending = [...pending.slice(sectors.length), ...sectors.filter(({ number }) => unfinished.has(number))];
 		yield { good, failed };

@@ -98,12 +98,12 @@ export class Copies {
 		servers: Machines,
 		signal: AbortSignal,
 	): Promise<boolean> {
-		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
-		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
+		const previous = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
+		const polled = members.map((member) => [previous.get(member.id) ?? new Inventory(member), member] as const);
 		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, request, member, signal)));
 		this.inventories = polled.map(([one]) => one);
 		this.#failures = new Map(this.inventories.map(({ member, failed }) => [member.name, failed]));
-		const hasOtherNodes = known.size !== members.length || members.some(({ id }) => !known.has(id));
+		const hasOtherNodes = previous.size !== members.length || members.some(({ id }) => !previous.has(id));
 		const hasOtherViews = this.viewChecks.update(this.inventories);
 		const hasChanged = changes.includes(true) || hasOtherNodes || hasOtherViews || servers !== this.machines.servers;
 		if (hasChanged) this.machines = new CopyMachines(servers, this.inventories);
@@ -116,7 +116,7 @@ export class Copies {
 	 */
 	page(page: number, machines: CopyMachines): PageCopies {
 		const copies = emptyPage();
-		const { node, last: states } = copies;
+		const { node, last: lastStates } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
 		// A mount or proxy storage (a "view") goes on listing the sectors of a disk that has failed. Until a read has shown
@@ -126,21 +126,23 @@ export class Copies {
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedOffsets(inventory, page);
-			const paths = new Map<number, PathCopy>();
+			const paths = new Map<number, PathCopy | undefined>();
+			const describePath = (index: number): PathCopy | undefined => {
+				const copy = copyAt(inventory, index);
+				if (copy === undefined) return undefined;
+				const key = storageKey(copy);
+				if (!storages.has(key)) storages.set(key, storages.size + 1);
+				return {
+					place: this.#placeNumber(copy),
+					node: position + 1,
+					storage: copy.problem === null ? (storages.get(key) as number) : NONE,
+					needed: machines.neededBy(inventory, index),
+					isDirect: !isProxied(inventory, copy.path),
+				};
+			};
+			// A run says that the sectors at the offsets `first` to `last` are on the path with this index.
 			forEachRun(inventory.runs(page), (first, last, index) => {
-				const copy = paths.has(index) ? undefined : copyAt(inventory, index);
-				if (copy !== undefined) {
-					const key = storageKey(copy);
-					if (!storages.has(key)) storages.set(key, storages.size + 1);
-					const storage = copy.problem === null ? (storages.get(key) as number) : NONE;
-					paths.set(index, {
-						place: this.#placeNumber(copy),
-						node: position + 1,
-						storage,
-						needed: machines.neededBy(inventory, index),
-						isDirect: !isProxied(inventory, copy.path),
-					});
-				}
+				if (!paths.has(index)) paths.set(index, describePath(index));
 				const path = paths.get(index);
 				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
@@ -156,7 +158,7 @@ export class Copies {
 					const isGuess = needsGuess && (isListed[offset] === 0 || inventory.outage === null);
 					if (isUsable || isGuess) places[offset] = path.place;
 					if (places[offset] === path.place)
-						states[offset] = state === LAST_COPY.intact && hasFailed.has(offset) ? LAST_COPY.lost : state;
+						lastStates[offset] = state === LAST_COPY.intact && hasFailed.has(offset) ? LAST_COPY.lost : state;
 					isListed[offset] = 1;
 					if (!isUsable) continue;
 					// Until the node answers, we have only its published holdings, and those include damaged sectors.
@@ -169,7 +171,7 @@ export class Copies {
 		for (const [offset, disk] of viewed) {
 			if (node[offset] !== NONE) continue;
 			places[offset] = this.#placeNumber(disk);
-			states[offset] = LAST_COPY.viewed;
+			lastStates[offset] = LAST_COPY.viewed;
 		}
 		return copies;
 	}

@@ -2,6 +2,10 @@
  * Says which members' machines a copy needs. A local copy needs only the machine of its storage node. A network mount
  * also needs the machine that has the disk, and proxy storage the one that runs the miner software.
  *
+ * coverage.ts uses this to count what switching a machine off would cost. It takes `neededBy` for each copy of a
+ * sector, and intersects the sets with `common`. That runs for millions of sectors, so the sets are numbered and
+ * cached.
+ *
  * Invariant: a sector is lost with a machine if each of its usable copies needs that machine.
  *
  * Example: store-1 has a disk that main mounts. The copy of store-1 needs {store-1}, and that of main needs
@@ -45,10 +49,10 @@ export class CopyMachines {
 
 	/** `index` is a position in the inventory's paths. */
 	neededBy(inventory: Inventory, index: number): MachineSet {
-		const known = this.#ofPaths.get(inventory) ?? [];
-		this.#ofPaths.set(inventory, known);
-		known[index] ??= this.#setOf([inventory.member.name, ...this.#serversOf(inventory, index)]);
-		return known[index];
+		const setsByPath = this.#ofPaths.get(inventory) ?? [];
+		this.#ofPaths.set(inventory, setsByPath);
+		setsByPath[index] ??= this.#setOf([inventory.member.name, ...this.#serversOf(inventory, index)]);
+		return setsByPath[index];
 	}
 
 	/** The other member from whose machine the node reads this path. */
@@ -84,10 +88,11 @@ export class CopyMachines {
 	 */
 	#serversOf({ member, paths }: Inventory, index: number): readonly string[] {
 		const { path = null, id = null, mount } = paths[index] ?? {};
+		// Proxy storage has no path.
 		if (path === null) return this.servers.proxyHostsOf(member.name);
 		if (mount === null) return [];
-		const named = mount?.server ? this.servers.membersAt(mount.server, member.name) : [];
-		if (named.length > 0 || id === null) return named;
+		const atMountAddress = mount?.server ? this.servers.membersAt(mount.server, member.name) : [];
+		if (atMountAddress.length > 0 || id === null) return atMountAddress;
 		// The mount's server is unknown, so look for a member that has the same store on a local disk. A member before
 		// release 0.11 does not say whether its path is local. We assume so only if this path is known to be a mount. So
 		// two old members never count as depending on each other.
@@ -107,8 +112,11 @@ export class CopyMachines {
 
 	#setOf(names: readonly string[]): MachineSet {
 		const set = [...new Set(names)].sort();
-		const number = this.#numbers.get(set.join()) ?? this.#sets.push(set) - 1;
-		this.#numbers.set(set.join(), number);
-		return number;
+		const key = set.join();
+		if (!this.#numbers.has(key)) {
+			this.#numbers.set(key, this.#sets.length);
+			this.#sets.push(set);
+		}
+		return this.#numbers.get(key) as MachineSet;
 	}
 }

@@ -43,6 +43,23 @@ export interface CoverageReport {
 	readonly losses: readonly Loss[];
 }
 
+/** The counts for one deadline. Those without a comment become the fields of `Coverage` with the same name. */
+interface Tally {
+	noHolder: number;
+	oneHolder: number;
+	/** The sectors without a usable copy that need a proof. Each is either arriving or at risk. */
+	due: number;
+	onlyProxied: number;
+	/** For each storage node's inventory, the number of sectors that no other node can serve. */
+	readonly soleCopies: number[];
+	/** By `MachineSet`, the number of sectors that need those machines. */
+	readonly byMachineSet: number[];
+}
+
+function emptyTally(inventories: Copies['inventories']): Tally {
+	return { noHolder: 0, oneHolder: 0, due: 0, onlyProxied: 0, soleCopies: inventories.map(() => 0), byMachineSet: [] };
+}
+
 /** Groups the sectors at risk by the place of their last usable copy. */
 class RiskGroups {
 	readonly risks = new Map<Place | null, Risk>();
@@ -60,12 +77,12 @@ class RiskGroups {
 
 	/** `last` is the state of the sector's last usable copy, a value of `LAST_COPY`. */
 	add({ sector, deadline }: DueSector, last: number): void {
-		const seen = this.#copies.lastSeen(sector);
+		const lastPlace = this.#copies.lastSeen(sector);
 		// A node that is down is one risk, however many paths it has. But if a path had failed or lost files before that,
 		// starting the node will not bring them back, so they stay a risk of their own.
 		const dependsOnNode =
-			seen !== null && (last === LAST_COPY.intact || last === LAST_COPY.viewed || seen.path === null);
-		const place = dependsOnNode ? (this.#downNodes.get(seen.node) ?? seen) : seen;
+			lastPlace !== null && (last === LAST_COPY.intact || last === LAST_COPY.viewed || lastPlace.path === null);
+		const place = dependsOnNode ? (this.#downNodes.get(lastPlace.node) ?? lastPlace) : lastPlace;
 		const risk: Risk = this.risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
@@ -74,10 +91,10 @@ class RiskGroups {
 			risk.viewed ??= [];
 			if (risk.viewed.length < SAMPLE_SECTORS) risk.viewed.push(sector);
 		}
-		if (seen === null || last !== LAST_COPY.lost) return;
-		const lost = this.#lost.get(seen) ?? [];
+		if (lastPlace === null || last !== LAST_COPY.lost) return;
+		const lost = this.#lost.get(lastPlace) ?? [];
 		if (lost.length < LOSS_SECTORS) lost.push(sector);
-		this.#lost.set(seen, lost);
+		this.#lost.set(lastPlace, lost);
 	}
 
 	losses(): readonly Loss[] {
@@ -85,6 +102,10 @@ class RiskGroups {
 	}
 }
 
+/**
+ * Visits every live sector once, and counts it in its deadline's tally. A due sector without a usable copy joins a risk
+ * at once, unless it may be newly sealed and still on its way to storage. `Arrivals` decides about those at the end.
+ */
 export async function measureCoverage(
 	clock: Clock,
 	state: MinerState,
@@ -92,24 +113,15 @@ export async function measureCoverage(
 	arrivals: Arrivals,
 ): Promise<CoverageReport> {
 	const { inventories, machines } = copies;
-	const tallies = state.deadlines.map(() => ({
-		noHolder: 0,
-		oneHolder: 0,
-		/** The sectors without a usable copy that need a proof. Each is either arriving or at risk. */
-		due: 0,
-		onlyProxied: 0,
-		/** For each inventory, the number of sectors that no other node can serve. */
-		soleCopies: inventories.map(() => 0),
-		/** By `MachineSet`, the number of sectors that need those machines. */
-		needing: [] as number[],
-	}));
+	const tallies = state.deadlines.map(() => emptyTally(inventories));
 	const groups = new RiskGroups(copies);
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
 	const candidates: DueSector[] = [];
 	const unusable = new Map<PartitionState, number>();
 	const visit: Visit = (sector, deadline, partition, page, offset) => {
+		// Who has a usable copy: `NONE`, `SEVERAL`, or one node's position in `inventories` plus one.
 		const node = page.node[offset] as number;
-		const tally = tallies[deadline] as (typeof tallies)[number];
+		const tally = tallies[deadline] as Tally;
 		if (node !== NONE) {
 			arrivals.noteUsable(state, sector);
 			// Proxy storage lists what the miner software has indexed, including sectors that were lost long ago. Those stay
@@ -118,7 +130,7 @@ export async function measureCoverage(
 			if (page.storage[offset] !== SEVERAL) tally.oneHolder++;
 			if (node !== SEVERAL) tally.soleCopies[node - 1] = (tally.soleCopies[node - 1] as number) + 1;
 			const needed = page.needed[offset] as MachineSet;
-			tally.needing[needed] = (tally.needing[needed] ?? 0) + 1;
+			tally.byMachineSet[needed] = (tally.byMachineSet[needed] ?? 0) + 1;
 			return;
 		}
 		tally.noHolder++;
@@ -140,19 +152,21 @@ export async function measureCoverage(
 	const pages = await forEachLive(clock, state, (page) => copies.page(page, machines), visit);
 	for (const { place, viewed } of groups.risks.values())
 		if (place && viewed) copies.viewChecks.setSample(place, viewed);
+
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
 	for (const one of candidates) {
 		if (awaited.has(one.sector)) arriving[one.deadline] = (arriving[one.deadline] ?? 0) + 1;
 		else groups.add(one, LAST_COPY.lost);
 	}
-	const deadlines = tallies.map(({ soleCopies, needing, due, onlyProxied, ...counts }, index) => ({
+
+	const deadlines = tallies.map(({ soleCopies, byMachineSet, due, onlyProxied, ...counts }, index) => ({
 		...counts,
 		...(onlyProxied > 0 && { onlyProxied }),
 		atRisk: due - (arriving[index] ?? 0),
 		...(arriving[index] !== undefined && { arriving: arriving[index] }),
 		...unreadableIn(state.deadlines[index]?.partitions ?? [], unusable),
-		...lossesByMember(inventories, soleCopies, machines, needing),
+		...lossesByMember(inventories, soleCopies, machines, byMachineSet),
 	}));
 	return {
 		deadlines,
@@ -167,13 +181,12 @@ function lossesByMember(
 	inventories: Copies['inventories'],
 	soleCopies: readonly number[],
 	machines: CopyMachines,
-	needing: readonly number[],
+	byMachineSet: readonly number[],
 ): Pick<Coverage, 'lostWith' | 'alsoLostWithMachine'> {
-	const withNode = new Map(
-		inventories.flatMap(({ member }, i) => (soleCopies[i] ? [[member.name, soleCopies[i]]] : [])),
-	);
+	const withNode = new Map<string, number>();
+	for (const [i, { member }] of inventories.entries()) if (soleCopies[i]) withNode.set(member.name, soleCopies[i]);
 	const withMachine = new Map<string, number>();
-	needing.forEach((count, set) => {
+	byMachineSet.forEach((count, set) => {
 		for (const name of machines.namesIn(set)) withMachine.set(name, (withMachine.get(name) ?? 0) + count);
 	});
 	const further = [...withMachine]

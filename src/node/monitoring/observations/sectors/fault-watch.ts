@@ -56,26 +56,27 @@ export class FaultWatch {
 
 	/** `changed` says whether any partition has changed since the last call. */
 	async read(state: MinerState, changed: boolean): Promise<Faults> {
-		const before = this.#faulty;
+		const faultyBefore = this.#faulty;
 		if (changed) {
 			this.#faulty = sectorsIn(state, 'faulty');
 			const undeclared = this.#faulty.subtract(sectorsIn(state, 'recovering'));
 			if (!undeclared.isSubsetOf(this.#undeclared)) this.#lastAdded = undeclared.subtract(this.#undeclared);
 			this.#undeclared = undeclared;
 		}
-		const lost = this.#undeclared;
+		const undeclared = this.#undeclared;
 		const isRetry = this.#termination === undefined && this.#lastOpenEpoch !== state.current.open;
 		this.#lastOpenEpoch = state.current.open;
-		if (isRetry || !before.equals(this.#faulty)) {
+		if (isRetry || !faultyBefore.equals(this.#faulty)) {
 			const read = await this.#readTermination(state).catch(expected);
 			this.#termination = read instanceof Error ? undefined : read;
 		}
-		const latest = lost.intersect(this.#lastAdded);
-		return { faulty: this.#faulty, latest: latest.size > 0 ? latest : lost, termination: this.#termination };
+		const latest = undeclared.intersect(this.#lastAdded);
+		return { faulty: this.#faulty, latest: latest.size > 0 ? latest : undeclared, termination: this.#termination };
 	}
 
 	async #readTermination({ miner, head }: MinerState): Promise<Termination | undefined> {
 		if (this.#faulty.size === 0) return undefined;
+		// The sample is evenly spaced, and keeps the sector that had the earliest termination last time.
 		const step = Math.ceil(this.#faulty.size / TERMINATION_SAMPLE_SECTORS);
 		const sample = Iterator.from(this.#faulty)
 			.filter((sector, position) => position % step === 0 || sector === this.#termination?.sector)

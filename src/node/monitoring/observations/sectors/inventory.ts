@@ -2,6 +2,9 @@
  * A local copy of one storage node's index for one miner: its paths, the sectors on each, and its failed checks. An
  * index can have megabytes, so a poll fetches only the pages that have changed.
  *
+ * A "page" covers 65,536 sector numbers. It is a list of "runs": ranges of consecutive sectors that are on one path.
+ * The field `run` of an answer is something else, namely the id of the node's process.
+ *
  * Invariant: once the node has answered, all pages come from the same run of its process. They are kept while the node
  * is down, so that we still know which sectors depend on it.
  *
@@ -112,7 +115,9 @@ export class Inventory {
 		const located = this.#lookups.get(runs) ?? new Map<number, number[]>();
 		const found = located.get(offset) ?? [];
 		if (!located.has(offset))
-			forEachRun(runs, (first, last, index) => first <= offset && offset <= last && found.push(index));
+			forEachRun(runs, (first, last, index) => {
+				if (first <= offset && offset <= last) found.push(index);
+			});
 		setBounded(located, offset, found, LOCATED_SECTORS);
 		this.#lookups.set(runs, located);
 		return found;
@@ -127,11 +132,12 @@ export class Inventory {
 		const outage = this.paths.find((one) => one.path === path)?.problem ?? null;
 		// When a copy is damaged, the node searches its other paths for a better one. If one of those hangs, the failure's
 		// text begins with that path instead of the damaged one.
-		const named = this.paths.find((one) => [' ', '/'].some((next) => detail.startsWith(`${one.path}${next}`)))?.path;
+		const isBlamed = (dir: string | null): boolean => detail.startsWith(`${dir} `) || detail.startsWith(`${dir}/`);
+		const blamedPath = this.paths.map((one) => one.path).find(isBlamed);
 		const denial = [outage ?? '', detail].find(isDenied);
 		if (denial !== undefined) return { cause: 'denied', denial };
 		if (outage !== null) return { cause: 'unavailable' };
-		if (cause === 'unavailable' && named && named !== path) return { cause, blocker: named };
+		if (cause === 'unavailable' && blamedPath && blamedPath !== path) return { cause, blocker: blamedPath };
 		if (cause === 'unavailable' && isIoError(detail)) return { cause: 'io-error' };
 		return { cause };
 	}

@@ -64,6 +64,7 @@ export function partitionsByPage({ deadlines }: MinerState): ReadonlyMap<number,
 	return new Map([...byPage].sort(([a], [b]) => a - b));
 }
 
+/** The pages in which the partition has live sectors. `bounds` has the start and the exclusive end of each run. */
 function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
 	const pages: number[] = [];
 	for (let i = 0, next = 0; i < bounds.length; i += 2) {

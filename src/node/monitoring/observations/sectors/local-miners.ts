@@ -83,6 +83,7 @@ export class LocalMiners {
 		return this.#watches.get(miner)?.recheckEpoch ?? -1;
 	}
 
+	/** The miner's summary and alarms. With `fresh` they are read now, and otherwise taken from the last poll. */
 	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
 		const { summary, alarms } = await (fresh ? this.#readNow(miner) : this.#latest(miner));
 		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
@@ -93,7 +94,7 @@ export class LocalMiners {
 	 * the mesh. The other counts are left out, because sealing changes them all the time.
 	 */
 	essentials(): ReadonlyMap<ActorId, unknown> {
-		const brief = (alarms: readonly ReportedAlarm[]): unknown =>
+		const alarmEssentials = (alarms: readonly ReportedAlarm[]): unknown =>
 			alarms.map(({ code, subject, facts }) => [
 				code,
 				subject,
@@ -101,19 +102,19 @@ export class LocalMiners {
 				facts.powerBytes,
 				'recovering' in facts && facts.recovering,
 			]);
-		const shared = brief(this.fullNodeAlarms());
+		const ofFullNode = alarmEssentials(this.fullNodeAlarms());
 		const essentialsOf = ({ summary, alarms }: MinerReport): unknown => [
-			brief(alarms),
+			alarmEssentials(alarms),
 			holdersOf(summary),
 			Object.keys(summary.lostWith),
 		];
 		return new Map(
-			this.#watches.entries().map(([miner, { report }]) => [miner, [shared, report && essentialsOf(report)]]),
+			this.#watches.entries().map(([miner, { report }]) => [miner, [ofFullNode, report && essentialsOf(report)]]),
 		);
 	}
 
 	fullNodeAlarms(): readonly ReportedAlarm[] {
-		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
+		for (const miner of this.#watches.keys()) if (!this.follows(miner)) this.#watches.delete(miner);
 		return this.fullNode.alarms([...this.#watches.values()].flatMap(({ report }) => report?.summary ?? []));
 	}
 

@@ -54,36 +54,35 @@ export class MinerReader {
 		const isHead = (at: TipSet | undefined): boolean => at?.key.join() === head.key.join();
 		if (!fresh && this.#state !== undefined && isHead(this.#state.head)) return this.#state;
 		const current = await chain.provingDeadline(miner, head.key);
+		// The miner's info is read once per deadline.
 		const info = this.#state?.current.open === current.open ? this.#state.info : await chain.minerInfo(miner, head.key);
 		requireKnownProofType(info.windowPoStProofType);
 		const { periodDeadlines, provingPeriod } = current;
 		const times = Array.from({ length: periodDeadlines }, (_, index): DeadlineTimes => {
-			const { challenge, open, close } = deadlineAfter(
-				current,
-				(index - current.index + periodDeadlines) % periodDeadlines,
-			);
+			const deadlinesAhead = (index - current.index + periodDeadlines) % periodDeadlines;
+			const { challenge, open, close } = deadlineAfter(current, deadlinesAhead);
 			return { index, faultCutoff: open - current.faultDeclarationCutoff, challenge, open, close };
 		});
+
 		const power = await this.#readPower(head);
 		const hasLostPower = (power ?? 0n) < (this.#state?.power ?? 0n);
 		const oldest = this.#oldestDeadlines(head);
 		if (head.height !== this.#state?.head.height)
 			this.#cronEpoch = Math.min(head.height - 1, this.#state?.head.height ?? head.height);
 		for (const { index, close } of times) {
-			const known = this.#readings.get(index);
-			if (isHead(known?.at)) continue;
+			const previous = this.#readings.get(index);
+			if (isHead(previous?.at)) continue;
 			// `close` is the deadline's next close, so its last one was a proving period earlier.
-			const predatesClose = known === undefined || known.cronEpoch <= close - provingPeriod;
+			const predatesClose = previous === undefined || previous.cronEpoch <= close - provingPeriod;
 			const isDue = fresh || hasLostPower || predatesClose || index === current.index || oldest.has(index);
 			if (!isDue) continue;
 			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
 			this.#readings.delete(index);
-			this.#readings.set(index, {
-				at: head,
-				cronEpoch: this.#cronEpoch,
-				partitions: known && isSamePartitions(known.partitions, partitions) ? known.partitions : partitions,
-			});
+			// Callers detect a change by the array's identity, so an unchanged deadline keeps its array.
+			const kept = previous && isSamePartitions(previous.partitions, partitions) ? previous.partitions : partitions;
+			this.#readings.set(index, { at: head, cronEpoch: this.#cronEpoch, partitions: kept });
 		}
+
 		const posts = this.#readings.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
 		const deadlines = times.map((time) => ({
 			...time,

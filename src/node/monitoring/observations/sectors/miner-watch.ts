@@ -2,6 +2,10 @@
  * Watches one miner on a chain node. Each refresh reads the miner's state, polls its storage nodes, compares the two,
  * and produces a report with a summary and alarms.
  *
+ * The result of that comparison is the "coverage" (coverage.ts). A "risk" is a group of sectors that need a proof, have
+ * no usable copy, and were last seen in one place. Each risk becomes one `sectors-at-risk`, whose subject names the
+ * place.
+ *
  * Invariant: a risk that a restart or a move of files could explain raises its alarm only after it has lasted
  * `RISK_DELAY_EPOCHS`. Damage to a listed copy, or an unavailable path, raises it at once.
  *
@@ -111,19 +115,16 @@ export class MinerWatch {
 		this.#arrivals = new Arrivals(ports.chain, this.copies);
 	}
 
+	/** With `fresh`, it reads every deadline and asks every storage node, even if nothing seems to have changed. */
 	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
 		const { queries, members, cursors, signal } = this.#ports;
 		const release = await this.#lock.acquire(signal);
 		try {
 			const state = await this.#reader.read(head, fresh);
 			const speeds = this.#areSpeedsDue();
-			const copiesChanged = await this.copies.poll(
-				queries,
-				{ miner: state.miner, speeds, fresh },
-				members.storage(state.miner),
-				members.machines(),
-				signal,
-			);
+			const request = { miner: state.miner, speeds, fresh };
+			const storageNodes = members.storage(state.miner);
+			const copiesChanged = await this.copies.poll(queries, request, storageNodes, members.machines(), signal);
 			const sectorsChanged = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
@@ -132,6 +133,7 @@ export class MinerWatch {
 				this.#coverage = await this.#measure(state);
 			const faults = await this.#faults.read(state, sectorsChanged);
 			const skipped = sendsNothing(members.mode(state.miner)) ? await this.#findSkipped(state) : [];
+
 			const unchangedPaths = speeds || hasChanged ? undefined : this.report?.summary.paths;
 			const paths = unchangedPaths ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
@@ -140,6 +142,7 @@ export class MinerWatch {
 				...(state.power !== undefined && { qualityAdjustedBytes: Number(state.power) }),
 			};
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
+
 			const hasNewListing = this.#noteListings();
 			const hasLostMirror = redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary);
 			if (hasNewListing || hasLostMirror) this.recheckEpoch = head.height;
@@ -256,8 +259,8 @@ export class MinerWatch {
 		const bySubject = new Map(
 			risks.toSorted((a, b) => b.count - a.count).map((risk) => [riskSubject(situation, risk.place), risk]),
 		);
-		const unseen = riskSubject(situation, null);
-		if (isListing && !wasRaised.has(unseen)) bySubject.delete(unseen);
+		const neverSeenSubject = riskSubject(situation, null);
+		if (isListing && !wasRaised.has(neverSeenSubject)) bySubject.delete(neverSeenSubject);
 		for (const subject of this.#riskSince.keys()) if (!bySubject.has(subject)) this.#riskSince.delete(subject);
 		for (const subject of bySubject.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
 		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
@@ -265,12 +268,12 @@ export class MinerWatch {
 		const riskOf = (subject: string): Risk => bySubject.get(subject) as Risk;
 		// The oldest risks get an alarm each, so that a new risk never displaces a raised alarm. The others share one.
 		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
-		const others = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
+		const overflow = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
 		const firstSectors = oldest.map(({ first }) => Math.min(...first));
 		this.#unlisted = Bitfield.of(firstSectors.filter((sector) => this.copies.listed(sector).length === 0));
 		const raised = oldest
 			.map((risk) => riskAlarm(situation, risk))
 			.filter(({ subject, isCertain }) => isCertain || wasRaised.has(subject) || hasLasted(subject));
-		return others.length === 0 ? raised : [...raised, overflowAlarm(situation, others)];
+		return overflow.length === 0 ? raised : [...raised, overflowAlarm(situation, overflow)];
 	}
 }

@@ -2,6 +2,9 @@
  * Gives every node the miners' summaries, sector alarms and metrics. They come from the node's own full node while
  * that works, and otherwise from another chain node.
  *
+ * start.ts calls `poll` for each miner. It fetches the miner's "report", which is its summary and its alarms. Commands
+ * and other checks use `read`, `ask` and `check`, which find a working chain node through `onChainNode`.
+ *
  * Invariant: a miner's last report stays until another replaces it or the miner leaves the roster. So losing the chain
  * nodes does not clear an alarm.
  *
@@ -81,13 +84,8 @@ export class HealthMonitor implements Health, Stores {
 		if (followed !== undefined) return sectorsByStore(followed);
 		const copies = this.#copies.get(miner) ?? new Copies();
 		setBounded(this.#copies, miner, copies, limits.rosterMiners);
-		await copies.poll(
-			queries,
-			{ miner, speeds: false, fresh: false },
-			members.storage(miner),
-			members.machines(),
-			signal,
-		);
+		const request = { miner, speeds: false, fresh: false };
+		await copies.poll(queries, request, members.storage(miner), members.machines(), signal);
 		return sectorsByStore(copies);
 	}
 
@@ -108,10 +106,8 @@ export class HealthMonitor implements Health, Stores {
 			const found = await (this.#healthyLocal(miner)?.commitments(request) ??
 				this.ask(COMMITMENTS, request, { signal }));
 			const progress = (checked: number): void => options.progress?.(from + checked);
-			const result = await checkBatch(this.ports, { miner, proofType: found.proofType, randomness }, found, {
-				signal,
-				progress,
-			});
+			const challenge = { miner, proofType: found.proofType, randomness };
+			const result = await checkBatch(this.ports, challenge, found, { signal, progress });
 			good.push(result.good);
 			problems.push(...result.problems);
 		}
@@ -129,9 +125,9 @@ export class HealthMonitor implements Health, Stores {
 		const { members, queries } = this.ports;
 		return this.onChainNode(miner, async (id) => {
 			if (id === members.self && this.local !== undefined) return this.local.answer(miner, fresh);
-			const known = this.#reports.get(miner);
-			const request = { miner, fresh, ...(known?.digests && { digests: known.digests }) };
-			return restoreKnown(await queries.ask(id, MINER, request, options), known);
+			const lastReport = this.#reports.get(miner);
+			const request = { miner, fresh, ...(lastReport?.digests && { digests: lastReport.digests }) };
+			return restoreKnown(await queries.ask(id, MINER, request, options), lastReport);
 		});
 	}
 
@@ -142,10 +138,10 @@ export class HealthMonitor implements Health, Stores {
 	/** Tries the miner's chain nodes, best first. Rejects with `chain-…`, or with a chain node's refusal. */
 	async onChainNode<T>(miner: ActorId, run: (id: NodeId) => Promise<T>): Promise<T> {
 		const { members } = this.ports;
-		const own = this.local?.follows(miner) ? [members.self] : [];
+		const thisNode = this.local?.follows(miner) ? [members.self] : [];
 		const others = members.chain(miner);
 		const errors: PosterError[] = [];
-		for (const id of this.#healthyLocal(miner) ? [...own, ...others] : [...others, ...own]) {
+		for (const id of this.#healthyLocal(miner) ? [...thisNode, ...others] : [...others, ...thisNode]) {
 			const answer = await run(id).catch(expected);
 			if (!(answer instanceof PosterError)) return answer;
 			if (!/^(chain-|stream-|query-unknown)/.test(answer.code)) throw answer;
@@ -179,24 +175,15 @@ export class HealthMonitor implements Health, Stores {
 		const version = this.ports.members.reportVersion(miner);
 		if (version !== undefined && version === this.#reports.get(miner)?.version) return;
 		const failure = await this.local?.poll(miner).catch(expected);
-		const own = this.local?.report(miner);
 		const isOnlyChainNode = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
-		const report =
-			isOnlyChainNode || this.#healthyLocal(miner) ? own : await this.read(miner, false, { signal, timeoutMs });
+		const usesLocalReport = isOnlyChainNode || this.#healthyLocal(miner) !== undefined;
+		const report = usesLocalReport ? this.local?.report(miner) : await this.read(miner, false, { signal, timeoutMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
 			// Chain nodes announce changes of alarms, but not of counts. If sectors are at risk without an alarm, as during a
-			// restart, no notice will tell us when that ends. So we store no version, and keep polling. An alarm with the
-			// step `attach` or an `outage` is left out of the sum. It is about sectors that only the miner software cannot
-			// read, and `atRisk` does not count those.
-			const sectorsInAlarms = report.alarms
-				.filter(
-					({ code, facts }) =>
-						code === 'sectors-at-risk' && facts['step'] !== 'attach' && facts['outage'] === undefined,
-				)
-				.reduce((sum, { facts }) => sum + Number(facts['count']), 0);
+			// restart, no notice will tell us when that ends. So we store no version, and keep polling.
 			const hasRiskWithoutAlarm =
-				report.summary.atRisk > sectorsInAlarms && this.ports.members.storage(miner).length > 0;
+				report.summary.atRisk > sectorsInAlarms(report.alarms) && this.ports.members.storage(miner).length > 0;
 			this.#reports.set(miner, { ...report, version: hasRiskWithoutAlarm ? undefined : version });
 			this.local?.noteUsed(miner, report.summary.epoch);
 			this.#setGauges(report.summary.miner, report.summary);
@@ -213,12 +200,9 @@ export class HealthMonitor implements Health, Stores {
 		}
 		const all = [...this.#reports.values().flatMap(({ alarms }) => alarms), ...(this.local?.fullNodeAlarms() ?? [])];
 		for (const code of REPORTED_CODES) {
-			this.ports.alarms.replace(
-				code,
-				new Map(
-					all.filter((one) => one.code === code).map(({ subject, facts }) => [subject, facts as Facts<typeof code>]),
-				),
-			);
+			const reported = all.filter((alarm) => alarm.code === code);
+			const bySubject = new Map(reported.map(({ subject, facts }) => [subject, facts as Facts<typeof code>]));
+			this.ports.alarms.replace(code, bySubject);
 		}
 	}
 
@@ -237,4 +221,15 @@ export class HealthMonitor implements Health, Stores {
 		metrics.gauge('poster_miner_power_faulty_bytes', faulty * sectorSize, { miner });
 		metrics.gauge('poster_miner_state_epoch', epoch, { miner });
 	}
+}
+
+/**
+ * How many of a summary's `atRisk` sectors have an alarm. An alarm with the step `attach` or an `outage` is left out.
+ * It is about sectors that only the miner software cannot read, and `atRisk` does not count those.
+ */
+function sectorsInAlarms(alarms: MinerAnswer['alarms']): number {
+	return alarms
+		.filter(({ code }) => code === 'sectors-at-risk')
+		.filter(({ facts }) => facts['step'] !== 'attach' && facts['outage'] === undefined)
+		.reduce((sum, { facts }) => sum + Number(facts['count']), 0);
 }

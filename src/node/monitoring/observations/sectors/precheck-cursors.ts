@@ -1,6 +1,7 @@
 /**
- * Remembers how far the pre-check of each deadline has come. A "pass" is one round through a deadline's live sectors.
- * The cursors are shared values, so they survive a restart, and another chain node can continue from them.
+ * The pre-check (precheck.ts) reads a deadline's sectors in batches ahead of its challenge, to find damage early. A
+ * "pass" is one round through the deadline's live sectors, and a cursor says how far it has come. The cursors are
+ * shared with the other members, so they survive a restart, and another chain node can continue from them.
  *
  * Invariant: a shared cursor replaces the known one only if its last batch is from a later epoch.
  *
@@ -53,7 +54,7 @@ const CURSORS: ValueType<Cursor[]> = {
 export class PrecheckCursors {
 	readonly #values: Pick<SharedValues, 'list' | 'publish'>;
 	/** The newest cursors by miner and deadline. `set` adds this node's, and `of` merges the shared ones. */
-	readonly #known = new Map<ActorId, Map<number, Cursor>>();
+	readonly #cursors = new Map<ActorId, Map<number, Cursor>>();
 	/** The miners whose cursors this node has advanced since it last published them. */
 	readonly #unpublished = new Set<ActorId>();
 	/** The epoch at which this node last published each miner's cursors. */
@@ -65,18 +66,18 @@ export class PrecheckCursors {
 
 	/** The newest cursors of all chain nodes, by deadline. */
 	of(miner: ActorId): ReadonlyMap<number, Cursor> {
-		const known = this.#known.get(miner) ?? new Map<number, Cursor>();
-		this.#known.set(miner, known);
+		const byDeadline = this.#cursors.get(miner) ?? new Map<number, Cursor>();
+		this.#cursors.set(miner, byDeadline);
 		for (const { subject, value } of this.#values.list(CURSORS)) {
 			for (const cursor of subject === String(miner) ? value : []) {
-				if (cursor.pass.at > (known.get(cursor.deadline)?.pass.at ?? -1)) known.set(cursor.deadline, cursor);
+				if (cursor.pass.at > (byDeadline.get(cursor.deadline)?.pass.at ?? -1)) byDeadline.set(cursor.deadline, cursor);
 			}
 		}
-		return known;
+		return byDeadline;
 	}
 
 	set(miner: ActorId, cursor: Cursor): void {
-		this.#known.set(miner, (this.#known.get(miner) ?? new Map<number, Cursor>()).set(cursor.deadline, cursor));
+		this.#cursors.set(miner, (this.#cursors.get(miner) ?? new Map<number, Cursor>()).set(cursor.deadline, cursor));
 		this.#unpublished.add(miner);
 	}
 

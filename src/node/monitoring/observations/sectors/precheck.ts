@@ -44,6 +44,11 @@ const REPEAT_SECTORS = 256;
  */
 const NEAR_EPOCHS = 40;
 
+/** The ranks of the checks that can wait. A deadline that still needs its pass has its epochs left as its rank. */
+const SMALL_REPEAT_RANK = limits.precheckLeadEpochs;
+const REPEAT_RANK = SMALL_REPEAT_RANK + 1;
+const ROUTINE_RANK = REPEAT_RANK + 1;
+
 interface DueDeadline {
 	readonly state: MinerState;
 	readonly deadline: DeadlineSectors;
@@ -100,10 +105,7 @@ export class Precheck {
 	#choose(states: readonly MinerState[]): DueDeadline | undefined {
 		// Each pass costs a call to the full node. If each of N deadlines waits N epochs between its routine passes, all
 		// miners together cause one such pass per epoch.
-		const minAge = states.reduce(
-			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
-			0,
-		);
+		const minAge = states.flatMap(({ deadlines }) => deadlines).filter((one) => liveSectors(one) > 0).length;
 		const share = REPEAT_SECTORS / states.length;
 		const passEpochs = this.#passEpochs(states);
 		const candidates = states.flatMap(
@@ -163,13 +165,13 @@ export class Precheck {
 			const needsRecheck = position < RECHECKED_DEADLINES && (pass?.at ?? 0) < this.#options.recheckEpoch(state.miner);
 			const lacksPassInLead = epochsLeft <= lead && age + epochsLeft > lead;
 			if (needsRecheck || lacksPassInLead) return [{ state, deadline, rank: epochsLeft }];
-			if (isSmallNext && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
+			if (isSmallNext && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: SMALL_REPEAT_RANK }];
 			const canRepeatInTime = epochsLeft <= NEAR_EPOCHS && epochsLeft > passEpochs;
-			if (canRepeatInTime && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead + 1 }];
+			if (canRepeatInTime && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: REPEAT_RANK }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
-			// An unfinished pass ranks with the repeats. A routine pass ranks after them, and `1 / age` puts the oldest
-			// first.
-			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
+			if (pass?.whole === false) return [{ state, deadline, rank: REPEAT_RANK }];
+			// `1 / age` puts the oldest first.
+			return [{ state, deadline, rank: ROUTINE_RANK + 1 / age }];
 		});
 	}
 
@@ -194,11 +196,12 @@ export class Precheck {
 		if (sectorsPerMinute === 0) return false;
 		const { miner, head } = state;
 		this.#lastBatch.set(miner, ++this.#batches);
-		const last = cursors.of(miner).get(deadline.index);
+		const cursor = cursors.of(miner).get(deadline.index);
 		const live = liveSectors(deadline);
-		const wasInterrupted = last !== undefined && isInterrupted(last.pass, deadline, state);
-		const resumed = last?.pass.whole === false && !wasInterrupted ? last : undefined;
-		const from = (last?.next ?? 0) % live;
+		const wasInterrupted = cursor !== undefined && isInterrupted(cursor.pass, deadline, state);
+		// The batch continues the cursor's pass, unless that is complete or a challenge has ended it.
+		const resumed = cursor?.pass.whole === false && !wasInterrupted ? cursor : undefined;
+		const from = (cursor?.next ?? 0) % live;
 		const done = resumed?.pass.checked ?? 0;
 		// A batch ends early at the deadline's last sector, where the position wraps around, and at the end of the pass.
 		const size = Math.max(0, Math.min(Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE), live - from, live - done));
@@ -211,8 +214,8 @@ export class Precheck {
 			deadline: deadline.index,
 			next: (from + size) % live,
 			pass: { at: head.height, checked: done + size, whole: done + size >= live },
-			before: (resumed ? resumed.before : last?.pass) ?? null,
-			cuts: resumed?.cuts ?? (wasInterrupted ? last.cuts + 1 : 0),
+			before: (resumed ? resumed.before : cursor?.pass) ?? null,
+			cuts: resumed?.cuts ?? (wasInterrupted ? cursor.cuts + 1 : 0),
 		});
 		return true;
 	}
@@ -223,12 +226,8 @@ function sectorsAt({ partitions }: DeadlineSectors, from: number, size: number):
 	const sectors: number[] = [];
 	let skip = from;
 	for (const { live } of partitions) {
-		if (skip < live.size)
-			sectors.push(
-				...Iterator.from(live)
-					.drop(skip)
-					.take(size - sectors.length),
-			);
+		const wanted = size - sectors.length;
+		if (skip < live.size) sectors.push(...Iterator.from(live).drop(skip).take(wanted));
 		skip = Math.max(0, skip - live.size);
 	}
 	return Bitfield.of(sectors);

@@ -50,6 +50,7 @@ export function fixFor(situation: SectorLocations, sectors: readonly number[], c
 	}
 	if (inventory.outage !== null)
 		return { advice: `Start the node or its service on ${node}. If it is running, run \`poster-node doctor\` there.` };
+
 	const where = `${path ?? 'the storage'} on ${node}`;
 	const { cause, blocker, denial } = inventory.failureOf(sector, path, copies.unlisted.get(sector));
 	const repair = repairAdvice(situation, sectors, count, copy);
@@ -60,8 +61,9 @@ export function fixFor(situation: SectorLocations, sectors: readonly number[], c
 		return { advice };
 	}
 	if (denial !== undefined && path !== null) return { advice: permissionAdvice(node, path, denial) };
-	const elsewhere = cause === undefined || cause === 'missing' ? forbiddenPathFix(situation) : undefined;
-	if (elsewhere !== undefined) return elsewhere;
+	const seemsGone = cause === undefined || cause === 'missing';
+	const permissionFix = seemsGone ? forbiddenPathFix(situation) : undefined;
+	if (permissionFix !== undefined) return permissionFix;
 	if (cause === 'io-error') return { advice: ioErrorAdvice(node, path ?? 'the storage') };
 	if (cause === 'unavailable') return { advice: `Restore the mount or disk of ${where}.` };
 	if (cause === 'unreadable') return { advice: `Check the disk of ${where} for errors (dmesg).` };
@@ -137,17 +139,12 @@ export function explainUnseen({
 	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
 	// `inUse` marks a path that has sectors of any miner. Releases up to 0.5 do not report it, so the paths with sectors
 	// of this miner are ruled out separately.
-	const own = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
-	const empty = inventories
-		.flatMap((inventory) =>
-			inventory.paths.flatMap(({ path, inUse }, index, all) =>
-				inUse || (path === null && all.length > 1) ? [] : (copyAt(inventory, index) as Copy),
-			),
-		)
-		.filter((copy) => !own.has(placeText(copy)));
+	const withSectors = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
+	const empty = inventories.flatMap(unusedPaths).filter((copy) => !withSectors.has(placeText(copy)));
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
 	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
+
 	const unread = new Set<string | null>(softwarePaths);
 	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
 	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
@@ -155,4 +152,12 @@ export function explainUnseen({
 	const names = (key: keyof Place): string | null =>
 		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
 	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };
+}
+
+/** An entry without a path counts only if it is the node's only one, and so stands for all its storage. */
+function unusedPaths(inventory: Copies['inventories'][number]): Copy[] {
+	return inventory.paths.flatMap(({ path, inUse }, index) => {
+		const isCandidate = path !== null || inventory.paths.length === 1;
+		return isCandidate && !inUse ? (copyAt(inventory, index) as Copy) : [];
+	});
 }

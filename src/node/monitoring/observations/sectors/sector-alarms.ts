@@ -34,6 +34,8 @@ const MINUTE_MS = 60_000;
 
 export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
 
+type TimeLeft = { readonly deadline: number; readonly epochsLeft: number };
+
 export interface MinerSectors extends SectorLocations {
 	readonly mode: string;
 	readonly epochMs: number;
@@ -54,31 +56,30 @@ export function riskAlarm(
 ): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
 	const { summary, copies } = situation;
 	const { miner, provingPeriod, sectorSize } = summary;
-	const { deadline, epochsLeft } = soonest(
-		summary,
-		({ index }) => deadlines.has(index),
-		// If the open deadline is already proven, its sectors are next needed a proving period later.
-		({ close, provenPartitions, duePartitions }) => close + (provenPartitions < duePartitions ? 0 : provingPeriod),
-	);
+	// If the open deadline is already proven, its sectors are next needed a proving period later.
+	const nextClose = ({ close, provenPartitions, duePartitions }: DeadlineSummary): number =>
+		close + (provenPartitions < duePartitions ? 0 : provingPeriod);
+	const { deadline, epochsLeft } = soonest(summary, ({ index }) => deadlines.has(index), nextClose);
 	const firstSector = Math.min(...first);
 	const { cause, ...where } = explainSector(situation, firstSector);
 	const sectors = rangesText(first, count);
-	const isDown = place !== null && place.path === null;
+	const isNodeDown = place !== null && place.path === null;
 	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
+	const fullStop = /[.?!]$/.test(cause) ? '' : '.';
 	const isListed = copies.listed(firstSector).some(({ node, path }) => node === place?.node && path === place.path);
 	return {
 		code: 'sectors-at-risk',
 		subject: riskSubject(situation, place),
-		isCertain: isListed && !isDown && !viewed && !copies.lastFailure(firstSector)?.arriving,
+		isCertain: isListed && !isNodeDown && !viewed && !copies.lastFailure(firstSector)?.arriving,
 		facts: {
-			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${fullStop} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
 			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
 			miner,
 			sectors,
 			count,
 			...where,
-			...(isDown && { code: 'stream-not-connected' }),
-			...(isDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
+			...(isNodeDown && { code: 'stream-not-connected' }),
+			...(isNodeDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
 			powerBytes: count * sectorSize,
 			deadline,
 			epochsLeft,
@@ -129,25 +130,13 @@ export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Al
 export function faultAlarm(situation: MinerSectors, state: MinerState, faults: Faults): ReportedAlarm {
 	const { summary, copies, epochMs } = situation;
 	const hasUndeclared = faults.latest.size > 0;
-	const named = hasUndeclared ? faults.latest : faults.faulty;
-	const hasNamed = (index: number): boolean =>
-		state.deadlines[index]?.partitions.some((one) => one.faulty.intersect(named).size > 0) === true;
-	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
+	const describedFaults = hasUndeclared ? faults.latest : faults.faulty;
+	const { miner, faulty, recovering, sectorSize } = summary;
 	const areAllDeclared = faulty === recovering;
-	// Declared sectors wait for their next proof, so count to its close. Otherwise count to the next cutoff for a
-	// declaration.
 	const { deadline, epochsLeft } = areAllDeclared
-		? soonest(
-				summary,
-				(one) => one.faulty > 0,
-				({ close }) => close,
-			)
-		: soonest(
-				summary,
-				(one) => one.faulty > one.recovering && hasNamed(one.index),
-				({ faultCutoff }) => faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod),
-			);
-	const first = Iterator.from(named).take(limits.sectorsNamed).toArray();
+		? nextRecoveryProof(summary)
+		: nextCutoff(summary, state, describedFaults);
+	const first = Iterator.from(describedFaults).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
 	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
 	// A sector without a usable copy that is neither at risk nor arriving needs no proof: it is faulty and undeclared.
@@ -155,11 +144,14 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
 	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
 	// `unusable` covers only the first few faults. If there are more, the summary's count is used instead.
-	const toFix = named.size > first.length ? lost : unusable.length;
-	const isFixable = unusable.length > 0 && !areAllDeclared && copies.inventories.length > 0;
-	let fix: Fix | undefined;
-	if (isFixable)
-		fix = copy === undefined ? (forbiddenPathFix(situation) ?? UNSEEN_FAULT) : fixFor(situation, unusable, toFix);
+	const toFix = describedFaults.size > first.length ? lost : unusable.length;
+	const chooseFix = (): Fix | undefined => {
+		if (unusable.length === 0 || areAllDeclared || copies.inventories.length === 0) return undefined;
+		if (copy !== undefined) return fixFor(situation, unusable, toFix);
+		// No node has ever listed the sector.
+		return forbiddenPathFix(situation) ?? UNSEEN_FAULT;
+	};
+	const fix = chooseFix();
 	const declarationAdvice = softwareProves(situation.mode)
 		? `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`
 		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
@@ -184,6 +176,23 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			epochsLeft,
 		},
 	};
+}
+
+/** Sectors that are declared recovered wait for their next proof, so their time runs until its close. */
+function nextRecoveryProof(summary: MinerSummary): TimeLeft {
+	const hasFaults = ({ faulty }: DeadlineSummary): boolean => faulty > 0;
+	return soonest(summary, hasFaults, ({ close }) => close);
+}
+
+/** The next cutoff for declaring one of these faulty sectors recovered. */
+function nextCutoff(summary: MinerSummary, state: MinerState, sectors: Faults['latest']): TimeLeft {
+	const { epoch, provingPeriod } = summary;
+	const hasSectors = (index: number): boolean =>
+		state.deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
+	const needsDeclaration = (one: DeadlineSummary): boolean => one.faulty > one.recovering && hasSectors(one.index);
+	const cutoffOf = ({ faultCutoff }: DeadlineSummary): number =>
+		faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod);
+	return soonest(summary, needsDeclaration, cutoffOf);
 }
 
 function terminationText({ faulty, termination }: Faults): string {
@@ -217,7 +226,7 @@ function soonest(
 	{ deadlines, epoch }: MinerSummary,
 	isAffected: (deadline: DeadlineSummary) => boolean,
 	epochOf: (deadline: DeadlineSummary) => number,
-): { deadline: number; epochsLeft: number } {
+): TimeLeft {
 	const first = deadlines.filter(isAffected).reduce((a, b) => (epochOf(b) < epochOf(a) ? b : a));
 	return { deadline: first.index, epochsLeft: epochOf(first) - epoch };
 }

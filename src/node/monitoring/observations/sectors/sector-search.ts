@@ -45,13 +45,8 @@ export async function selectSectors(
 	const visit: Visit = (sector, deadline, _partition, page, offset) => {
 		if (matches(page, offset) && room-- > 0) rows[deadline]?.sectors.push(sector);
 	};
-	await forEachLive(
-		clock,
-		{ ...state, deadlines },
-		(page) => copies.page(page, machines),
-		visit,
-		() => room <= 0,
-	);
+	const copiesIn = (page: number): PageCopies => copies.page(page, machines);
+	await forEachLive(clock, { ...state, deadlines }, copiesIn, visit, () => room <= 0);
 	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
 	return rows.filter(({ count }) => count > 0);
 }

@@ -91,9 +91,9 @@ export function startHealth(
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
 	const damage = new DamageStore(node.store);
-	const sectors =
+	const storedCopies =
 		storage && new SectorHealth({ ...node, reader: storage.vanilla, source: storage.source, damage }, queries);
-	storage?.vanilla.onFailure((challenge, sector, failure) => sectors?.noteFailure(challenge, sector, failure));
+	storage?.vanilla.onFailure((challenge, sector, failure) => storedCopies?.noteFailure(challenge, sector, failure));
 	settings.follow(['precheck']);
 	const precheck =
 		local &&
@@ -108,6 +108,7 @@ export function startHealth(
 			},
 			inTurn: (key, ids) => directory.inTurn(key, ids),
 		});
+
 	/** A poll is skipped while it is still running, so a hung disk or full node delays only its own poll. */
 	const poll = (name: string, run: () => Promise<void> | void): void =>
 		void tasks.run(`health/${name}`, async () => {
@@ -125,9 +126,9 @@ export function startHealth(
 		poll('precheck', () => precheck?.run());
 		poll('unlisted', () => local?.checkUnlisted(health));
 		poll('views', () => local?.checkViews(health));
-		poll('recheck', () => sectors?.recheck());
-		poll('mounts', () => sectors?.findMounts(node.machine));
-		poll('damage', () => sectors?.save());
+		poll('recheck', () => storedCopies?.recheck());
+		poll('mounts', () => storedCopies?.findMounts(node.machine));
+		poll('damage', () => storedCopies?.save());
 		if (core.hasQuietRoles()) poll('miners', () => health.pollWithBackoff(signal));
 		else for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
@@ -136,7 +137,7 @@ export function startHealth(
 	return {
 		health,
 		skipAlarms,
-		scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)),
+		scanned: tasks.guard('health/scans', (miner, holdings) => storedCopies?.scanned(miner, holdings)),
 	};
 }
 
@@ -160,6 +161,7 @@ function announceReports({ tasks, notices, roster }: Needs<'tasks' | 'notices' |
 	});
 }
 
+/** Answers the sector watch's questions about the mesh, from the core and the members' profiles. */
 function minerMembers(
 	{ core, roster, values, notices }: Needs<'core' | 'roster' | 'values' | 'notices'>,
 	directory: MemberDirectory,
@@ -171,6 +173,8 @@ function minerMembers(
 		const { program, setup } = findSoftware(members, setups, miner);
 		return { sectors: setup.unindexed, undeclared: { stores: setup.undeclared ?? [], advice: program.redeclaring } };
 	};
+	const droppedPaths = ({ author, value }: { author: NodeId; value: Profile }): Unindexed['paths'] =>
+		(value.droppedPaths ?? []).map((path) => ({ node: core.nameOf(author), path }));
 	const profileOf = (id: NodeId): Profile | undefined =>
 		values.list(PROFILE).find(({ author }) => author === id)?.value;
 	const chainNodes = (miner: ActorId): MemberView[] =>
@@ -214,14 +218,7 @@ function minerMembers(
 		},
 		hasChain: (miner) => core.members('chain', miner).length > 0,
 		softwarePaths: (miner) => Object.values(PROGRAMS).flatMap((program) => program.storagePaths?.(values, miner) ?? []),
-		unindexed: (miner) => ({
-			...indexFaults(miner),
-			paths: values
-				.list(PROFILE)
-				.flatMap(({ author, value }) =>
-					(value.droppedPaths ?? []).map((path) => ({ node: core.nameOf(author), path })),
-				),
-		}),
+		unindexed: (miner) => ({ ...indexFaults(miner), paths: values.list(PROFILE).flatMap(droppedPaths) }),
 		mode,
 		epochMs: () => core.longEpochMs(),
 	};

@@ -59,38 +59,42 @@ export async function unindexedRisks(
 	clock: Clock,
 	state: MinerState,
 	{ inventories }: Copies,
-	{ sectors, paths, undeclared }: Unindexed,
+	{ sectors: missingFromIndex, paths: droppedPaths, undeclared }: Unindexed,
 ): Promise<readonly UnindexedRisk[]> {
-	if (paths.length === 0 && sectors.size === 0) return [];
+	if (droppedPaths.length === 0 && missingFromIndex.size === 0) return [];
+	// Begin with an empty risk for each working path, by node and by path.
 	const stores = inventories.map((inventory) =>
 		inventory.paths.map((_, index): Store | undefined => {
 			const { node, path, id, problem } = copyAt(inventory, index) as Copy;
 			if (problem !== null) return undefined;
 			const redeclaring = undeclared?.stores.includes(id ?? '') ? undeclared.advice : undefined;
 			return {
-				isDropped: paths.some((one) => one.node === node && one.path === path),
+				isDropped: droppedPaths.some((one) => one.node === node && one.path === path),
 				risk: { place: { node, path }, count: 0, first: [], deadlines: new Set(), redeclaring },
 			};
 		}),
 	);
 	for (const [page, partitions] of partitionsByPage(state)) {
 		await ownTurn(clock);
-		const risks = new Array<Risk | undefined>(PAGE_SECTORS);
+		// A page is a range of sector numbers. For each of its sectors, note the risk of its first path, and whether the
+		// software still lists any of its paths.
+		const riskByOffset = new Array<Risk | undefined>(PAGE_SECTORS);
 		const isOnListedPath = new Uint8Array(PAGE_SECTORS);
 		for (const [position, inventory] of inventories.entries()) {
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				const store = stores[position]?.[index];
 				for (let offset = first; store !== undefined && offset <= last; offset++) {
-					risks[offset] ??= store.risk;
+					riskByOffset[offset] ??= store.risk;
 					if (!store.isDropped) isOnListedPath[offset] = 1;
 				}
 			});
 		}
+		// Add each due sector that the software will not find to that risk.
 		for (const [deadline, partition] of partitions) {
 			for (const sector of sectorsToProve(partition).intersect(pageRange(page))) {
-				const risk = risks[sector % PAGE_SECTORS];
+				const risk = riskByOffset[sector % PAGE_SECTORS];
 				if (risk === undefined) continue;
-				const softwareFindsIt = isOnListedPath[sector % PAGE_SECTORS] === 1 && !sectors.has(sector);
+				const softwareFindsIt = isOnListedPath[sector % PAGE_SECTORS] === 1 && !missingFromIndex.has(sector);
 				if (softwareFindsIt) continue;
 				if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 				risk.deadlines.add(deadline);

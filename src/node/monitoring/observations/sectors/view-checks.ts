@@ -1,7 +1,11 @@
 /**
- * Decides whether a view still counts while the storage node that has the disk is absent, or cannot read that disk. A
- * view is a network mount or proxy storage. It goes on listing its sectors when their disk is gone, so only a read can
- * tell whether the disk has failed or just the node.
+ * One storage node can read another's disk through a network mount or through the miner software. We call that a "view"
+ * of the disk. When the disk's own node is down or cannot read it, its views may or may not still work. They go on
+ * listing the sectors either way, so only a read can tell:
+ *
+ * 1. `update` notices the outage. copies.ts then learns from `disksIn` that the views do not count as copies.
+ * 2. coverage.ts finds the sectors that have no other copy, and passes a few to `setSample`.
+ * 3. `check` reads those. If one passes, the views count again from the next `update`.
  *
  * Invariant: during such an outage, the disk's views are usable only while sample reads through them succeed.
  *
