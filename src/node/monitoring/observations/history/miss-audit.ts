@@ -95,6 +95,7 @@ export class MissAudit {
 		this.#savedJson = state;
 	}
 
+	/** Reads the miner's deadlines from its stored position on, up to the first that a reorg could still change. */
 	async #audit(miner: ActorId, head: TipSet, signal: AbortSignal): Promise<void> {
 		const { client } = this.#chain;
 		const { next } = this.#state;
@@ -109,9 +110,8 @@ export class MissAudit {
 			const close = epoch(info.close + steps * info.challengeWindow);
 			next[address] = close;
 			if (!isSettled(close) || signal.aborted) return;
-			const deadline = deadlineIndex(
-				(info.index + (steps % info.periodDeadlines) + info.periodDeadlines) % info.periodDeadlines,
-			);
+			const stepsAhead = (steps % info.periodDeadlines) + info.periodDeadlines;
+			const deadline = deadlineIndex((info.index + stepsAhead) % info.periodDeadlines);
 			const closed = await readClosedDeadline(client, { miner, deadline, close }, head).catch(expected);
 			if (!(closed instanceof Error)) {
 				for (const [partition, sectors] of closed.missed)
@@ -187,8 +187,9 @@ function factsOf(
 	{ miners, peers }: Roster,
 ): Facts<'deadline-missed'> {
 	const id = minerIds({ miners }).find((each) => minerAddress(each) === miner);
+	const chainNodes = id === undefined ? [] : peers.filter((peer) => isGranted(peer, 'chain', id));
 	const advice =
-		id !== undefined && peers.filter((peer) => isGranted(peer, 'chain', id)).length > 1
+		chainNodes.length > 1
 			? `Find out in \`poster-node history\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
 			: 'Make sure that the chain node and its full node run again. To prevent another miss, add a full node to [chain] fallback, or a second chain node.';
 	const reason = `No proof was on chain when the deadline closed at epoch ${close}. This node was stopped or had no working full node during that deadline.`;

@@ -1,10 +1,12 @@
 /**
- * Turns what this node's core knows about partitions into history rows.
+ * Turns what this node's core knows about partitions into the rows of `poster-node history`. The core does not keep
+ * fees or times, so `onEvent` and `watchChain` note them as they occur. `record` regularly builds the rows from the
+ * core's state and those notes. `addTimes` then asks each prover how long its steps took.
  *
  * Invariant: a row never goes back to an earlier outcome (see row.ts). So an outcome that depends on the chain is
  * recorded only when it is too deep for an ordinary reorg.
  *
- * Example: the mesh proves a partition, and its row says `proven`. It says `landed` once our message is confirmed. If
+ * Example: the mesh proves a partition, and its row says `proven`. It says `confirmedMessage` once our message is confirmed. If
  * the miner software's proof shows on chain at epoch 100 instead, the row says `posted` from epoch 110.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -86,7 +88,8 @@ export class OutcomeObserver {
 		for (const partition of this.#core.partitions()) {
 			const { outcome, leadMs } = this.#storedRow(partition) ?? {};
 			const isFinal = outcome === 'landed' || (outcome === 'posted' && leadMs !== null);
-			const row = isFinal || partition.item.kind === 'dry' ? null : this.#rowOf(partition);
+			if (isFinal || partition.item.kind === 'dry') continue;
+			const row = this.#rowOf(partition);
 			if (row !== null) this.#history.add(row);
 		}
 	}
@@ -123,16 +126,18 @@ export class OutcomeObserver {
 		// Just after a start, the epoch is unknown. An old partition from the store would then get today's date, so wait.
 		if (item.kind === 'post' && epoch < 0) return null;
 		const epochMs = core.longEpochMs();
-		const known = core.outcomeOf(partition);
+		const current = core.outcomeOf(partition);
 		const notes = this.#notesOf(partition);
-		const outcome = settledOutcome(known, epoch - item.close, epoch - (notes.postedEpoch ?? epoch));
+		const postedEpochs = epoch - (notes.postedEpoch ?? epoch);
+		const outcome = settledOutcome(current, epoch - item.close, postedEpochs);
 		if (outcome === null) return null;
-		const { result } = known;
-		const landed = outcome === 'landed' ? known.message : null;
-		const message = outcome === 'missed' ? known.message : landed;
-		const receipt = notes.receipt?.cid === landed?.cid ? notes.receipt : undefined;
-		const isExternal = outcome === 'posted' && known.message === null;
-		const includedAt = isExternal ? seenIncludedAt(notes, item.close) : (landed?.includedAt ?? null);
+		const { result } = current;
+		const confirmedMessage = outcome === 'landed' ? current.message : null;
+		// A missed partition shows the message that did not land, if we sent one.
+		const message = outcome === 'missed' ? current.message : confirmedMessage;
+		const receipt = notes.receipt?.cid === confirmedMessage?.cid ? notes.receipt : undefined;
+		const isSoftwareProof = outcome === 'posted' && current.message === null;
+		const includedAt = isSoftwareProof ? seenIncludedAt(notes, item.close) : (confirmedMessage?.includedAt ?? null);
 		const stored = this.#storedRow(partition);
 		return {
 			work: item.id,
@@ -145,7 +150,7 @@ export class OutcomeObserver {
 			wallMs: stored?.wallMs ?? Math.max(0, this.#clock.wallMs() - Math.max(0, epoch - item.close) * epochMs),
 			outcome,
 			sectors: item.sectorCount,
-			skipped: (landed ?? result)?.skipped ?? null,
+			skipped: (confirmedMessage ?? result)?.skipped ?? null,
 			prover: result && this.#nameOf(result.prover),
 			signer: message?.signer ? this.#nameOf(message.signer) : null,
 			proveMs: result && Math.round(result.proveMs),
@@ -155,7 +160,7 @@ export class OutcomeObserver {
 			gasUsed: receipt?.gasUsed ?? null,
 			fee: receipt?.fee ?? null,
 			...marginOf(item.close, includedAt, epochMs),
-			leadMs: isExternal ? leadOf(notes) : null,
+			leadMs: isSoftwareProof ? leadOf(notes) : null,
 		};
 	}
 }
@@ -179,12 +184,12 @@ function marginOf(close: number, at: number | null, epochMs: number): Pick<Histo
  * The outcome that is safe to record, or null if there is none yet. `closedEpochs` have passed since the close, and
  * `postedEpochs` since a proof showed on chain.
  */
-function settledOutcome(known: Outcome, closedEpochs: number, postedEpochs: number): HistoryRow['outcome'] | null {
-	if (known.message?.confirmed === true) return 'landed';
+function settledOutcome(current: Outcome, closedEpochs: number, postedEpochs: number): HistoryRow['outcome'] | null {
+	if (current.message?.confirmed === true) return 'landed';
 	// The proof on chain may be our own. Wait twice as long as a confirmation takes, so that its submitter can report
 	// it.
-	if (known.posted && postedEpochs >= 2 * limits.confirmationEpochs) return 'posted';
-	if (known.rejected) return null;
-	if (known.missed && closedEpochs > limits.confirmationEpochs) return 'missed';
-	return known.result === null ? null : 'proven';
+	if (current.posted && postedEpochs >= 2 * limits.confirmationEpochs) return 'posted';
+	if (current.rejected) return null;
+	if (current.missed && closedEpochs > limits.confirmationEpochs) return 'missed';
+	return current.result === null ? null : 'proven';
 }

@@ -82,17 +82,16 @@ export function historySources(
 	const candidates = SOURCE_ROLES.flatMap((role) =>
 		usable.filter(({ roles }) => roles.includes(role)).map((member) => ({ member, role })),
 	);
-	return new Set(
-		miners.flatMap((miner) => {
-			const ranked = new Set<NodeId>();
-			for (const { member, role } of candidates) {
-				if (!serves(member, role, miner)) continue;
-				ranked.add(member.id);
-				if (ranked.size === count) break;
-			}
-			return [...ranked];
-		}),
-	);
+	const sourcesOf = (miner: ActorId): NodeId[] => {
+		const best = new Set<NodeId>();
+		for (const { member, role } of candidates) {
+			if (!serves(member, role, miner)) continue;
+			best.add(member.id);
+			if (best.size === count) break;
+		}
+		return [...best];
+	};
+	return new Set(miners.flatMap(sourcesOf));
 }
 
 /** Fetches from a member when it has announced a change. */

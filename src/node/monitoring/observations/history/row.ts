@@ -97,14 +97,15 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 	const winner = isOtherBetter ? other : known;
 	const loser = isOtherBetter ? known : other;
 	const isSameProof = winner.work === loser.work && (winner.prover ?? loser.prover) === loser.prover;
-	const added = Object.entries(isSameProof ? loser : {}).filter(
-		([field, value]) => value !== null && winner[field as keyof HistoryRow] === null,
-	);
+	const fillsGap = ([field, value]: [string, unknown]): boolean =>
+		value !== null && winner[field as keyof HistoryRow] === null;
+	const added = isSameProof ? Object.entries(loser).filter(fillsGap) : [];
 	// These describe the proof on chain, so they hold whichever proof the mesh has made.
 	for (const field of ['postedSkips', 'isAfterOutage'] as const)
 		if (winner[field] === undefined && loser[field] !== undefined) added.push([field, loser[field]]);
 	const wallMs = Math.min(known.wallMs, other.wallMs);
-	return added.length === 0 && wallMs === winner.wallMs ? winner : { ...winner, ...Object.fromEntries(added), wallMs };
+	if (added.length === 0 && wallMs === winner.wallMs) return winner;
+	return { ...winner, ...Object.fromEntries(added), wallMs };
 }
 
 /** The time to fetch and check the partition's vanilla proofs. */

@@ -59,16 +59,16 @@ export function startHistory(
 	const { clock, log, roster, core, tasks, queries, stack } = node;
 	const history = new History(node.store, clock);
 	const events = new EventLog(node.store, clock);
-	const sources = new EventSources(node, events);
+	const eventFeed = new EventSources(node, events);
 	const eventCursors = new Map<NodeId, number>();
-	const observer = new OutcomeObserver(core, clock, history, (id) => sources.nameOf(id));
+	const observer = new OutcomeObserver(core, clock, history, (id) => eventFeed.nameOf(id));
 	const audit = chain && new MissAudit(node, chain, history);
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
 	let loading: Promise<void> | undefined;
 	// All callers share one load. A store error is only logged. After an unexpected error, the next caller tries again.
 	const load = async (): Promise<void> => {
-		loading ??= Promise.all([history.load(), events.load(), sources.load()]).then(() => undefined, warn);
+		loading ??= Promise.all([history.load(), events.load(), eventFeed.load()]).then(() => undefined, warn);
 		await loading.catch((error: unknown) => {
 			loading = undefined;
 			throw error;
@@ -78,9 +78,11 @@ export function startHistory(
 		(task: Task): Task =>
 		(signal) =>
 			load().then(() => task(signal));
+
 	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
 		if (prover === core.self) return node.times.get(work);
-		// Only the sources ask the prover. The other members get the times with the sources' rows.
+		// A "source" is one of the few members from which the others fetch the history. Only those ask the prover, and the
+		// others get the times with their rows.
 		const isSource = historySources(members.list(), minerIds(roster())).has(core.self);
 		return isSource && !tasks.signal.aborted ? fetchStepTimes(node.streams, prover, work) : {};
 	};
@@ -88,16 +90,17 @@ export function startHistory(
 		observer.record();
 		// Only a member from which others fetch announces its changes. A source does not fetch from itself but from the
 		// next member in rank, so that is one member more than there are sources.
-		const isFetched = historySources(members.list(), minerIds(roster()), limits.historySources + 1).has(core.self);
-		node.notices.announce('history', isFetched && [history.lastChange, events.lastChange]);
+		const fetchedMembers = historySources(members.list(), minerIds(roster()), limits.historySources + 1);
+		node.notices.announce('history', fetchedMembers.has(core.self) && [history.lastChange, events.lastChange]);
 		return history
 			.save()
-			.then(() => sources.save())
+			.then(() => eventFeed.save())
 			.catch(warn);
 	};
 	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
-	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => sources.onEvent(event))));
+	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => eventFeed.onEvent(event))));
 	const addTimes: Task = () => observer.addTimes(timesOf);
+
 	const others = (): readonly Member[] => members.list().filter(({ self }) => !self);
 	const replicator = new Replicator(node, {
 		topic: 'history',
@@ -112,6 +115,7 @@ export function startHistory(
 		// The audit runs after the fetch, so that it does not report a miss that another member has already reported.
 		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
 	};
+
 	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
 	tasks.onChange('history/chain', limits.operationsPollMs, () => observer.watchChain());
 	tasks.onChange('history/times', limits.operationsPollMs, afterLoad(addTimes));

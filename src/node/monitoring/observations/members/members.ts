@@ -84,10 +84,10 @@ export class MemberDirectory {
 	/** Returns the same object until a member's name or machine changes. */
 	machines(): Machines {
 		const members = this.list();
-		const known = this.#machines;
-		if (members === known.members) return known.result;
+		const cached = this.#machines;
+		if (members === cached.members) return cached.result;
 		const inputs = members.flatMap(({ name, profile }) => [name, profile?.machine]);
-		const result = isDeepStrictEqual(inputs, known.inputs) ? known.result : new Machines(members);
+		const result = isDeepStrictEqual(inputs, cached.inputs) ? cached.result : new Machines(members);
 		this.#machines = { members, inputs, result };
 		return result;
 	}
@@ -112,11 +112,8 @@ export class MemberDirectory {
 	 * Like `report`, with clock offsets. Only connected members are asked, because a handshake would distort the result.
 	 */
 	async reportWithClocks(): Promise<NodesReport> {
-		const asked = new Set(
-			this.#ports.core
-				.members()
-				.flatMap(({ id, self, isUp, isConnected }) => (self || (isUp && isConnected) ? id : [])),
-		);
+		const connected = this.#ports.core.members().filter(({ self, isUp, isConnected }) => self || (isUp && isConnected));
+		const asked = new Set(connected.map(({ id }) => id));
 		const measure = async (row: NodeRow): Promise<NodeRow> =>
 			asked.has(row.id) ? { ...row, clockOffsetMs: row.self ? 0 : await this.clockOffsetMs(row.id) } : row;
 		return { nodes: await Promise.all(this.report().nodes.map(measure)) };

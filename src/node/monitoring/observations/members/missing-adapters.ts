@@ -1,6 +1,9 @@
 /**
- * Finds the miners whose setup lacks a part: an adapter through which to request proofs, or the storage node that their
- * adapter needs.
+ * Finds two mistakes in a miner's setup, which missing-roles.ts raises as `role-missing`:
+ *
+ * - `MissingAdapters`: the mesh has no way to work for the miner. It has no sender, cannot make shadow proofs, and has
+ *   no adapter through which the miner software could request a proof.
+ * - `missingStorage`: the miner's adapter needs a storage node to read the sectors, and the roster has none.
  *
  * Invariant: an adapter is reported as missing only if every member of the miner is known to have none.
  *
@@ -48,20 +51,20 @@ export class MissingAdapters {
 /** Some miner software sends no vanilla proofs with its requests. Its miners need a storage node in every mode. */
 export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
 	// A member whose config already enables storage lacks only the roster's grant, so the advice names it.
-	const ready = members.find(({ profile }) => profile?.roles.includes('storage'));
+	const configuredMember = members.find(({ profile }) => profile?.roles.includes('storage'));
 	const needsStorage = (miner: ActorId): boolean => {
-		const offers = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
-		const own = offers.filter((one) => one.miners?.includes(miner) ?? true);
-		return own.length > 0 && own.every(({ caller }) => PROGRAMS[caller].suppliesVanilla === 'never');
+		const adapters = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
+		const forMiner = adapters.filter((one) => one.miners?.includes(miner) ?? true);
+		return forMiner.length > 0 && forMiner.every(({ caller }) => PROGRAMS[caller].suppliesVanilla === 'never');
 	};
-	return new Map(
-		miners
-			.filter(({ miner }) => !members.some((one) => isGranted(one, 'storage', miner)) && needsStorage(miner))
-			.map(({ miner }) => [
-				`${minerAddress(miner)}/storage`,
-				{ ...notGranted('storage', miner, ready), miner: minerAddress(miner) },
-			]),
-	);
+	const alarms = new Map<string, Facts<'role-missing'>>();
+	for (const { miner } of miners) {
+		const hasStorage = members.some((member) => isGranted(member, 'storage', miner));
+		if (hasStorage || !needsStorage(miner)) continue;
+		const address = minerAddress(miner);
+		alarms.set(`${address}/storage`, { ...notGranted('storage', miner, configuredMember), miner: address });
+	}
+	return alarms;
 }
 
 function mayHaveAdapter(member: Member, miner: ActorId): boolean {

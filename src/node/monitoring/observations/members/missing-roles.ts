@@ -25,36 +25,37 @@ export function watchRoles(
 ): void {
 	const { settings, roster, core, clock, alarms, tasks, keeper, wallet } = node;
 	/** The last roster that has been unchanged for `limits.roleCheckWaitMs`, so that the profiles reflect it. */
-	let settled = roster();
+	let settledRoster = roster();
 	/** When the roster last changed. */
 	let changedAt = clock.now();
 	const adapters = new MissingAdapters(modes);
 	const update = tasks.guard('roles', () => {
-		if (clock.now() - changedAt >= limits.roleCheckWaitMs) settled = roster();
-		const isNew = ({ miner, sender }: (typeof settled.miners)[number]): boolean =>
-			!settled.miners.some((old) => old.miner === miner && old.sender === sender);
-		const newMiners = settled === roster() ? [] : minerIds({ miners: roster().miners.filter(isNew) });
+		if (clock.now() - changedAt >= limits.roleCheckWaitMs) settledRoster = roster();
+		// The profiles cannot list a miner or sender that was only just added, so assume that they will.
+		const isNew = ({ miner, sender }: (typeof settledRoster.miners)[number]): boolean =>
+			!settledRoster.miners.some((old) => old.miner === miner && old.sender === sender);
+		const newMiners = settledRoster === roster() ? [] : minerIds({ miners: roster().miners.filter(isNew) });
 		const enabled = new Map<typeof core.self, Enabled>();
-		const all = members.list();
-		for (const { id, state, profile } of all) {
+		const allMembers = members.list();
+		for (const { id, state, profile } of allMembers) {
 			// A member that is down may return with another config, so its last profile is not used.
 			if (state === 'down' || profile === null) continue;
 			enabled.set(id, { ...profile, submits: [...profile.submits, ...newMiners] });
 		}
+		// For this node, use the config and the wallet themselves.
 		enabled.set(core.self, {
 			...enabled.get(core.self),
 			roles: publishedRoles(node.config, core.config.roles),
 			submits: wallet?.miners() ?? [],
 		});
-		const roles = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());
-		alarms.replace(
-			'role-missing',
-			new Map([...missingStorage(roster(), all), ...roles, ...adapters.alarms(roster(), all, clock.now())]),
-		);
+		const roleAlarms = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());
+		const storageAlarms = missingStorage(roster(), allMembers);
+		const adapterAlarms = adapters.alarms(roster(), allMembers, clock.now());
+		alarms.replace('role-missing', new Map([...storageAlarms, ...roleAlarms, ...adapterAlarms]));
 	});
 	keeper.onChange(() => {
 		changedAt = clock.now();
 		update();
 	});
-	tasks.onChange('roles/timer', limits.operationsPollMs, update, () => settled !== roster());
+	tasks.onChange('roles/timer', limits.operationsPollMs, update, () => settledRoster !== roster());
 }

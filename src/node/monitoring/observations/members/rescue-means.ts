@@ -1,13 +1,22 @@
 /**
- * In a rescue, the operator lets the mesh send proofs because the miner software has failed. That takes an operator key
- * to change the mode. A miner without a sender also needs a full node from whose wallet the mesh can borrow a worker or
- * control key. Each member publishes which of these it has, so that a page can say where to run the command.
+ * When the miner software fails, the operator can make the mesh send the proofs instead. That is a "rescue". Its
+ * command needs two things, which may be on different machines:
  *
- * Invariant: a wallet's answer about a key overrules every guess. But asking a wallet needs a token with write
- * permission. Without one, we assume that a miner's keys are in the full nodes that its software uses.
+ * - An operator key, to change the miner's mode.
+ * - If the mesh has no sender for the miner, a full node whose wallet has the miner's worker key or a control key. The
+ *   mesh "borrows" that key: it asks the full node to sign.
  *
- * Example: the node has no tokens, and lotus-miner uses its second full node. That one lists f01000 in `miners`. If
- * lotus-miner used neither, the first would list it in `guessed`.
+ * Each member publishes which of these it has (`publishRescueMeans`). Any member can then read that (`rescueMeansIn`),
+ * and tell the operator where to run the command.
+ *
+ * To find the full node with a miner's key, we use the first of these that applies:
+ *
+ * 1. Ask its wallet. That needs a token with write permission.
+ * 2. Assume that the key is in each full node that the miner's software uses.
+ * 3. Guess the first full node.
+ *
+ * Example: the node has two full nodes and no tokens, and lotus-miner uses the second. That one lists f01000 in
+ * `miners`. If lotus-miner used neither, the first would list it in `guessed`.
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
@@ -31,6 +40,7 @@ import { targetsOf } from '../miner-software/probes/probe.ts';
 /** The wallets are asked this often, and after a change of the config or the roster. */
 const WALLET_CHECK_MS = 600_000;
 
+/** What one member can contribute to a rescue. */
 const RescueMeans = z.object({
 	hasOperatorKey: z.boolean(),
 	/** The member's home is that of the system service, so its commands need sudo. */
@@ -40,6 +50,7 @@ const RescueMeans = z.object({
 	/** In order of preference. */
 	fullNodes: z.array(
 		z.object({
+			/** The full node's URL, without secrets. */
 			label: z.string().max(limits.errorChars),
 			/** The member's own token can sign there. */
 			canSign: z.boolean(),
@@ -68,7 +79,7 @@ export function rescueMeansIn(values: Pick<SharedValues, 'list'>): RescueMeansOf
 }
 
 /** What a wallet said. `hasKey` lacks the miners for which it was not asked. */
-interface Reading {
+interface WalletAnswer {
 	readonly canSign: boolean;
 	readonly hasKey: ReadonlyMap<ActorId, boolean>;
 }
@@ -77,14 +88,18 @@ type Parts = Needs<'home' | 'settings' | 'roster' | 'clock' | 'core' | 'tasks' |
 	readonly chain: LotusChain | undefined;
 };
 
-/** `client` reads the miners' addresses. It is undefined without the chain role. */
+/**
+ * Starts two tasks. One publishes this node's `RescueMeans`, and the other asks the wallets. `client` reads the miners'
+ * addresses. It is undefined without the chain role, and no wallet is asked then.
+ */
 export function publishRescueMeans(node: Parts, modes: MinerModes, client: Chain | undefined): void {
 	const { home, settings, roster, clock, core, tasks, values } = node;
 	let fullNodes: RescueMeans['fullNodes'] = [];
 	const publish = (): void => {
 		const hasOperatorKey = existsSync(home.paths.operatorKey);
 		// A member with nothing to offer publishes only to replace its earlier value.
-		if (!hasOperatorKey && client === undefined && rescueMeansIn(values)(core.self) === undefined) return;
+		const hasNothingToOffer = !hasOperatorKey && client === undefined;
+		if (hasNothingToOffer && rescueMeansIn(values)(core.self) === undefined) return;
 		values.publish(RESCUE_MEANS, '', {
 			hasOperatorKey,
 			needsSudo: home.paths.root === SERVICE_HOME,
@@ -95,27 +110,26 @@ export function publishRescueMeans(node: Parts, modes: MinerModes, client: Chain
 	tasks.onChange('rescue-means', limits.operationsPollMs, publish);
 	if (client === undefined) return;
 
-	/** By label. A full node that is down keeps its last reading. */
-	let readings = new Map<string, Reading | undefined>();
-	let last: { readonly config: Config; readonly version: number; readonly atMs: number } | undefined;
+	/** By the full node's URL. Undefined if its wallet was not asked. A full node that is down keeps its last answer. */
+	let walletAnswers = new Map<string, WalletAnswer | undefined>();
+	let lastCheck: { readonly config: Config; readonly rosterVersion: number; readonly dueMs: number } | undefined;
 	tasks.onChange('rescue-means/wallets', limits.operationsPollMs, async () => {
-		const now = { config: settings.current, version: roster().version, atMs: clock.now() };
-		const isFresh =
-			last?.config === now.config && last.version === now.version && now.atMs - last.atMs < WALLET_CHECK_MS;
-		if (isFresh || !modes.isKnown) return;
-		last = now;
-		const served = servedMiners(roster(), core.self).filter(({ miner }) => mayBorrow(now.config, miner));
-		const asked = served.flatMap((entry) => (softwareProves(modes.of(entry).mode) ? entry.miner : []));
-		const answers = (node.chain?.wallets() ?? []).map(async (wallet) => {
-			const reading = asked.length === 0 ? undefined : await readWallet(wallet, client, asked).catch(expected);
-			return [wallet.url, isPosterError(reading) ? readings.get(wallet.url) : reading] as const;
+		const config = settings.current;
+		const hasSetupChanged = lastCheck?.config !== config || lastCheck.rosterVersion !== roster().version;
+		const isDue = hasSetupChanged || clock.now() >= (lastCheck?.dueMs ?? 0);
+		if (!isDue || !modes.isKnown) return;
+		lastCheck = { config, rosterVersion: roster().version, dueMs: clock.now() + WALLET_CHECK_MS };
+
+		const miners = servedMiners(roster(), core.self).filter(({ miner }) => mayBorrow(config, miner));
+		// Only a miner that its own software proves can need a rescue.
+		const rescuable = miners.filter((entry) => softwareProves(modes.of(entry).mode)).map(({ miner }) => miner);
+		const calls = (node.chain?.wallets() ?? []).map(async (wallet) => {
+			const answer = rescuable.length === 0 ? undefined : await readWallet(wallet, client, rescuable).catch(expected);
+			return [wallet.url, isPosterError(answer) ? walletAnswers.get(wallet.url) : answer] as const;
 		});
-		readings = new Map(await Promise.all(answers));
-		fullNodes = locateKeys(
-			now.config,
-			readings,
-			served.map(({ miner }) => miner),
-		);
+		walletAnswers = new Map(await Promise.all(calls));
+		const minerIds = miners.map(({ miner }) => miner);
+		fullNodes = locateKeys(config, walletAnswers, minerIds);
 		publish();
 	});
 }
@@ -128,7 +142,7 @@ function mayBorrow({ submitter }: Config, miner: ActorId): boolean {
 	return !submitter?.miners.length || walletsOf(submitter, miner).includes(IN_FULL_NODE);
 }
 
-async function readWallet(wallet: FullNodeWallet, chain: Chain, miners: readonly ActorId[]): Promise<Reading> {
+async function readWallet(wallet: FullNodeWallet, chain: Chain, miners: readonly ActorId[]): Promise<WalletAnswer> {
 	const granted = await wallet.permissions();
 	const hasKey = new Map<ActorId, boolean>();
 	if (!granted.includes('write')) return { canSign: false, hasKey };
@@ -146,22 +160,22 @@ async function readWallet(wallet: FullNodeWallet, chain: Chain, miners: readonly
 	return { canSign: granted.includes('sign'), hasKey };
 }
 
+/** Assigns the miners to the full nodes, by the three rules at the top of this file. */
 function locateKeys(
 	{ minerSoftware = [] }: Config,
-	readings: ReadonlyMap<string, Reading | undefined>,
-	served: readonly ActorId[],
+	walletAnswers: ReadonlyMap<string, WalletAnswer | undefined>,
+	minerIds: readonly ActorId[],
 ): RescueMeans['fullNodes'] {
-	const located = [...readings].map(([label, reading]) => {
-		const users = minerSoftware
+	const fullNodes = [...walletAnswers].map(([label, answer]) => {
+		const minersUsingIt = minerSoftware
 			.filter((record) => targetsOf(record).fullNodes.some(({ href }) => isSameServer(href, label)))
 			.flatMap(({ miners }) => miners);
-		return { label, reading, miners: served.filter((miner) => reading?.hasKey.get(miner) ?? users.includes(miner)) };
+		const hasKeyOf = (miner: ActorId): boolean => answer?.hasKey.get(miner) ?? minersUsingIt.includes(miner);
+		return { label, answer, miners: minerIds.filter(hasKeyOf) };
 	});
-	const unlocated = served.filter((miner) => !located.some(({ miners }) => miners.includes(miner)));
-	return located.map(({ label, reading, miners }, index) => ({
-		label,
-		canSign: reading?.canSign ?? false,
-		miners,
-		guessed: index === 0 ? unlocated.filter((miner) => !reading?.hasKey.has(miner)) : [],
-	}));
+	const unlocated = minerIds.filter((miner) => !fullNodes.some(({ miners }) => miners.includes(miner)));
+	return fullNodes.map(({ label, answer, miners }, index) => {
+		const notRuledOut = unlocated.filter((miner) => !answer?.hasKey.has(miner));
+		return { label, canSign: answer?.canSign ?? false, miners, guessed: index === 0 ? notRuledOut : [] };
+	});
 }

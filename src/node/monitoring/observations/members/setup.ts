@@ -1,6 +1,10 @@
 /**
- * Finds out which programs the operator runs, so that a fix can give their commands. Each member publishes its part of
- * that setup in its profile.
+ * The command that repairs a fault depends on the operator's setup: which full node and which miner software they run,
+ * and where the storage paths are configured. This file finds that out, so that an alarm's fix can give the right
+ * command.
+ *
+ * `softwareIn` and `pathListsOf` describe this node's config for its profile. `setups` combines the profiles of all
+ * members into the `Setup` for one alarm.
  *
  * Invariant: a fix names a miner tool only if one known program runs all the miners of its alarm.
  *
@@ -32,30 +36,34 @@ export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
 		cached ??= values.list(PROFILE).map(({ author, value }) => ({ name: core.nameOf(author), value }));
 		const profiles = cached;
 		const concerned = profiles.filter(({ name }) => names.includes(name));
-		const all = [...concerned, ...profiles].map(({ value }) => value);
+		const concernedFirst = [...concerned, ...profiles].map(({ value }) => value);
 		const storageNodes = concerned.filter(({ value }) => value.roles.includes('storage'));
-		const listed = (storageNodes.length > 0 ? storageNodes : profiles).flatMap(({ value }) => value.pathLists ?? []);
-		const minerProgram = programFor(all, setupsIn(values), miner);
-		const fullNodeProgram = all.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
+		const pathOwners = storageNodes.length > 0 ? storageNodes : profiles;
+		const usedLists = pathOwners.flatMap(({ value }) => value.pathLists ?? []);
+		const minerProgram = programFor(concernedFirst, setupsIn(values), miner);
+		const fullNodeProgram = concernedFirst.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
 		return {
-			fullNode: FULL_NODE_PROGRAMS.find((known) => known === fullNodeProgram),
+			fullNode: FULL_NODE_PROGRAMS.find((program) => program === fullNodeProgram),
 			software: minerProgram && PROGRAMS[minerProgram],
-			pathLists: (Object.keys(PATH_LISTS) as PathList[]).filter((known) => listed.includes(known)),
+			pathLists: (Object.keys(PATH_LISTS) as PathList[]).filter((name) => usedLists.includes(name)),
 		};
 	};
 }
 
 /** `miners` is an alarm's list of addresses. Undefined unless one known program runs them all. */
 function programFor(profiles: readonly Profile[], setups: Setups, miners: string | undefined): ProgramKind | undefined {
+	// A claim is a member's statement that a program runs certain miners.
 	const claims = [...profiles.flatMap(({ software }) => software ?? []), ...impliedClaims(profiles)];
 	// Once the mesh has taken over WindowPoSt, the program may only mine blocks. Its adapter for WinningPoSt can then be
 	// the only sign of which program it is.
-	const forBlocks = profiles.flatMap(({ adapters = [] }) => adapters.map((one) => ({ ...one, program: one.caller })));
+	const adapterClaims = profiles.flatMap(({ adapters = [] }) =>
+		adapters.map((one) => ({ ...one, program: one.caller })),
+	);
 	const ids = miners?.match(/\d+/g)?.map((digits) => actorId(Number(digits)));
+	const programOfMiner = (id: ActorId): ProgramKind | undefined =>
+		programOf(claims, setups, id) ?? programOf(adapterClaims, setups, id);
 	// An alarm that names no miner concerns every program.
-	const programs =
-		ids?.map((id) => programOf(claims, setups, id) ?? programOf(forBlocks, setups, id)) ??
-		claims.map(({ program }) => program);
+	const programs = ids === undefined ? claims.map(({ program }) => program) : ids.map(programOfMiner);
 	return new Set(programs).size === 1 ? programs[0] : undefined;
 }
 
@@ -87,13 +95,13 @@ export function softwareIn({ minerSoftware = [] }: Config): Pick<Profile, 'softw
  */
 export function pathListsOf({ storage }: Config, listed: readonly string[] = []): PathList[] {
 	const { paths = [], lotusStorage, lotusMiner, damoclesConfig, proxy } = storage ?? {};
-	const hasFiles = lotusStorage?.length || damoclesConfig;
-	const given: Record<PathList, unknown> = {
-		paths: (hasFiles ? new Set(paths).difference(new Set(listed)) : new Set(paths)).size,
+	const pathsFromFiles = new Set(lotusStorage?.length || damoclesConfig ? listed : []);
+	const isUsed: Record<PathList, unknown> = {
+		paths: new Set(paths).difference(pathsFromFiles).size,
 		lotus_storage: lotusStorage?.length,
 		lotus_miner: lotusMiner,
 		damocles_config: damoclesConfig,
 		proxy: proxy?.length,
 	};
-	return (Object.keys(given) as PathList[]).filter((name) => given[name]);
+	return (Object.keys(isUsed) as PathList[]).filter((name) => isUsed[name]);
 }

@@ -1,4 +1,7 @@
-/** Publishes this node's profile, and serves `nodes`. */
+/**
+ * Publishes this node's profile: its hardware, roles, slots and adapters (profile.ts). From the profiles, each member
+ * knows what the others can do. This file also serves `GET /nodes`, and answers the members that compare clocks.
+ */
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
@@ -78,24 +81,17 @@ function crashCounter({ clock, core, values }: Needs<'clock' | 'core' | 'values'
 
 /** Reads the hardware once, and returns a function that builds the current profile. */
 async function ownProfile(
-	{
-		config,
-		settings,
-		version,
-		clock,
-		core,
-		wallet,
-	}: Needs<'config' | 'settings' | 'version' | 'clock' | 'core'> & Signing,
+	node: Needs<'config' | 'settings' | 'version' | 'clock' | 'core'> & Signing,
 	slots: readonly ProverSlot[],
 ): Promise<() => Profile> {
+	const { config, settings, version, clock, core, wallet } = node;
 	const startedWallMs = clock.wallMs();
 	const { memoryBytes } = await thisMachine();
 	const cpu = { model: cpus()[0]?.model.trim().slice(0, limits.deviceChars) ?? '', cores: availableParallelism() };
-	const gpuSlots = new Map(
-		(config.prover?.slots ?? []).flatMap((slot, index) =>
-			slot.kind === 'gpu' ? [[slot.device ?? 0, slotName(slot, index)] as const] : [],
-		),
-	);
+	// One slot name for each GPU, by the GPU's index.
+	const gpuSlots = new Map<number, string>();
+	for (const [index, slot] of (config.prover?.slots ?? []).entries())
+		if (slot.kind === 'gpu') gpuSlots.set(slot.device ?? 0, slotName(slot, index));
 	const spares = slots.filter(({ spareOf }) => spareOf !== undefined).map(({ name }) => name);
 	return () => ({
 		version,
@@ -107,9 +103,8 @@ async function ownProfile(
 		gpus: [...gpuSlots].map(([index, slot]) => core.deviceOf(slot) ?? `GPU ${index}`),
 		slots: core
 			.slots()
-			.flatMap(({ name, ...accepts }) =>
-				spares.includes(name) ? [] : { name, ...accepts, device: core.deviceOf(name) },
-			),
+			.filter(({ name }) => !spares.includes(name))
+			.map(({ name, ...accepts }) => ({ name, ...accepts, device: core.deviceOf(name) })),
 		reserves: core.reserveSlots(),
 		fullNodes: core.config.roles.includes('chain')
 			? fullNodesOf(settings.current).map(({ url }) => parseApiInfo(url).label)
