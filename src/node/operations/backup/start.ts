@@ -1,4 +1,9 @@
-/** The running node's part in a backup and after a restore. */
+/**
+ * The running node's part in a backup and after a restore. It streams its store's entries to `poster-node backup`.
+ *
+ * A restore leaves a mark in the home, because the roster and the mesh key from the backup may be out of date. The node
+ * removes that mark once it has synced with the mesh.
+ */
 import { rm } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { limits } from '../../../domain/limits.ts';

@@ -1,4 +1,10 @@
-/** The most likely cause of a lost block. */
+/**
+ * Says why a block was most likely lost, and what to do about it. A row (row.ts) records one WinningPoSt request.
+ * `causeOf` assigns the blame, and `causeText` and `adviceFor` word it for the operator.
+ *
+ * A request has three steps, whose ends count from its arrival: the sector is read (`fetchMs`), its vanilla proof is
+ * checked (`readMs`), and the SNARK is done (`totalMs`). With 18, 19 and 22 s, the advice points to the disk.
+ */
 import { duration } from '../../../text/format.ts';
 import type { BlockRow, Cause } from './row.ts';
 
@@ -27,7 +33,7 @@ export function causeText(row: BlockRow): string {
 	const { cause, error, totalMs, marginMs } = row;
 	const total = duration(totalMs);
 	if (cause === 'slow')
-		return `The mesh was too slow: it ${error === null ? 'answered' : 'had no proof'} after ${total}. ${slowStep(row)}`;
+		return `The mesh was too slow: it ${error === null ? 'answered' : 'had no proof'} after ${total}. ${slowestStepText(row)}`;
 	if (cause === 'error') return `The mesh failed with ${error?.code}: ${error?.message}.`;
 	if (cause === 'caller' && error !== null) return `The block producer gave up after ${total}.`;
 	if (cause === 'caller')
@@ -58,7 +64,7 @@ function isCheckSlowest({ fetchMs, readMs, totalMs }: BlockRow): boolean {
 	return typeof fetchMs === 'number' && (readMs === null || readMs - fetchMs > totalMs / 2);
 }
 
-function slowStep(row: BlockRow): string {
+function slowestStepText(row: BlockRow): string {
 	const { fetchMs = null, readMs, totalMs, prover } = row;
 	const took = (ms: number | null): string => (ms === null ? 'did not finish' : `took ${duration(ms)}`);
 	if (isReadSlowest(row)) return `Reading ${sectorText(row)} ${took(fetchMs ?? readMs)}.`;

@@ -38,23 +38,27 @@ export function watchChain(
 	const { clock, log, roster, core, values } = node;
 	const inclusion = new InclusionCheck(client);
 	// The epoch at which each miner's chance is read again.
-	const nextChance = new Map<ActorId, number>();
-	let done = follower.head;
+	const nextChanceEpoch = new Map<ActorId, number>();
+	let lastHead = follower.head;
 	let epochMs = 0;
-	const failed = (error: unknown): undefined => {
+	const logFailure = (error: unknown): undefined => {
 		log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
 	};
+	// By address: each miner's chance of a block in one epoch.
 	const chances = new Map<string, number>();
 	// The last epoch whose blocks were counted.
-	let counted = 0;
+	let countedEpoch = 0;
+
+	// A gap is the time since a miner's last block. Each newly confirmed epoch extends it, or ends it with a block.
 	const countBlocks = async (head: TipSet, miners: readonly string[], signal: AbortSignal): Promise<void> => {
 		const confirmed = head.height - limits.blockConfirmEpochs;
 		const nowMs = Math.round(clock.wallMs());
 		const watched = new Set(openGaps(gaps.byTime(), miners).map(({ miner }) => miner));
 		for (const miner of miners) if (!watched.has(miner)) gaps.add(openGap(miner, 0, head.height, nowMs));
-		if (watched.size === 0) counted = head.height;
-		for (counted = Math.max(counted, confirmed - CATCH_UP_EPOCHS); counted < confirmed && !signal.aborted; counted++) {
-			const height = epoch(counted + 1);
+		if (watched.size === 0) countedEpoch = head.height;
+		countedEpoch = Math.max(countedEpoch, confirmed - CATCH_UP_EPOCHS);
+		for (; countedEpoch < confirmed && !signal.aborted; countedEpoch++) {
+			const height = epoch(countedEpoch + 1);
 			const winners = (await client.blockMiners(height, head.key)).map(minerAddress);
 			// A null round says nothing about a miner, because the whole chain may have halted.
 			if (winners.length === 0) continue;
@@ -63,38 +67,43 @@ export function watchChain(
 			for (const gap of extendGaps(openGaps(gaps.byTime(), miners), round)) gaps.add(gap);
 		}
 	};
+
 	return async (signal) => {
 		const { head } = follower;
-		if (head === undefined || head === done || follower.status === 'lost') return;
-		epochMs ||= ((await client.version().catch(failed))?.blockDelaySeconds ?? 0) * 1000;
+		if (head === undefined || head === lastHead || follower.status === 'lost') return;
+		epochMs ||= ((await client.version().catch(logFailure))?.blockDelaySeconds ?? 0) * 1000;
 		if (epochMs === 0) return;
-		done = head;
+		lastHead = head;
 		const miners = servedMinerIds(roster(), core.self);
 		const addresses = miners.map(minerAddress);
-		const oldest = clock.wallMs() - limits.blockCheckMs;
-		const open = table
+
+		const oldestWallMs = clock.wallMs() - limits.blockCheckMs;
+		const unchecked = table
 			.byTime()
-			.filter(({ outcome, wallMs, miner }) => outcome === 'unknown' && wallMs > oldest && addresses.includes(miner));
-		for (const row of open.slice(-limits.blockChecks)) {
+			.filter(
+				({ outcome, wallMs, miner }) => outcome === 'unknown' && wallMs > oldestWallMs && addresses.includes(miner),
+			);
+		for (const row of unchecked.slice(-limits.blockChecks)) {
 			if (signal.aborted) return;
-			const checked = await inclusion.check(row, head, epochMs).catch(failed);
+			const checked = await inclusion.check(row, head, epochMs).catch(logFailure);
 			if (checked !== undefined) table.add({ ...checked, checkedWallMs: Math.round(clock.wallMs()) });
 		}
-		const dueAt = (miner: ActorId): number => nextChance.get(miner) ?? 0;
+
+		const dueAt = (miner: ActorId): number => nextChanceEpoch.get(miner) ?? 0;
 		const due = miners.filter((miner) => dueAt(miner) <= head.height).sort((a, b) => dueAt(a) - dueAt(b));
 		for (const miner of due.slice(0, limits.blockChanceMiners)) {
 			if (signal.aborted) return;
-			const chance = await readChance(client, miner, head, epochMs).catch(failed);
-			nextChance.set(
-				miner,
-				head.height + (chance === undefined ? limits.blockConfirmEpochs : limits.blockChanceEpochs),
-			);
+			const chance = await readChance(client, miner, head, epochMs).catch(logFailure);
+			const pauseEpochs = chance === undefined ? limits.blockConfirmEpochs : limits.blockChanceEpochs;
+			nextChanceEpoch.set(miner, head.height + pauseEpochs);
 			if (chance === undefined) continue;
 			values.publish(CHANCES, minerAddress(miner), chance);
 			chances.set(minerAddress(miner), expectedBlocks(chance, epochMs));
 		}
+
 		// `extendGaps` leaves out a miner whose chance is unknown. So after a start, the count waits until the read of
 		// every miner's chance has been tried.
-		if (miners.every((miner) => nextChance.has(miner))) await countBlocks(head, addresses, signal).catch(failed);
+		if (miners.every((miner) => nextChanceEpoch.has(miner)))
+			await countBlocks(head, addresses, signal).catch(logFailure);
 	};
 }

@@ -51,10 +51,10 @@ export const GAPS: TableKind<Gap> = {
 	 * does not decide, the one wins that has counted more expected blocks, and then the one that reaches the later epoch.
 	 */
 	merge: (known, other) => {
-		const lead = (of: (gap: Gap) => number): number => of(other) - of(known);
-		// `lead` is positive if `other` has the larger value, and 1 / epoch is larger for an earlier block.
-		const byBlock = lead(({ hasBlock, epoch }) => (hasBlock ? 1 / epoch : 0));
-		return (byBlock || lead((gap) => gap.expected) || lead((gap) => gap.epoch)) > 0 ? other : known;
+		if (known.hasBlock !== other.hasBlock) return other.hasBlock ? other : known;
+		if (known.hasBlock && known.epoch !== other.epoch) return other.epoch < known.epoch ? other : known;
+		if (known.expected !== other.expected) return other.expected > known.expected ? other : known;
+		return other.epoch > known.epoch ? other : known;
 	},
 };
 
@@ -85,7 +85,7 @@ export function openGaps(gaps: readonly Gap[], miners: readonly string[]): Gap[]
  * A miner that lands a block with chance p per epoch has pT gaps in T epochs. Each reaches n epochs with chance (1 - p)^n.
  * So one false alarm in T epochs needs n = ln(pT) / -ln(1 - p). Adding 1 to pT keeps n positive.
  */
-function alarmEpochs(chance: number): number {
+function epochsUntilAlarm(chance: number): number {
 	const p = chance * LANDING_SHARE;
 	return Math.max(MIN_ALARM_EPOCHS, Math.log1p(p * EPOCHS_PER_FALSE_ALARM) / -Math.log1p(-p));
 }
@@ -100,7 +100,7 @@ export interface Round {
 
 /** Adds an epoch to the open gaps, and returns those that have changed. */
 export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chances }: Round): Gap[] {
-	const stopped = open.filter(({ alarmEpoch }) => alarmEpoch !== null);
+	const alarmed = open.filter(({ alarmEpoch }) => alarmEpoch !== null);
 	return open.flatMap((gap) => {
 		const chance = chances.get(gap.miner);
 		if (chance === undefined || gap.epoch >= epoch) return [];
@@ -110,12 +110,13 @@ export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chanc
 		if (gap.alarmEpoch !== null) return next;
 		// One block producer can mine for several miners. When it stops, the large miners get their alarms first. A miner
 		// that has had no block since such an alarm counts as part of the same outage.
-		const together = stopped.filter(({ alarmEpoch }) => gap.after < (alarmEpoch ?? 0));
+		const sameOutage = alarmed.filter(({ alarmEpoch }) => gap.after < (alarmEpoch ?? 0));
 		// If one of those miners wins again, the producer is back. This miner's wait then starts over, or else it could get
 		// an alarm after the repair.
-		if (together.some(({ miner }) => winners.includes(miner))) return { ...next, overdue: 0 };
-		const overdue = gap.overdue + Math.round(BILLION / alarmEpochs(chance));
-		return { ...next, overdue, alarmEpoch: overdue < BILLION ? null : (together[0]?.alarmEpoch ?? epoch) };
+		if (sameOutage.some(({ miner }) => winners.includes(miner))) return { ...next, overdue: 0 };
+		const overdue = gap.overdue + Math.round(BILLION / epochsUntilAlarm(chance));
+		if (overdue < BILLION) return { ...next, overdue, alarmEpoch: null };
+		return { ...next, overdue, alarmEpoch: sameOutage[0]?.alarmEpoch ?? epoch };
 	});
 }
 

@@ -1,7 +1,12 @@
 /**
- * Finds out on a full node what became of a request. No caller sends the epoch, but a real challenge is drawn from the
- * epoch's beacon entry, the epoch and the miner (Lotus `miner/miner.go`, Curio `tasks/winning/winning_task.go`). Lotus's
- * warm-up uses random bytes (`miner/warmup.go`), so a challenge that fits no nearby epoch is a test.
+ * Finds out on a full node whether a WinningPoSt request led to a block. chain-watch.ts asks at each head.
+ *
+ * The miner software does not say which epoch it has won. But a real challenge is drawn from the epoch's beacon entry,
+ * the epoch and the miner (Lotus `miner/miner.go`, Curio `tasks/winning/winning_task.go`), so we draw it again for the
+ * nearby epochs. Lotus's warm-up uses random bytes (`miner/warmup.go`), so a challenge that fits none is a test.
+ *
+ * Example: a request arrives in epoch 100, and its challenge is that of epoch 101. The outcome is `included` if tipset
+ * 101 has a block of the miner, and otherwise `lost`.
  */
 import type { TipSet } from '../../../domain/chain.ts';
 import { actorId, epoch } from '../../../domain/ids.ts';
@@ -28,21 +33,19 @@ export class InclusionCheck {
 		const headMs = head.timestamp * 1000;
 		// There are two estimates of the epoch in which the request arrived, and both are tried. `seenEpoch` is stale if
 		// the full node was down. The wall clock is wrong on a chain that runs behind it.
-		const byClock =
-			Math.abs(row.wallMs - headMs) < limits.blockCheckMs
-				? head.height + Math.floor((row.wallMs - headMs) / epochMs)
-				: null;
-		const arrivals = [byClock, row.seenEpoch].filter((height) => height !== null);
+		const afterHeadMs = row.wallMs - headMs;
+		const isClockUsable = Math.abs(afterHeadMs) < limits.blockCheckMs;
+		const clockEpoch = isClockUsable ? head.height + Math.floor(afterHeadMs / epochMs) : null;
+		const arrivals = [clockEpoch, row.seenEpoch].filter((height) => height !== null);
 		const confirmed = head.height - limits.blockConfirmEpochs;
 		// The block most likely belongs to the epoch after the arrival. Waiting until that one is confirmed saves the calls
 		// for the unlikely ones. `seenEpoch` can be one behind the clock, which the second test covers.
-		if (Math.min(...arrivals) >= confirmed || byClock === confirmed) return undefined;
-		const heights = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset)).filter(
-			(height) => height > 0,
-		);
+		if (Math.min(...arrivals) >= confirmed || clockEpoch === confirmed) return undefined;
+		const nearby = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset));
+		const candidates = nearby.filter((height) => height > 0);
 		const excluded = this.#excluded.get(row) ?? new Set();
 		this.#excluded.set(row, excluded);
-		for (const height of heights) {
+		for (const height of candidates) {
 			if (excluded.has(height) || height > confirmed) continue;
 			if ((await this.#chain.winningRandomness(miner, epoch(height), head.key)) !== row.randomness) {
 				excluded.add(height);
@@ -51,11 +54,11 @@ export class InclusionCheck {
 			const dueMs = headMs - (head.height - height) * epochMs;
 			// The margin compares the wall clock with the block's timestamp, so it is known only if the two clocks roughly
 			// agree.
-			const isComparable = byClock !== null && OFFSETS.includes(height - byClock);
+			const isComparable = clockEpoch !== null && OFFSETS.includes(height - clockEpoch);
 			const won = { ...row, epoch: height, marginMs: isComparable ? dueMs - row.wallMs - row.totalMs : null };
 			const isIncluded = (await this.#chain.blockMiners(epoch(height), head.key)).includes(miner);
 			return isIncluded ? { ...won, outcome: 'included' } : { ...won, outcome: 'lost', cause: causeOf(won, epochMs) };
 		}
-		return heights.every((height) => excluded.has(height)) ? { ...row, outcome: 'test' } : undefined;
+		return candidates.every((height) => excluded.has(height)) ? { ...row, outcome: 'test' } : undefined;
 	}
 }

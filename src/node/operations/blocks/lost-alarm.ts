@@ -1,4 +1,7 @@
-/** The `block-lost` alarms. */
+/**
+ * Turns the recorded WinningPoSt requests (row.ts) into `block-lost` alarms. start.ts uses `lostBlocks` on a chain
+ * node, which knows the outcomes, and `failedRequests` for the miners that no chain node follows.
+ */
 import type { Facts } from '../../../domain/alarms.ts';
 import { adviceFor, causeOf, causeText, isOurFault } from './cause.ts';
 import { type BlockRow, perChallenge } from './row.ts';
@@ -37,13 +40,11 @@ export function failedRequests(
 ): ReadonlyMap<string, Facts<'block-lost'>> {
 	const recent = perChallenge(rows).filter((row) => wallMs - row.wallMs <= BLOCK_ALARM_MS);
 	const failed = recent.map((row) => ({ ...row, cause: causeOf(row, epochMs) })).filter(isOurFault);
-	return new Map(
-		failed.map((row) => {
-			const reason = `${causeText(row)} Without a chain node, the mesh cannot tell whether the request was only a test.`;
-			return [
-				`${row.miner} at ${new Date(row.wallMs).toISOString()}`,
-				{ miner: row.miner, reason, advice: adviceFor(row) },
-			];
-		}),
-	);
+	const alarms = new Map<string, Facts<'block-lost'>>();
+	for (const row of failed) {
+		const subject = `${row.miner} at ${new Date(row.wallMs).toISOString()}`;
+		const reason = `${causeText(row)} Without a chain node, the mesh cannot tell whether the request was only a test.`;
+		alarms.set(subject, { miner: row.miner, reason, advice: adviceFor(row) });
+	}
+	return alarms;
 }

@@ -56,54 +56,61 @@ export interface BlockRecords {
 }
 
 export function blocksReport(records: BlockRecords, filter: BlocksFilter): BlocksReport {
-	const { miner: wanted, limit = Infinity } = filter;
-	const untilWallMs = Math.min(filter.untilWallMs ?? Infinity, records.wallMs);
-	const watchedWallMs = records.gaps.reduce((first, gap) => Math.min(first, gap.sinceWallMs), records.startedWallMs);
-	const firstWallMs = Math.min(
-		records.rows[0]?.wallMs ?? Infinity,
-		Math.max(watchedWallMs, records.wallMs - limits.historyMs),
-	);
-	const sinceWallMs = Math.min(Math.max(filter.sinceWallMs ?? 0, firstWallMs), untilWallMs);
+	const { limit = Infinity } = filter;
+	const { sinceWallMs, untilWallMs } = periodOf(records, filter);
+	const isWanted = (miner: string): boolean => filter.miner === undefined || miner === filter.miner;
 	const rows = records.rows.filter(
-		({ miner, wallMs }) => wallMs >= sinceWallMs && wallMs <= untilWallMs && (wanted ?? miner) === miner,
+		(row) => isWanted(row.miner) && row.wallMs >= sinceWallMs && row.wallMs <= untilWallMs,
 	);
-	const gaps = records.gaps.filter(({ miner, wallMs }) => wallMs >= sinceWallMs && (wanted ?? miner) === miner);
-	const isBlock = ({ hasBlock, wallMs }: Gap): boolean => hasBlock && wallMs <= untilWallMs;
-	const gapsOf = Map.groupBy(gaps, ({ miner }) => miner);
-	const byMiner = Map.groupBy(perChallenge(rows), ({ miner }) => miner);
-	const countOf = (miner: string, chance?: Chance): Pick<MinerBlocks, 'onChain' | 'expected' | 'tooFew'> => {
-		const own = gapsOf.get(miner) ?? [];
+	const gaps = records.gaps.filter((gap) => isWanted(gap.miner) && gap.wallMs >= sinceWallMs);
+	const endsInBlock = ({ hasBlock, wallMs }: Gap): boolean => hasBlock && wallMs <= untilWallMs;
+	const gapsByMiner = Map.groupBy(gaps, ({ miner }) => miner);
+	const requestsByMiner = Map.groupBy(perChallenge(rows), ({ miner }) => miner);
+
+	const countBlocks = (miner: string, chance?: Chance): Pick<MinerBlocks, 'onChain' | 'expected' | 'tooFew'> => {
+		const counted = gapsByMiner.get(miner) ?? [];
 		// A chain node of release 0.6 shares only the chance.
-		if (own.length === 0 && (chance === undefined || records.gaps.length === 0))
+		const isUncounted = counted.length === 0 && (chance === undefined || records.gaps.length === 0);
+		if (isUncounted)
 			return {
 				onChain: null,
 				tooFew: null,
 				expected: chance ? expectedBlocks(chance, untilWallMs - sinceWallMs) : null,
 			};
-		const onChain = own.filter(isBlock).length;
-		const expected = own.reduce((sum, gap) => sum + expectedBy(gap, untilWallMs) - expectedBy(gap, sinceWallMs), 0);
+		const onChain = counted.filter(endsInBlock).length;
+		const expected = counted.reduce((sum, gap) => sum + expectedBy(gap, untilWallMs) - expectedBy(gap, sinceWallMs), 0);
 		// Requests from before the count began, as after an upgrade, need an expectation for their time too.
-		const countedWallMs = own.reduce((first, gap) => Math.min(first, gap.sinceWallMs), untilWallMs);
-		const earlier =
-			byMiner.get(miner)?.filter(({ outcome, wallMs }) => outcome === 'included' && wallMs < countedWallMs) ?? [];
-		const earlierMs = countedWallMs - (earlier[0]?.wallMs ?? countedWallMs);
+		const countStartWallMs = counted.reduce((first, gap) => Math.min(first, gap.sinceWallMs), untilWallMs);
+		const requests = requestsByMiner.get(miner) ?? [];
+		const earlier = requests.filter(({ outcome, wallMs }) => outcome === 'included' && wallMs < countStartWallMs);
+		const earlierMs = countStartWallMs - (earlier[0]?.wallMs ?? countStartWallMs);
 		return {
 			onChain: onChain + earlier.length,
 			tooFew: isTooFew(onChain, expected * LANDING_SHARE),
 			expected: expected + (chance ? expectedBlocks(chance, earlierMs) : 0),
 		};
 	};
-	const miners = [...new Set([...records.miners, ...byMiner.keys()])].filter((miner) => (wanted ?? miner) === miner);
+
+	const miners = [...new Set([...records.miners, ...requestsByMiner.keys()])].filter(isWanted);
 	const summaryOf = (miner: string): MinerBlocks => {
 		const totals = { included: 0, lost: 0, unknown: 0, test: 0 };
-		for (const { outcome } of byMiner.get(miner) ?? []) totals[outcome]++;
+		for (const { outcome } of requestsByMiner.get(miner) ?? []) totals[outcome]++;
 		const chance = records.chances.get(miner);
 		const eligible = chance ? chance.ineligible === null : null;
-		return { miner, ...totals, ...countOf(miner, chance), eligible, ineligibleReason: chance?.ineligible ?? null };
+		return { miner, ...totals, ...countBlocks(miner, chance), eligible, ineligibleReason: chance?.ineligible ?? null };
 	};
 	const newest = <T>(all: readonly T[]): T[] => all.slice(Math.max(0, all.length - limit));
-	const blocks = newest(gaps.filter(isBlock)).map(({ miner, epoch, wallMs }) => ({ miner, epoch, wallMs }));
+	const blocks = newest(gaps.filter(endsInBlock)).map(({ miner, epoch, wallMs }) => ({ miner, epoch, wallMs }));
 	return { sinceWallMs, untilWallMs, miners: miners.map(summaryOf), requests: rows.length, rows: newest(rows), blocks };
+}
+
+/** The requested period, cut to the time for which there are records. */
+function periodOf(records: BlockRecords, filter: BlocksFilter): Pick<BlocksReport, 'sinceWallMs' | 'untilWallMs'> {
+	const untilWallMs = Math.min(filter.untilWallMs ?? Infinity, records.wallMs);
+	const watchedWallMs = records.gaps.reduce((first, gap) => Math.min(first, gap.sinceWallMs), records.startedWallMs);
+	const retainedWallMs = Math.max(watchedWallMs, records.wallMs - limits.historyMs);
+	const firstWallMs = Math.min(records.rows[0]?.wallMs ?? Infinity, retainedWallMs);
+	return { sinceWallMs: Math.min(Math.max(filter.sinceWallMs ?? 0, firstWallMs), untilWallMs), untilWallMs };
 }
 
 /** Spreads the gap's expected blocks evenly over its time. */

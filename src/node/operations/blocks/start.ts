@@ -84,15 +84,15 @@ export function startBlocks(
 		const records = { rows: table.byTime(), gaps: gaps.byTime(), miners: miners(), chances, startedWallMs, wallMs };
 		return blocksReport(records, filter);
 	};
+
 	let isSource = false;
 	let ownRequests = 0;
 	// A notice makes other members fetch from this node. A source or a chain node announces every change of its tables.
 	// Any other node announces only its own requests, because the rest of its rows came from the sources.
-	const announce = (): void =>
-		node.notices.announce(
-			'blocks',
-			isSource || chain ? [table.lastChange, gaps.lastChange] : [startedWallMs, ownRequests],
-		);
+	const announce = (): void => {
+		const version = isSource || chain ? [table.lastChange, gaps.lastChange] : [startedWallMs, ownRequests];
+		node.notices.announce('blocks', version);
+	};
 	requests.listener = tasks.guard('blocks/record', async (ended) => {
 		const row = rowOf(ended, core);
 		if (row === undefined || !miners().includes(row.miner)) return;
@@ -103,7 +103,8 @@ export function startBlocks(
 		ownRequests++;
 		announce();
 	});
-	const every = (name: string, pauseMs: number, task: Task): void =>
+
+	const repeatAfterLoad = (name: string, pauseMs: number, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
 	const check = chain && watchChain(node, chain, { table, gaps });
 	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
@@ -118,14 +119,15 @@ export function startBlocks(
 		},
 		async fetchFrom(id, signal) {
 			await fetchChanges(table, BLOCK_CHANGES, queries, id, signal);
-			const isCounter = core.members('chain').some((member) => member.id === id);
-			if (isCounter) await fetchChanges(gaps, GAP_CHANGES, queries, id, signal);
+			const isChainNode = core.members('chain').some((member) => member.id === id);
+			if (isChainNode) await fetchChanges(gaps, GAP_CHANGES, queries, id, signal);
 		},
 	});
-	every('exchange', limits.historyPollMs, (signal) => replicator.run(signal));
-	every('save', limits.historyPollMs, save);
+	repeatAfterLoad('exchange', limits.historyPollMs, (signal) => replicator.run(signal));
+	repeatAfterLoad('save', limits.historyPollMs, save);
 	node.stack.defer(() => loaded.then(save));
-	every('report', limits.historyPollMs, () => {
+
+	repeatAfterLoad('report', limits.historyPollMs, () => {
 		announce();
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
 		// Without a chain node, nobody finds a row's outcome. The member that took the request then raises the alarm
@@ -133,7 +135,8 @@ export function startBlocks(
 		const isUnchecked = ({ miner, node: taker }: BlockRow): boolean =>
 			taker === core.nameOf(core.self) && core.members('chain', actorIdOfAddress(miner)).length === 0;
 		const failed = failedRequests(lastDay.rows.filter(isUnchecked), clock.wallMs(), core.longEpochMs());
-		node.alarms.replace('block-lost', new Map([...failed, ...(chain ? lostBlocks(lastDay.rows, clock.wallMs()) : [])]));
+		const lost = chain ? lostBlocks(lastDay.rows, clock.wallMs()) : [];
+		node.alarms.replace('block-lost', new Map([...failed, ...lost]));
 		if (chain) {
 			const served = servedMinerIds(roster(), core.self).map(minerAddress);
 			node.alarms.replace('blocks-missing', missingBlocks(openGaps(gaps.byTime(), served)));
@@ -145,6 +148,7 @@ export function startBlocks(
 			if (eligible !== null) metrics.gauge('poster_miner_eligible', Number(eligible), { miner });
 		}
 	});
+
 	queries.handle(BLOCK_CHANGES, (cursor) => loaded.then(() => table.changesAfter(cursor)));
 	queries.handle(GAP_CHANGES, (cursor) => loaded.then(() => gaps.changesAfter(cursor)));
 	blocksRoutes(node, report, () => loaded.then(() => replicator.catchUp()));
@@ -169,22 +173,23 @@ export function blocksRoutes(
 /** Undefined for a malformed request. */
 function rowOf(ended: EndedRequest, core: Needs<'core'>['core']): BlockRow | undefined {
 	const { request, holder, prover } = ended;
-	const whole = (ms: number | undefined): number | null => (ms === undefined ? null : Math.round(ms));
+	const rounded = (ms: number | undefined): number | null => (ms === undefined ? null : Math.round(ms));
+	// A row has the challenge as a field element, which means without the top two bits of its last byte.
 	const lastByte = Number.parseInt(request.randomness.slice(62), 16) & 0x3f;
 	// The epoch may have changed while the request ran.
 	const seenEpoch = core.epoch() - Math.floor(ended.totalMs / core.longEpochMs());
 	return BlockRow.safeParse({
 		miner: minerAddress(request.miner),
 		randomness: request.randomness.slice(0, 62) + lastByte.toString(16).padStart(2, '0'),
-		wallMs: whole(ended.wallMs),
+		wallMs: rounded(ended.wallMs),
 		seenEpoch: seenEpoch < 0 ? null : seenEpoch,
 		source: request.source,
 		node: core.nameOf(core.self),
 		sector: ended.sector ?? null,
-		fetchMs: whole(ended.fetchMs),
-		readMs: whole(ended.readMs),
-		proofMs: whole(ended.proofMs),
-		totalMs: whole(ended.totalMs),
+		fetchMs: rounded(ended.fetchMs),
+		readMs: rounded(ended.readMs),
+		proofMs: rounded(ended.proofMs),
+		totalMs: rounded(ended.totalMs),
 		storage: holder === undefined ? null : core.nameOf(holder),
 		path: ended.path ?? null,
 		prover: prover === undefined ? null : core.nameOf(prover),

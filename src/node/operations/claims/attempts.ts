@@ -24,7 +24,7 @@ const Holder = z.object({ id: text, found: text });
 type Holder = z.infer<typeof Holder>;
 
 /** Carries ages instead of dates, because the members' clocks may differ. */
-const Reported = z.object({
+const AttemptReport = z.object({
 	work: text,
 	/** The number of the lease, which rises when the partition is claimed again. */
 	term: u53,
@@ -36,12 +36,12 @@ const Reported = z.object({
 	/** Absent up to release 0.11. */
 	holders: z.array(Holder).max(limits.rosterPeers).optional(),
 });
-type Reported = z.infer<typeof Reported>;
+type AttemptReport = z.infer<typeof AttemptReport>;
 
 /** The request is the greatest age of interest. */
-export const ATTEMPTS = query('attempts', 'members', u53, z.array(Reported).max(limits.attemptsKept));
+export const ATTEMPTS = query('attempts', 'members', u53, z.array(AttemptReport).max(limits.attemptsKept));
 
-export interface Attempt extends Omit<Reported, 'ageMs'> {
+export interface Attempt extends Omit<AttemptReport, 'ageMs'> {
 	readonly node: string;
 	readonly holders?: (Holder & { readonly name: string })[];
 	readonly startedWallMs: number;
@@ -57,15 +57,15 @@ export interface ClaimDetail {
 	readonly log: readonly Attempt[];
 }
 
-interface OwnAttempt extends Omit<Reported, 'ageMs' | 'elapsedMs'> {
+interface OwnAttempt extends Omit<AttemptReport, 'ageMs' | 'elapsedMs'> {
 	readonly startedAt: number;
 	endedAt: number | null;
 	holders: Holder[];
 }
 
-const STARTS: readonly string[] = ['claim', 'takeover', 'hedge'];
-const UPDATES: readonly string[] = ['holder', 'proof-failed', 'release'];
-const FAILURES: readonly string[] = ['failed', 'unverified', 'incomplete'];
+const START_EVENTS: readonly string[] = ['claim', 'takeover', 'hedge'];
+const UPDATE_EVENTS: readonly string[] = ['holder', 'proof-failed', 'release'];
+const FAILED_STATES: readonly string[] = ['failed', 'unverified', 'incomplete'];
 
 export class AttemptLog {
 	readonly #self: NodeId;
@@ -82,15 +82,15 @@ export class AttemptLog {
 	onEvent({ type, facts: { work, term, peer, reason, cause, message, found } }: ControlEvent): void {
 		if (typeof work !== 'string') return;
 		const now = this.#clock.now();
-		if (STARTS.includes(type)) {
+		if (START_EVENTS.includes(type)) {
 			const times = { startedAt: now, endedAt: null };
 			this.#attempts.push({ work, term: Number(term), state: 'running', error: null, holders: [], ...times });
 			this.#trim();
 		}
 		const isProven = type === 'result-stored' && peer === this.#self;
-		if (!isProven && !UPDATES.includes(type)) return;
+		if (!isProven && !UPDATE_EVENTS.includes(type)) return;
 		const attempt = this.#attempts.findLast((known) => known.work === work);
-		if (attempt?.endedAt !== null) return;
+		if (attempt === undefined || attempt.endedAt !== null) return;
 		if (type === 'holder') {
 			attempt.holders.push({ id: String(peer), found: String(found) });
 			return;
@@ -99,10 +99,11 @@ export class AttemptLog {
 			attempt.error = safeText(String(message)).slice(0, ERROR_CHARS);
 			return;
 		}
+		// The proof is stored or the lease is released, and either ends the attempt.
 		attempt.endedAt = now;
 		attempt.state = isProven ? 'proven' : String(reason);
 		const error = attempt.error === null ? String(cause) : `${cause}: ${attempt.error}`;
-		attempt.error = FAILURES.includes(attempt.state) ? error : null;
+		attempt.error = FAILED_STATES.includes(attempt.state) ? error : null;
 	}
 
 	#trim(): void {
@@ -118,7 +119,7 @@ export class AttemptLog {
 		for (const attempt of this.#attempts) if (works.includes(attempt.work)) attempt.error = null;
 	}
 
-	report(maxAgeMs: number): Reported[] {
+	report(maxAgeMs: number): AttemptReport[] {
 		const now = this.#clock.now();
 		return this.#attempts
 			.filter(({ startedAt }) => now - startedAt <= maxAgeMs)
@@ -138,7 +139,7 @@ export async function collectAttempts(
 	members: readonly Member[],
 	maxAgeMs: number,
 ): Promise<ReadonlyMap<string, ClaimDetail>> {
-	const ask = async (member: Member): Promise<readonly Reported[]> => {
+	const ask = async (member: Member): Promise<readonly AttemptReport[]> => {
 		if (member.state === 'down' || member.profile === null) return leasesOf(member);
 		try {
 			return await queries.ask(member.id, ATTEMPTS, maxAgeMs, { timeoutMs: limits.reportAnswerMs });
@@ -158,12 +159,8 @@ export async function collectAttempts(
 		}));
 	const provers = members.filter((member) => effectiveRoles(member).includes('prover'));
 	const all = (await Promise.all(provers.map(attemptsOf))).flat().sort((a, b) => a.startedWallMs - b.startedWallMs);
-	return new Map(
-		Array.from(
-			Map.groupBy(all, ({ work }) => work),
-			([work, log]) => [work, detailOf(log)],
-		),
-	);
+	const byWork = Map.groupBy(all, ({ work }) => work);
+	return new Map([...byWork].map(([work, log]) => [work, detailOf(log)]));
 }
 
 export function detailOf(log: readonly Attempt[]): ClaimDetail {
@@ -175,7 +172,7 @@ export function detailOf(log: readonly Attempt[]): ClaimDetail {
 	};
 }
 
-function leasesOf({ record, state, silentMs }: Member): readonly Reported[] {
+function leasesOf({ record, state, silentMs }: Member): readonly AttemptReport[] {
 	return (record?.leases ?? []).map(({ work, term, workSeconds }) => ({
 		work,
 		term,

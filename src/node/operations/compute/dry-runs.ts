@@ -15,6 +15,7 @@ import { CANCEL_DRY_RUN, DRY_RUN } from './wire.ts';
 
 /** Only the announcer can cancel a dry run. Provers then abandon unfinished jobs, and finished proofs stay. */
 export interface Announced {
+	/** The run's challenge and partitions. */
 	readonly made: DryRun | null;
 	readonly retract: () => Promise<unknown>;
 }

@@ -1,6 +1,11 @@
 /**
- * Tracks runs of `poster-node compute`. A plain run announces a dry run and follows it. A run with `submit` creates no
- * jobs: it follows the due jobs, which the mesh proves anyway, until they are on chain.
+ * Tracks runs of `poster-node compute`. The command calls `start`, and then polls `state`.
+ *
+ * A plain run tests a deadline without sending anything. It checks the sectors (diagnosis.ts), and has a chain node
+ * announce the good ones to the provers as a dry run (dry-runs.ts). `#follow` then watches the core until each
+ * partition has its proof.
+ *
+ * A run with `submit` creates no jobs. It follows the due ones, which the mesh proves anyway, until they are on chain.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -23,9 +28,9 @@ import type { ComputeRequest } from './wire.ts';
 /** Maximum running or finished `compute` runs that a node keeps. */
 export const COMPUTE_RUNS = 16;
 /** Time allowed for an announced dry run to reach this node by gossip or sync. */
-const COMPUTE_SEEN_MS = 60_000;
+const ANNOUNCE_TIMEOUT_MS = 60_000;
 /** A run fails after this long without a slot that accepts it. A restarted prover is back by then. */
-const COMPUTE_OFFERED_MS = 90_000;
+const NO_SLOT_TIMEOUT_MS = 90_000;
 /** Refresh interval of a `compute` run's state. */
 const COMPUTE_POLL_MS = 250;
 
@@ -57,16 +62,15 @@ interface Run {
 	state: ComputeState['state'];
 	error: string | null;
 	partitions: readonly ComputePartition[];
-	/** How long the run has taken so far. Unlike `startedWallMs`, it is a duration. */
-	wallMs: number;
-	/** The value of `wallMs` when a proving slot was last available or busy with this run. */
-	offeredMs: number;
+	elapsedMs: number;
+	/** The value of `elapsedMs` when a proving slot was last available or busy with this run. */
+	lastSlotMs: number;
 }
 
 const NO_PROVER =
 	'no prover in the mesh has a slot in service for this miner and its sector size; run `poster-node status` on each prover to see why';
 export const EXPIRED = 'the run expired before it finished';
-const SENT: readonly string[] = ['posted', 'included', 'done'];
+const ON_CHAIN_PHASES: readonly string[] = ['posted', 'included', 'done'];
 
 export class ComputeRuns {
 	readonly #parts: ComputeParts;
@@ -95,7 +99,7 @@ export class ComputeRuns {
 	state(id: string): ComputeState | undefined {
 		const run = this.#runs.get(id);
 		if (run === undefined) return undefined;
-		const { request, miner, challenge, startedWallMs, state, error, partitions, wallMs, diagnosis } = run;
+		const { request, miner, challenge, startedWallMs, state, error, partitions, elapsedMs, diagnosis } = run;
 		return {
 			id,
 			state,
@@ -106,7 +110,7 @@ export class ComputeRuns {
 			proofType: challenge?.proofType ?? null,
 			submit: request.submit,
 			startedWallMs,
-			wallMs,
+			wallMs: elapsedMs,
 			partitions: diagnosis.merge(partitions),
 			check: diagnosis.check,
 			badSectors: diagnosis.badSectors,
@@ -137,8 +141,8 @@ export class ComputeRuns {
 			// Reading the sectors can take minutes, and nobody would prove them afterwards.
 			if (this.#parts.provers(miner).length === 0) return fail(run, addProverText(run));
 			const excluded = await run.diagnosis.before(planned.challenge, request);
-			run.wallMs = this.#parts.clock.now() - run.startedMs;
-			run.diagnosis.check.ms = run.wallMs;
+			run.elapsedMs = this.#parts.clock.now() - run.startedMs;
+			run.diagnosis.check.ms = run.elapsedMs;
 			if (run.state === 'running') await this.#followAnnounced(run, await dryRuns.announce({ ...wanted, excluded }));
 		});
 	}
@@ -159,13 +163,10 @@ export class ComputeRuns {
 
 	#followDue(miner: ActorId, request: ComputeRequest): string {
 		if (!this.#parts.hasFullNode) {
-			throw new PosterError(
-				'compute-no-chain',
-				'--submit needs a full node to see the proofs land, and this node has none',
-				{
-					advice: 'Run the command on a chain node, or omit --submit.',
-				},
-			);
+			const message = '--submit needs a full node to see the proofs land, and this node has none';
+			throw new PosterError('compute-no-chain', message, {
+				advice: 'Run the command on a chain node, or omit --submit.',
+			});
 		}
 		const { deadline } = request;
 		// Exclude the same deadline of the previous proving period, which the core may still hold.
@@ -194,8 +195,8 @@ export class ComputeRuns {
 			state: 'running',
 			error: null,
 			partitions: [],
-			wallMs: 0,
-			offeredMs: 0,
+			elapsedMs: 0,
+			lastSlotMs: 0,
 		};
 		this.#runs.set(run.id, run);
 		drive(run).catch((error: unknown) => {
@@ -208,32 +209,32 @@ export class ComputeRuns {
 
 	/** Polls the core for the partitions of this challenge, until the run is complete, fails or is cancelled. */
 	async #follow(run: Run, key: ChallengeKey): Promise<void> {
-		const announcedMs = run.wallMs;
-		run.offeredMs = announcedMs;
-		let seen = false;
+		const announcedMs = run.elapsedMs;
+		run.lastSlotMs = announcedMs;
+		let hasSeenJobs = false;
 		while (run.state === 'running') {
 			const view = this.#parts.core.view((item) => item.key === key && isWanted(run, item));
 			const { items } = view;
-			seen ||= items.length > 0;
+			hasSeenJobs ||= items.length > 0;
 			if (items.length > 0) await this.#refresh(run, view);
 			// The run may have been cancelled during the refresh.
 			if (run.state !== 'running') break;
-			run.wallMs = this.#parts.clock.now() - run.startedMs;
+			run.elapsedMs = this.#parts.clock.now() - run.startedMs;
 			if (run.partitions.length > 0 && run.partitions.every((partition) => isComplete(run, partition))) {
 				if (run.challenge) await run.diagnosis.after(run.challenge, run.partitions).catch(expected);
 				finish(run, 'done');
 				break;
 			}
-			const needsProof = !seen || items.some(({ result, posted }) => result === null && !posted);
+			const needsProof = !hasSeenJobs || items.some(({ result, posted }) => result === null && !posted);
+			const isNeverSeen = !hasSeenJobs && run.elapsedMs - announcedMs > ANNOUNCE_TIMEOUT_MS;
+			// The core drops a job some time after its close.
+			const hasExpired = (hasSeenJobs && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0);
 			if (needsProof && this.#parts.provers(run.miner).length === 0) fail(run, addProverText(run));
-			else if (!seen && run.wallMs - announcedMs > COMPUTE_SEEN_MS)
-				fail(run, 'this node never received the announced partitions');
+			else if (isNeverSeen) fail(run, 'this node never received the announced partitions');
 			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
-			// The core drops a job some time after its close.
-			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
-				fail(run, EXPIRED);
-			} else await this.#parts.clock.sleep(COMPUTE_POLL_MS);
+			else if (hasExpired) fail(run, EXPIRED);
+			else await this.#parts.clock.sleep(COMPUTE_POLL_MS);
 		}
 	}
 
@@ -241,10 +242,10 @@ export class ComputeRuns {
 	#lacksProver(run: Run, { items, slots }: View): boolean {
 		const suited = new Set(this.#parts.provers(run.miner, items[0]?.work).map(({ id }) => id));
 		const provers = this.#parts.core.members('prover').filter(({ id, isUp }) => isUp && suited.has(id));
-		const offered = provers.some(({ self, record }) => (self ? slots.length : (record?.slots ?? 0)) > 0);
+		const hasSlot = provers.some(({ self, record }) => (self ? slots.length : (record?.slots ?? 0)) > 0);
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
-		if (offered || !isWaiting) run.offeredMs = run.wallMs;
-		return run.wallMs - run.offeredMs > COMPUTE_OFFERED_MS;
+		if (hasSlot || !isWaiting) run.lastSlotMs = run.elapsedMs;
+		return run.elapsedMs - run.lastSlotMs > NO_SLOT_TIMEOUT_MS;
 	}
 
 	async #refresh(run: Run, view: View): Promise<void> {
@@ -283,13 +284,13 @@ export class ComputeRuns {
 	/** Evicts the oldest finished run if the table is full. */
 	#makeRoom(): void {
 		if (this.#runs.size < COMPUTE_RUNS) return;
-		const over = [...this.#runs.values()].find(({ state }) => state !== 'running');
-		if (over === undefined) {
+		const finished = [...this.#runs.values()].find(({ state }) => state !== 'running');
+		if (finished === undefined) {
 			throw new PosterError('compute-too-many', `${this.#runs.size} runs are already in progress`, {
 				advice: 'Wait for one to finish.',
 			});
 		}
-		this.#runs.delete(over.id);
+		this.#runs.delete(finished.id);
 	}
 }
 
@@ -319,5 +320,5 @@ function fail(run: Run, error: string): void {
 }
 
 function isComplete({ request }: Run, { proof, phase }: ComputePartition): boolean {
-	return request.submit ? SENT.includes(phase) : proof !== null;
+	return request.submit ? ON_CHAIN_PHASES.includes(phase) : proof !== null;
 }

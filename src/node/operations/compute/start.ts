@@ -52,6 +52,8 @@ export function startCompute(
 	});
 	node.stack.defer(() => runs.stop());
 	computeRoutes(node.control, runs);
+
+	// The rest is a chain node's side of dry-runs.ts. `serveDryRuns` also answers the protocol of release 0.1.
 	if (chain === undefined) return runs;
 	const prepare = (request: DryRunRequest): Promise<DryRun> =>
 		makeDryRun(chain.client, chain.partitions, servedMinerIds(roster(), core.self), request);

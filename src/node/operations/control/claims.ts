@@ -1,4 +1,9 @@
-/** Serves `claims`, and applies the operator's `claims reset` and `claims remove`. */
+/**
+ * Serves `claims`, which lists each open partition with its prover and its phase. The rows come from the core's view
+ * (views.ts). On request, other members add why a partition waits (waits.ts) and their attempts at it (attempts.ts).
+ *
+ * This file also applies the operator's `claims reset` and `claims remove` on this node.
+ */
 import { z } from 'zod';
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter } from '../../../core/api.ts';
@@ -48,9 +53,10 @@ export function startClaims(
 	const { self } = core;
 	const attempts = new AttemptLog(self, clock, (work) => core.load().jobs.includes(work as WorkId));
 	// The dry runs that the operator has removed. The core may still hold them, so the report hides them.
-	const removed = new Map<string, true>();
+	const removedDryRuns = new Map<string, true>();
 	node.stack.defer(node.hub.subscribe(node.tasks.guard('claims/events', (event) => attempts.onEvent(event))));
 	queries.handle(ATTEMPTS, (maxAgeMs) => attempts.report(maxAgeMs));
+
 	operator.handle(RESET_CLAIMS, (works) => {
 		attempts.clearErrors(works);
 		enqueue({ type: 'claims-reset', works: works.map(workIdOf) });
@@ -59,15 +65,17 @@ export function startClaims(
 		for (const { item, announcers } of works.flatMap((work) => core.partition(workIdOf(work)) ?? [])) {
 			if (item.kind === 'request') requests.remove(item.id);
 			if (item.kind !== 'dry') continue;
-			setBounded(removed, item.key, true, limits.attemptsKept);
+			setBounded(removedDryRuns, item.key, true, limits.attemptsKept);
 			if (announcers.has(self)) enqueue({ type: 'dry-run-cancel', key: item.key });
 		}
 	});
+
 	const claims = (all: boolean): ClaimsReport => {
-		const shows: ItemFilter = (item, epochsLeft) => all || (shownItems(item, epochsLeft) && !removed.has(item.key));
-		const view = nodeView(core, node.alarms, shows);
+		const isShown: ItemFilter = (item, epochsLeft) =>
+			all || (shownItems(item, epochsLeft) && !removedDryRuns.has(item.key));
+		const view = nodeView(core, node.alarms, isShown);
 		const report = claimsReport(view, core.nameOf(self));
-		const settled = (row: ClaimRow): ClaimRow => {
+		const withKnownOutcome = (row: ClaimRow): ClaimRow => {
 			// The outcome usually comes from the history. But until the close, a submitter's own view is better, because it
 			// also shows that a deep reorg has removed a landed proof.
 			if (row.epochsLeft > 0 && core.hasRole('submitter', actorIdOfAddress(row.miner))) return row;
@@ -75,7 +83,7 @@ export function startClaims(
 		};
 		return {
 			...report,
-			claims: report.claims.filter(({ phase }) => all || phase !== 'cancelled').map(settled),
+			claims: report.claims.filter(({ phase }) => all || phase !== 'cancelled').map(withKnownOutcome),
 			modes: modeRows({ ...node, members, health, modes }),
 			next: nextDeadline({ ...view, summaries: health.summaries() }),
 		};

@@ -1,4 +1,7 @@
-/** The members' adapters and full nodes with their state, for `status` and the dashboard. */
+/**
+ * The members' adapters and full nodes with their state, for `status` and the dashboard. Each member lists its
+ * connections in its profile. One counts as failing while an open incident is about it.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { actorId } from '../../../domain/ids.ts';
 import { compareNames } from '../../../text/format.ts';
@@ -28,31 +31,24 @@ export interface Connections {
 }
 
 export function connectionsOf(members: readonly Member[], incidents: readonly Incident[]): Connections {
-	const stateOf = ({ name: node, state }: Member, subject: string, codes: readonly string[] = []): Connection => {
+	// An incident's subject is the adapter's name or the full node's URL. But those with `memberCodes` name only the
+	// member, and concern all of its connections of that kind.
+	const stateOf = ({ name: node, state }: Member, subject: string, memberCodes: readonly string[] = []): Connection => {
 		if (state === 'down') return { node, state: 'node-down', alarm: null };
 		const incident =
 			incidents.find((one) => one.subject === subject && one.nodes.includes(node)) ??
-			incidents.find((one) => one.subject === node && codes.includes(one.code));
+			incidents.find((one) => one.subject === node && memberCodes.includes(one.code));
 		return { node, state: incident === undefined ? 'ready' : 'failing', alarm: incident?.code ?? null };
 	};
+	const adaptersOf = (member: Member): AdapterRow[] =>
+		(member.profile?.adapters ?? []).map(({ connecting, ...adapter }) => {
+			const connection = stateOf(member, adapter.name);
+			const state = connecting && connection.state === 'ready' ? 'connecting' : connection.state;
+			const miners = adapter.miners?.map((id) => minerAddress(actorId(id))) ?? null;
+			return { ...connection, state, ...adapter, miners };
+		});
+	const fullNodesOf = (member: Member): Connections['fullNodes'] =>
+		(member.profile?.fullNodes ?? []).map((url) => ({ ...stateOf(member, url, ['chain-lost', 'chain-stalled']), url }));
 	const byName = members.toSorted((a, b) => compareNames(a.name, b.name));
-	return {
-		adapters: byName.flatMap((member) =>
-			(member.profile?.adapters ?? []).map(({ connecting, ...adapter }): AdapterRow => {
-				const connection = stateOf(member, adapter.name);
-				return {
-					...connection,
-					...(connecting && connection.state === 'ready' && { state: 'connecting' }),
-					...adapter,
-					miners: adapter.miners?.map((id) => minerAddress(actorId(id))) ?? null,
-				};
-			}),
-		),
-		fullNodes: byName.flatMap((member) =>
-			(member.profile?.fullNodes ?? []).map((url) => ({
-				...stateOf(member, url, ['chain-lost', 'chain-stalled']),
-				url,
-			})),
-		),
-	};
+	return { adapters: byName.flatMap(adaptersOf), fullNodes: byName.flatMap(fullNodesOf) };
 }

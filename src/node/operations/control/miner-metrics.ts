@@ -28,15 +28,15 @@ export function exportFunds(metrics: NodeMetrics, funds: readonly MinerFunds[]):
  * miner's latest deadline. The history also has the rows of removed miners, which are not among `miners`.
  */
 export function exportMargins(metrics: NodeMetrics, miners: readonly string[], rows: readonly HistoryRow[]): void {
-	const last = new Map(miners.map((miner) => [miner, { close: -Infinity, ms: 0 }]));
+	const latestByMiner = new Map(miners.map((miner) => [miner, { close: -Infinity, ms: 0 }]));
 	for (const { kind, miner, close, outcome, marginMs } of rows) {
 		const ms = outcome === 'missed' ? 0 : marginMs;
-		const known = last.get(miner);
-		if (kind !== 'post' || ms === null || known === undefined || close < known.close) continue;
-		known.ms = close > known.close ? ms : Math.min(ms, known.ms);
-		known.close = close;
+		const latest = latestByMiner.get(miner);
+		if (kind !== 'post' || ms === null || latest === undefined || close < latest.close) continue;
+		latest.ms = close > latest.close ? ms : Math.min(ms, latest.ms);
+		latest.close = close;
 	}
 	metrics.clear('poster_miner_margin_seconds');
-	for (const [miner, { close, ms }] of last)
+	for (const [miner, { close, ms }] of latestByMiner)
 		if (close > -Infinity) metrics.gauge('poster_miner_margin_seconds', ms / 1000, { miner });
 }

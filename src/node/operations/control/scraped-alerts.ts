@@ -15,56 +15,51 @@ import { Receipts } from '../../monitoring/notifications/receipts.ts';
  * Members usually share receipts of what they have sent, so that only one of them notifies. But any node may be the
  * only one that is scraped, so these receipts are not shared.
  */
-const UNSHARED = { publish: (): void => undefined, retract: (): void => undefined, list: (): never[] => [] };
+const NO_SHARED_VALUES = { publish: (): void => undefined, retract: (): void => undefined, list: (): never[] => [] };
 
 export class ScrapedAlerts {
 	readonly #notifier: Notifier;
 	/** By the id of the notification. */
 	readonly #firing = new Map<string, LabelsOf<'poster_incident'>>();
-	#requests = 0;
-	#isKnown = false;
+	#sendCount = 0;
+	#hasMeshStatus = false;
 
 	constructor({ core: { self }, clock }: Needs<'core' | 'clock'>) {
 		const send = async (notifications: readonly Notification[]): Promise<null> => {
-			this.#requests++;
+			this.#sendCount++;
 			for (const notification of notifications) this.#receive(notification);
 			return null;
 		};
-		const receipts = new Receipts(UNSHARED, self, 'prometheus', () => [self]);
+		const receipts = new Receipts(NO_SHARED_VALUES, self, 'prometheus', () => [self]);
 		const receiver = { kind: 'alertmanager', isReady: () => true, send } as const;
 		this.#notifier = new Notifier(receiver, receipts, self, clock, () => 'warning');
 	}
 
 	/** `mesh` is undefined while this node must not notify. */
 	async update(mesh: MeshStatus | undefined): Promise<void> {
-		this.#isKnown = mesh !== undefined;
+		this.#hasMeshStatus = mesh !== undefined;
 		if (mesh === undefined) return;
 		// A tick sends at most one notification, so tick until one sends nothing.
-		for (let before = -1; before !== this.#requests; ) {
-			before = this.#requests;
+		for (let before = -1; before !== this.#sendCount; ) {
+			before = this.#sendCount;
 			await this.#notifier.tick(mesh);
 		}
 	}
 
 	export(metrics: NodeMetrics): void {
-		metrics.gauge('poster_incidents_known', Number(this.#isKnown));
+		metrics.gauge('poster_incidents_known', Number(this.#hasMeshStatus));
 		metrics.clear('poster_incident');
-		if (this.#isKnown) for (const labels of this.#firing.values()) metrics.gauge('poster_incident', 1, labels);
+		if (this.#hasMeshStatus) for (const labels of this.#firing.values()) metrics.gauge('poster_incident', 1, labels);
 	}
 
 	#receive({ status, incident, consequences = [], updates }: Notification): void {
 		if (status === 'resolved') this.#firing.delete(incident.id);
 		if (status === 'resolved' || this.#firing.has(incident.id)) return;
-		// Nodes can see the members of a rack go down in different orders, and must still export equal labels.
+		// One notification can stand for several incidents, as when a rack goes down. Nodes see those in different
+		// orders, and must still export equal labels. So the labels come from the incident with the lowest id.
 		const alike = alikeIn({ cause: incident, consequences });
 		const { id, code, node = '', summary } = alike.reduce((a, b) => (a.id < b.id ? a : b));
-		this.#firing.set(incident.id, {
-			id,
-			code,
-			severity: incident.severity,
-			node,
-			summary,
-			update: String(updates ?? ''),
-		});
+		const { severity } = incident;
+		this.#firing.set(incident.id, { id, code, severity, node, summary, update: String(updates ?? '') });
 	}
 }

@@ -38,42 +38,31 @@ export interface StatusParts
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
 	/** Undefined without a full node. */
 	readonly follower: Pick<ChainFollower, 'status' | 'follows'> | undefined;
+	/** Reports that the node was started with the address of a node outside its mesh. */
 	readonly foreign?: () => StatusReport['foreignBootstrap'];
 }
 
-export async function startStatus(
-	node: Needs<
-		| 'config'
-		| 'settings'
-		| 'version'
-		| 'clock'
-		| 'log'
-		| 'http'
-		| 'mesh'
-		| 'roster'
-		| 'core'
-		| 'alarms'
-		| 'values'
-		| 'times'
-		| 'control'
-		| 'tasks'
-		| 'stack'
-	>,
-	{
-		members,
-		health,
-		history,
-		alerts,
-		notifiable,
-		modes,
-		metrics,
-		monitorLoop,
-		loop,
-		proofTimes,
-		follower,
-		foreign,
-	}: StatusParts,
-) {
+type StatusNode = Needs<
+	| 'config'
+	| 'settings'
+	| 'version'
+	| 'clock'
+	| 'log'
+	| 'http'
+	| 'mesh'
+	| 'roster'
+	| 'core'
+	| 'alarms'
+	| 'values'
+	| 'times'
+	| 'control'
+	| 'tasks'
+	| 'stack'
+>;
+
+export async function startStatus(node: StatusNode, parts: StatusParts) {
+	const { members, health, history, alerts, notifiable, modes } = parts;
+	const { metrics, monitorLoop, loop, proofTimes, follower, foreign } = parts;
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { publicRoutes } = node.control;
 	const startedWallMs = clock.wallMs();
@@ -95,6 +84,7 @@ export async function startStatus(
 		miners: health.summaries().map(({ deadlines: _deadlines, paths: _paths, ...totals }) => totals),
 		storeStalledMs: loop.stalledMs(),
 	});
+
 	const gauges = new ViewMetrics(metrics, (miner) => follower?.follows(miner) ?? false);
 	const startAlerts = (): ScrapedAlerts => {
 		const started = new ScrapedAlerts(node);
@@ -120,6 +110,7 @@ export async function startStatus(
 	const { address } = config.metrics;
 	if (address !== undefined)
 		await keepListening(node, 'metrics-listener', () => node.http.listen(publicRoutes, 'metrics.address', address));
+
 	return serve(node.control, {
 		'GET /status': (): StatusReport => {
 			const { incidents, verdicts } = alerts.report();
@@ -132,29 +123,34 @@ export async function startStatus(
 				...connectionsOf(members.list(), incidents),
 			};
 		},
-		'GET /modes': () => {
-			const all = members.list();
-			const setups = setupsIn(node.values);
-			const { verdicts } = alerts.report();
-			const miners = modeRows({ ...node, members, health, modes }).map((row): ModeRow => {
-				const id = actorIdOfAddress(row.miner);
-				const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
-				const software = findSoftware(all, setups, id);
-				const off = provingOff(software);
-				return {
-					...row,
-					...(senderRefused && { senderRefused }),
-					...(rescue && { needsRescue: true }),
-					...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
-					...(software.program.partitionsPerMessage > 1 && isPartlySent(core, health, id) && { isPartlySent: true }),
-					...(software.kind && { tool: TOOLS[software.kind] }),
-					...(off && { provingOff: `${off.reason} ${off.advice}` }),
-				};
-			});
-			return { miners };
-		},
+		'GET /modes': () => ({ miners: detailedModeRows(node, parts) }),
 		'GET /peers': () => ({ peers: core.view(noItems).peers }),
 		'GET /times': () => ({ times: node.times.all() }),
+	});
+}
+
+/**
+ * Each miner's mode, with the facts that the operator needs before changing it. `ModeRow` explains them.
+ */
+function detailedModeRows(node: StatusNode, { members, health, alerts, modes }: StatusParts): ModeRow[] {
+	const all = members.list();
+	const setups = setupsIn(node.values);
+	const { verdicts } = alerts.report();
+	return modeRows({ ...node, members, health, modes }).map((row): ModeRow => {
+		const id = actorIdOfAddress(row.miner);
+		const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
+		const software = findSoftware(all, setups, id);
+		const off = provingOff(software);
+		const sendsBatches = software.program.partitionsPerMessage > 1;
+		return {
+			...row,
+			...(senderRefused && { senderRefused }),
+			...(rescue && { needsRescue: true }),
+			...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
+			...(sendsBatches && isPartlySent(node.core, health, id) && { isPartlySent: true }),
+			...(software.kind && { tool: TOOLS[software.kind] }),
+			...(off && { provingOff: `${off.reason} ${off.advice}` }),
+		};
 	});
 }
 

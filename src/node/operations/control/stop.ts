@@ -26,32 +26,36 @@ export function startStop(
 	stop: () => void,
 ): () => void {
 	let isChecking = false;
-	// When the drain was requested.
-	let drainedAt: number | undefined;
+	let drainRequestedAt: number | undefined;
 	let signalledAt: number | undefined;
-	// When a request was last seen open.
-	let calledAt = Number.NEGATIVE_INFINITY;
+	let lastOpenCallAt = Number.NEGATIVE_INFINITY;
 	let idleSince: number | undefined;
 	// When the wait for a peer to store the last proofs ended.
 	let handedOverAt: number | undefined;
+
+	// Stays true for a moment after the last request has ended, while its adapter delivers the proof.
 	const hasCallers = (): boolean => {
-		if (service.openCalls() > 0) calledAt = clock.now();
-		return clock.now() - calledAt < REQUEST_DELIVER_MS;
+		if (service.openCalls() > 0) lastOpenCallAt = clock.now();
+		return clock.now() - lastOpenCallAt < REQUEST_DELIVER_MS;
 	};
 	const check = (): void => {
 		const now = clock.now();
 		if (signalledAt !== undefined && (!hasCallers() || now - signalledAt >= limits.requestStopMs)) stop();
-		if (drainedAt === undefined || (hasCallers() && now - drainedAt < limits.requestMs)) return;
+		if (drainRequestedAt !== undefined) advanceDrain(now, now - drainRequestedAt);
+	};
+	// A drain waits for three things in turn: the callers, this node's proofs, and a peer that stores those.
+	const advanceDrain = (now: number, waitedMs: number): void => {
+		if (hasCallers() && waitedMs < limits.requestMs) return;
 		const { jobs, isDraining } = core.load();
 		if (!isDraining) enqueue({ type: 'drain' });
 		if (!isDraining || jobs.length > 0) return;
 		idleSince ??= now;
-		const isWaiting = core.holdsOnlyCopy() && core.members().some(({ isConnected }) => isConnected);
-		if (!isWaiting || now - idleSince >= DRAIN_HANDOVER_MS) handedOverAt ??= now;
+		const awaitsPeer = core.holdsOnlyCopy() && core.members().some(({ isConnected }) => isConnected);
+		if (!awaitsPeer || now - idleSince >= DRAIN_HANDOVER_MS) handedOverAt ??= now;
 		// Peers fetch the last proof's step times at their next poll.
 		if (handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs) stop();
 	};
-	const begin = (): void => {
+	const beginShutdown = (): void => {
 		service.drain();
 		check();
 		if (!isChecking) tasks.every('drain', limits.operationsPollMs, check);
@@ -59,16 +63,16 @@ export function startStop(
 	};
 	stopRoutes(control, stop, () => {
 		const open = { proofs: core.load().busySlots, requests: service.openCalls() };
-		if (drainedAt === undefined) log.info(open, 'the node is draining: it finishes its work and then stops');
-		drainedAt ??= clock.now();
-		begin();
+		if (drainRequestedAt === undefined) log.info(open, 'the node is draining: it finishes its work and then stops');
+		drainRequestedAt ??= clock.now();
+		beginShutdown();
 		return open;
 	});
 	return () => {
 		const requests = service.openCalls();
 		if (requests > 0) log.info({ requests }, 'finishing the open requests; a second signal stops at once');
 		signalledAt = clock.now();
-		begin();
+		beginShutdown();
 	};
 }
 

@@ -7,7 +7,7 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { NodeFacts } from './api.ts';
 import { phaseOf } from './views.ts';
 
-const MS = 1000;
+const MS_PER_SECOND = 1000;
 
 /** The jobs that the gauges count. */
 export const openPosts: ItemFilter = ({ kind }, epochsLeft) => kind === 'post' && epochsLeft >= 0;
@@ -34,11 +34,13 @@ export class ViewMetrics {
 		const metrics = this.#metrics;
 		const open = view.items;
 		const phases = open.map(phaseOf);
-		for (const [phase, count] of counted(phases, this.#phases)) metrics.gauge('poster_partitions', count, { phase });
+		for (const [phase, count] of countEach(phases, this.#phases)) metrics.gauge('poster_partitions', count, { phase });
 		const codes = view.alarms.map(({ code }) => code);
-		for (const [code, count] of counted(codes, this.#alarms)) metrics.gauge('poster_alarms', count, { code });
+		for (const [code, count] of countEach(codes, this.#alarms)) metrics.gauge('poster_alarms', count, { code });
+
+		// The time until the first of these partitions closes, or Infinity if there is none.
 		const secondsLeft = (items: View['items']): number =>
-			Math.min(...items.map(({ epochsLeft }) => (epochsLeft * view.epochMs) / MS));
+			Math.min(...items.map(({ epochsLeft }) => (epochsLeft * view.epochMs) / MS_PER_SECOND));
 		const unposted = open.filter(({ posted }) => !posted);
 		metrics.gauge('poster_unproven_left_seconds', secondsLeft(unposted.filter(({ result }) => result === null)));
 		// A node sees a proof land only for the miners that it follows on its own full node.
@@ -47,24 +49,26 @@ export class ViewMetrics {
 		for (const { miner } of open) this.#miners.add(miner);
 		for (const id of this.#miners) {
 			const miner = minerAddress(id);
-			const own = open.filter((item) => item.miner === id);
-			for (const [phase, count] of counted(own.map(phaseOf), this.#phases)) {
+			const ofMiner = open.filter((item) => item.miner === id);
+			for (const [phase, count] of countEach(ofMiner.map(phaseOf), this.#phases)) {
 				metrics.gauge('poster_miner_partitions', count, { miner, phase });
 			}
 			const leftSeconds = secondsLeft(followed.filter((item) => item.miner === id));
 			metrics.gauge('poster_miner_unposted_left_seconds', leftSeconds, { miner });
 		}
+
 		const busy = view.slots.filter(({ work }) => work !== null).length;
 		metrics.gauge('poster_slots', busy, { state: 'busy' });
 		metrics.gauge('poster_slots', view.slots.length - busy, { state: 'idle' });
 		metrics.gauge('poster_slots', view.slotsOut.length, { state: 'out' });
 		for (const { slot, proof, whole } of facts.proofTimes) {
-			metrics.gauge('poster_proof_usual_seconds', whole.p50Ms / MS, { slot, proof, percentile: '50' });
-			metrics.gauge('poster_proof_usual_seconds', whole.p95Ms / MS, { slot, proof, percentile: '95' });
-			metrics.gauge('poster_proof_usual_seconds', whole.p99Ms / MS, { slot, proof, percentile: '99' });
+			metrics.gauge('poster_proof_usual_seconds', whole.p50Ms / MS_PER_SECOND, { slot, proof, percentile: '50' });
+			metrics.gauge('poster_proof_usual_seconds', whole.p95Ms / MS_PER_SECOND, { slot, proof, percentile: '95' });
+			metrics.gauge('poster_proof_usual_seconds', whole.p99Ms / MS_PER_SECOND, { slot, proof, percentile: '99' });
 		}
+
 		metrics.gauge('poster_epoch', view.epoch);
-		metrics.gauge('poster_epoch_seconds', view.epochMs / MS);
+		metrics.gauge('poster_epoch_seconds', view.epochMs / MS_PER_SECOND);
 		if (facts.chain !== 'none') metrics.gauge('poster_chain_following', facts.chain === 'following' ? 1 : 0);
 		metrics.gauge('poster_synced', view.synced ? 1 : 0);
 		const others = view.peers.filter(({ node }) => node !== view.self);
@@ -73,12 +77,12 @@ export class ViewMetrics {
 		metrics.gauge('poster_members_connected', others.filter(({ reachable }) => reachable).length);
 		metrics.gauge('poster_roster_version', rosterVersion);
 		if (facts.sectors !== null) metrics.gauge('poster_sectors_held', facts.sectors);
-		metrics.gauge('poster_store_stalled_seconds', facts.storeStalledMs / MS);
+		metrics.gauge('poster_store_stalled_seconds', facts.storeStalledMs / MS_PER_SECOND);
 	}
 }
 
 /** Counts each value. Values that appeared only in earlier calls count as 0. */
-function counted(values: readonly string[], known: Set<string>): Map<string, number> {
-	for (const value of values) known.add(value);
-	return new Map([...known].map((value) => [value, values.filter((one) => one === value).length]));
+function countEach(values: readonly string[], everSeen: Set<string>): Map<string, number> {
+	for (const value of values) everSeen.add(value);
+	return new Map([...everSeen].map((value) => [value, values.filter((one) => one === value).length]));
 }

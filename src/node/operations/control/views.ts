@@ -1,4 +1,7 @@
-/** Pure functions that build control API responses from a view. */
+/**
+ * Builds the answers to `claims` and `status` from a view, which is a snapshot of the core's state. An item of the view
+ * is one partition's job, and becomes one row of `claims`. These functions are pure.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView, View } from '../../../core/api.ts';
@@ -100,19 +103,19 @@ export function claimRow(item: ItemView, epochMs: number, nameOf: (id: NodeId) =
 }
 
 /** Only submitters track a message to its end. Other nodes learn the outcome from the history. */
-export function withOutcome(row: ClaimRow, known: HistoryRow | undefined): ClaimRow {
-	if (known?.work !== row.work || known.outcome === 'proven') return row;
-	if (known.outcome !== 'landed') return row.phase === 'done' ? row : { ...row, phase: known.outcome };
-	const { message: cid, includedAt } = known;
+export function withOutcome(row: ClaimRow, recorded: HistoryRow | undefined): ClaimRow {
+	if (recorded?.work !== row.work || recorded.outcome === 'proven') return row;
+	if (recorded.outcome !== 'landed') return row.phase === 'done' ? row : { ...row, phase: recorded.outcome };
+	const { message: cid, includedAt } = recorded;
 	const submission = { phase: 'done', reason: 'confirmed', cid, nonce: row.submission?.nonce ?? null, includedAt };
 	return { ...row, phase: 'done', submission };
 }
 
 /** In order of precedence: missed, the signed message's phase, posted, proven, then the winning lease's phase. */
 export function phaseOf(item: ItemView): string {
-	const sent = item.submission?.phase;
-	if (item.missed && sent !== 'included' && sent !== 'done') return 'missed';
-	if (sent !== undefined && sent !== 'waiting' && sent !== 'preparing' && sent !== 'signing') return sent;
+	const messagePhase = item.submission?.phase;
+	if (item.missed && messagePhase !== 'included' && messagePhase !== 'done') return 'missed';
+	if (messagePhase !== undefined && !['waiting', 'preparing', 'signing'].includes(messagePhase)) return messagePhase;
 	if (item.posted) return 'posted';
 	if (item.result !== null) return 'proven';
 	if (item.cancelled || (item.kind === 'request' && item.epochsLeft < 0)) return 'cancelled';

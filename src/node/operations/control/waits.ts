@@ -18,13 +18,14 @@ const MEMBERS_ASKED = 3;
 /** Keeps an answer within one response. */
 const REPORTED_ROWS = 8192;
 
-const Reported = z.object({ work: text, prover: text, submitter: text.nullable() });
-type Reported = z.infer<typeof Reported>;
+/** One member's reasons for one partition: why it has not claimed it as a prover, and not sent it as a submitter. */
+const WaitReasons = z.object({ work: text, prover: text, submitter: text.nullable() });
+type WaitReasons = z.infer<typeof WaitReasons>;
 
-export const WAITS = query('waits', 'members', z.null(), list(Reported, REPORTED_ROWS));
+export const WAITS = query('waits', 'members', z.null(), list(WaitReasons, REPORTED_ROWS));
 
 /** This node's answer to `WAITS`. */
-export function reportWaits(rows: readonly ClaimRow[]): readonly Reported[] {
+export function reportWaits(rows: readonly ClaimRow[]): readonly WaitReasons[] {
 	return rows
 		.filter(({ epochsLeft }) => epochsLeft > 0)
 		.slice(0, REPORTED_ROWS)
@@ -37,8 +38,8 @@ export function explainWaits(
 	members: readonly Member[],
 	rows: readonly ClaimRow[],
 ): Promise<ClaimRow[]> {
-	const answers = new Map<NodeId, Promise<ReadonlyMap<string, Reported>>>();
-	const ask = async (id: NodeId): Promise<ReadonlyMap<string, Reported>> => {
+	const answers = new Map<NodeId, Promise<ReadonlyMap<string, WaitReasons>>>();
+	const ask = async (id: NodeId): Promise<ReadonlyMap<string, WaitReasons>> => {
 		const answer = await queries.ask(id, WAITS, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
 		return new Map(answer instanceof Error ? [] : answer.map((reported) => [reported.work, reported]));
 	};
@@ -52,11 +53,12 @@ export function explainWaits(
 		// A prover for other miners is asked only if there is no other kind, because only then is its reason the cause.
 		const proofType = core.partition(workIdOf(row.work))?.item.proofType;
 		const suited = serving.filter((member) => role !== 'prover' || !hasOnlyOtherSlots(member, miner, proofType));
-		const asked = (suited.length > 0 ? suited : serving)
-			.filter(({ state }) => state !== 'down')
-			.slice(0, MEMBERS_ASKED);
+		const candidates = suited.length > 0 ? suited : serving;
+		const asked = candidates.filter(({ state }) => state !== 'down').slice(0, MEMBERS_ASKED);
 		if (asked.length === 0) return { role, node: null, reason: 'members-down' };
 		for (const { id } of asked) if (!answers.has(id)) answers.set(id, ask(id));
+		// The first member that could do the step explains the wait. That a member is unsuited counts only as a last
+		// resort.
 		let fallback: MeshWait = { role, node: null, reason: 'no-answer' };
 		for (const { id, name } of asked) {
 			const reason = (await answers.get(id))?.get(row.work)?.[role];

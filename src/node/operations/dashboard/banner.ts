@@ -16,14 +16,14 @@ export interface Banner {
 	readonly leftMs?: number;
 }
 
-const POWER = {
+const POWER_TITLES = {
 	critical: 'Your power is at risk',
 	unknown: 'Your power is not confirmed safe',
 	warning: 'Your power is safe for now',
 	ok: 'Your power is safe',
 };
 /** Without a chain node, or before Curio's first request, the mesh knows only whether it could answer a request. */
-const REQUESTS = {
+const REQUEST_TITLES = {
 	critical: 'The mesh is not ready for requests',
 	unknown: 'The mesh is not confirmed ready for requests',
 	warning: 'The mesh is ready for requests, with warnings',
@@ -40,8 +40,8 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	const atRisk = verdicts.filter(({ state }) => state === 'at-risk');
 	const worst = atRisk.length > 0 ? atRisk : verdicts.filter(({ state }) => state === 'unknown');
 	// Whether the title can speak only of being ready for requests, and not of power.
-	const isReady = all.some((one) => one.requestsOnly || (one.awaitsRequest && worst.length === 0));
-	const titles = isReady ? REQUESTS : POWER;
+	const isAboutRequests = all.some((one) => one.requestsOnly || (one.awaitsRequest && worst.length === 0));
+	const titles = isAboutRequests ? REQUEST_TITLES : POWER_TITLES;
 	const banner = (level: Banner['level'], reason: string): Banner => ({ level, title: titles[level], reason });
 	if (worst.length > 0) {
 		const reason = [causeOf(worst, all.length > 1), jointRescueAdvice(worst) ?? []].flat().join(' ');
@@ -51,21 +51,24 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
 	const groups = groupsOf(incidents);
 	const critical = groups.find((group) => severityOf(group) === 'critical');
-	const despite = verdicts.find((one) => one.despite)?.despite ?? (critical && headline(leadOf(critical)));
-	if (despite !== undefined) {
-		const reason = `${despite}. This does not threaten the next deadline.`;
+	// A verdict's `despite` names a critical alarm in spite of which the miner is safe.
+	const criticalAlarm = verdicts.find((one) => one.despite)?.despite ?? (critical && headline(leadOf(critical)));
+	if (criticalAlarm !== undefined) {
+		const reason = `${criticalAlarm}. This does not threaten the next deadline.`;
 		return { level: 'warning', title: `${titles.ok}, but an alarm is critical`, reason };
 	}
-	const warnings = groups.length;
-	if (warnings > 0) {
-		const reason = `${countOf(warnings, 'warning')} ${warnings === 1 ? 'needs' : 'need'} your attention.`;
-		const [lost, ...others] = incidents.filter(({ component }) => component === 'power');
-		const more =
-			others.length > 0 && `Sectors of ${minersText(others.flatMap(({ miners = [] }) => miners))} are faulty too.`;
-		return banner('warning', [reason, lost?.detail, more].filter(Boolean).join(' '));
-	}
-	const isAlike = verdicts.every(({ reason }) => reason === first.reason);
-	return banner('ok', isAlike ? first.reason : 'The mesh can prove every miner.');
+	if (groups.length > 0) return banner('warning', warningsText(groups.length, incidents));
+	const hasOneReason = verdicts.every(({ reason }) => reason === first.reason);
+	return banner('ok', hasOneReason ? first.reason : 'The mesh can prove every miner.');
+}
+
+/** Counts the warnings. If some are about lost power, it describes the first, and names the miners of the others. */
+function warningsText(count: number, incidents: readonly Incident[]): string {
+	const summary = `${countOf(count, 'warning')} ${count === 1 ? 'needs' : 'need'} your attention.`;
+	const [firstLoss, ...otherLosses] = incidents.filter(({ component }) => component === 'power');
+	const otherMiners = otherLosses.flatMap(({ miners = [] }) => miners);
+	const more = otherLosses.length > 0 && `Sectors of ${minersText(otherMiners)} are faulty too.`;
+	return [summary, firstLoss?.detail, more].filter(Boolean).join(' ');
 }
 
 /** The reason of the miner that has the least time left. */

@@ -63,12 +63,12 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 		.catch(() => undefined);
 	const token = saved?.token ?? randomBytes(16).toString('hex');
 	const app = dashboardApp(options, token);
-	const listener = await listen(app, 'dashboard.address', address ?? `127.0.0.1:${saved?.port ?? 0}`).catch(
-		(error: unknown) => {
-			if (address !== undefined) throw error;
-			return listen(app, 'dashboard.address', '127.0.0.1:0');
-		},
-	);
+	const preferred = address ?? `127.0.0.1:${saved?.port ?? 0}`;
+	const listener = await listen(app, 'dashboard.address', preferred).catch((error: unknown) => {
+		if (address !== undefined) throw error;
+		// Another program may have taken the previous run's port.
+		return listen(app, 'dashboard.address', '127.0.0.1:0');
+	});
 	const { port } = listener;
 	const { host } = address === undefined ? listener : parseListen(address);
 	if (port !== saved?.port) {
@@ -140,9 +140,8 @@ function dashboardApp(
 	}
 	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {
 		const { miner, index } = context.req.param();
-		const report = await Promise.try(() => deadline(actorId(Number(miner)), deadlineIndex(Number(index)))).catch(
-			expected,
-		);
+		const read = (): Promise<DeadlineReport> => deadline(actorId(Number(miner)), deadlineIndex(Number(index)));
+		const report = await Promise.try(read).catch(expected);
 		const answer = report instanceof Error ? { error: report.message } : report;
 		return context.json(answer satisfies DashboardApi['api/deadline/:miner/:index']);
 	});

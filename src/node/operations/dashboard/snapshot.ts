@@ -104,10 +104,8 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		verdicts: verdicts.map(({ causes, warnings, ...verdict }) => {
 			const ids = new Set([...causes, ...warnings]);
 			const concerns = ({ id }: Incident): boolean => ids.has(id);
-			return {
-				...verdict,
-				alarms: groups.filter((one) => concerns(one.cause) || one.consequences.some(concerns)).length,
-			};
+			const related = groups.filter((group) => concerns(group.cause) || group.consequences.some(concerns));
+			return { ...verdict, alarms: related.length };
 		}),
 		funds,
 		incidents: groups.map(faultOf),
@@ -147,6 +145,7 @@ function faultOf(group: Group): Fault {
 	};
 }
 
+/** A deadline that is proven or closed is due again one proving period later. */
 function nextProof({ deadlines, provingPeriod }: MinerSummary, epoch: number): NextProof | null {
 	const coming = deadlines
 		.filter(({ duePartitions }) => duePartitions > 0)

@@ -1,4 +1,12 @@
-/** Checks the full nodes, their tokens, the miners and their senders. */
+/**
+ * The checks of `doctor` that need a full node. checks.ts runs them in this order:
+ * - `fullNodes`: each one answers and is in sync.
+ * - `tokens`: each token has the permission that this node needs.
+ * - `miners`: each miner is on chain and has no fee debt.
+ * - `senders`: this node can sign and pay for each miner's proofs.
+ *
+ * A finding names the alarm that a running node raises for the same fault, so that `doctor` and the alarms agree.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
@@ -43,7 +51,7 @@ export class ChainChecks implements AsyncDisposable {
 	readonly #node: ExaminedNode;
 	readonly #served: ReturnType<typeof servedMiners>;
 	readonly #ports: Omit<FullNodePorts, 'verifier'>;
-	readonly #turns = new Semaphore(DOCTOR_MINERS);
+	readonly #readPermits = new Semaphore(DOCTOR_MINERS);
 	readonly #stack = new AsyncDisposableStack();
 	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet; readonly access: FullNodeAccess }[] = [];
 	#loan: LoanFile | undefined;
@@ -85,8 +93,8 @@ export class ChainChecks implements AsyncDisposable {
 					this.#stack.defer(() => chain.close());
 					await chain.admit();
 					const head = await chain.head();
-					const alarm = this.#alarm('chain-stalled', label);
-					return { node: { chain, head, access }, finding: { ...(await this.#sync(chain, head, label)), alarm } };
+					const alarm = this.#alarmFor('chain-stalled', label);
+					return { node: { chain, head, access }, finding: { ...(await this.#checkSync(chain, head, label)), alarm } };
 				} catch (error) {
 					return { finding: this.#failure(error, label, 'Start the full node, or correct its URL in [chain].') };
 				}
@@ -102,17 +110,15 @@ export class ChainChecks implements AsyncDisposable {
 		const checks = this.#reachable.flatMap(({ chain, access }) =>
 			[...chain.checks(access.permission, senders).values()].map((check) => ({ ...access, chain, check })),
 		);
-		yield* await this.#each(checks, async ({ chain, label: url, permission, tokenFile, check }) => {
+		yield* await this.#mapLimited(checks, async ({ chain, label: url, permission, tokenFile, check }) => {
 			try {
 				await check();
 				const granted = await chain.permissions();
-				// The answer shows which program this is.
+				// This call sets `chain.program`, on which the advice depends.
 				await chain.version();
 				// A strong token endangers no proof, so it must not fail `doctor --strict`.
-				return ok(
-					signingPower({ label: url, program: chain.program, granted, tokenFile }, permission) ??
-						`${url} grants ${permission}`,
-				);
+				const strongTokenNote = signingPower({ label: url, program: chain.program, granted, tokenFile }, permission);
+				return ok(strongTokenNote ?? `${url} grants ${permission}`);
 			} catch (error) {
 				return this.#failure(error, url);
 			}
@@ -124,7 +130,7 @@ export class ChainChecks implements AsyncDisposable {
 	async *miners(): Findings {
 		const [first] = this.#reachable;
 		if (first === undefined) return;
-		yield* await this.#each(this.#served, async ({ miner: id }) => {
+		yield* await this.#mapLimited(this.#served, async ({ miner: id }) => {
 			const miner = minerAddress(id);
 			try {
 				const { windowPoStProofType } = await first.chain.minerInfo(id, first.head.key);
@@ -147,20 +153,19 @@ export class ChainChecks implements AsyncDisposable {
 		if (submitter === undefined) return;
 		if (first === undefined) return yield skip('needs a working full node');
 		const { chain, head } = first;
-		const wallet = await this.#wallets(submitter, chain);
+		const wallet = await this.#openWallets(submitter, chain);
 		const check = new SenderCheck(chain, () => submitter.maxFeeFil, wallet);
 		const sending = this.#served.filter(
 			(entry) => hasSender(entry) && this.#proofTypes.has(entry.miner) && walletsOf(submitter, entry.miner).length > 0,
 		);
-		yield* await this.#each(sending, async ({ miner: id, sender }) => {
+		yield* await this.#mapLimited(sending, async ({ miner: id, sender }) => {
 			const miner = minerAddress(id);
 			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
 			const { fault, balance } = await check.read(query);
-			if (fault !== null)
-				return findingOf(
-					{ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } },
-					{ ...this.#setup, software: programWithTool(toolOf(this.#node.config, id)) },
-				);
+			if (fault !== null) {
+				const setup = { ...this.#setup, software: programWithTool(toolOf(this.#node.config, id)) };
+				return findingOf({ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } }, setup);
+			}
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
 			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };
@@ -176,25 +181,26 @@ export class ChainChecks implements AsyncDisposable {
 		const finding = failure(error, fix);
 		if (code === 'chain-permission' || code === 'chain-token')
 			return { ...finding, alarm: { code: 'chain-permission', subject: url } };
-		return { ...finding, alarm: this.#alarm(meta['methods'] === undefined ? 'chain-lost' : undefined, url) };
+		const lacksMethods = meta['methods'] !== undefined;
+		return { ...finding, alarm: this.#alarmFor(lacksMethods ? undefined : 'chain-lost', url) };
 	}
 
 	/**
 	 * The alarm that a running node raises for the same fault. If the member has only this full node, a lost or stalled
-	 * one raises `ofMember`, whose subject is the member. Any other fault raises `full-node-unusable` for the URL.
+	 * one raises `memberCode`, whose subject is the member. Any other fault raises `full-node-unusable` for the URL.
 	 */
-	#alarm(ofMember: 'chain-lost' | 'chain-stalled' | undefined, url: string): Pick<Alarm, 'code' | 'subject'> {
+	#alarmFor(memberCode: 'chain-lost' | 'chain-stalled' | undefined, url: string): Pick<Alarm, 'code' | 'subject'> {
 		const { config, home } = this.#node;
-		return ofMember !== undefined && config.chain?.fallback.length === 0
-			? { code: ofMember, subject: home.identity.id }
+		return memberCode !== undefined && config.chain?.fallback.length === 0
+			? { code: memberCode, subject: home.identity.id }
 			: { code: 'full-node-unusable', subject: url };
 	}
 
 	/** Reads several miners at once, but leaves the full node room for a deadline's reads. */
-	#each<Item, Result>(items: readonly Item[], read: (item: Item) => Promise<Result>): Promise<Result[]> {
+	#mapLimited<Item, Result>(items: readonly Item[], read: (item: Item) => Promise<Result>): Promise<Result[]> {
 		return Promise.all(
 			items.map(async (item) => {
-				const release = await this.#turns.acquire(new AbortController().signal);
+				const release = await this.#readPermits.acquire(new AbortController().signal);
 				return read(item).finally(release);
 			}),
 		);
@@ -206,7 +212,9 @@ export class ChainChecks implements AsyncDisposable {
 		if (first === undefined || !this.#proofTypes.has(miner)) return undefined;
 		const { chain, head } = first;
 		const indexes = [...(await chain.deadlines(miner, head.key)).keys()];
-		const deadlines = await this.#each(indexes, (index) => chain.partitions(miner, deadlineIndex(index), head.key));
+		const deadlines = await this.#mapLimited(indexes, (index) =>
+			chain.partitions(miner, deadlineIndex(index), head.key),
+		);
 		const all = (set: 'live' | 'faulty' | 'recovering'): Bitfield =>
 			deadlines.flat().reduce((sum, partition) => sum.union(partition[set]), Bitfield.empty);
 		const live = all('live');
@@ -218,11 +226,11 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	/** Looks the keys up, so that the wallets know which miners they sign for. */
-	async #wallets(config: SubmitterConfig, chain: LotusChain): Promise<Wallets> {
+	async #openWallets(config: SubmitterConfig, chain: LotusChain): Promise<Wallets> {
 		const { roster, home } = this.#node;
 		const verifier = { verifySignature: () => Promise.reject(new Error('these wallets only look up keys')) };
 		const wallet = await Wallets.open(config, roster, home.identity.id, { ...this.#ports, chain, verifier });
-		await this.#each(wallet.miners(), (miner) => wallet.checkKey(miner).catch(expected));
+		await this.#mapLimited(wallet.miners(), (miner) => wallet.checkKey(miner).catch(expected));
 		return wallet;
 	}
 
@@ -231,14 +239,14 @@ export class ChainChecks implements AsyncDisposable {
 		const { submitter } = this.#node.config;
 		const senders = new Set<string>();
 		for (const { chain } of this.#reachable) {
-			const wallet = submitter && (await this.#wallets(submitter, chain).catch(expected));
+			const wallet = submitter && (await this.#openWallets(submitter, chain).catch(expected));
 			if (wallet instanceof Wallets) for (const sender of wallet.sendersInFullNode()) senders.add(sender);
 		}
 		return [...senders].filter((sender) => this.#loan?.lendersOf(sender) === undefined);
 	}
 
 	/** Block timestamps follow the wall clock only on public networks. Elsewhere the head must be seen to advance. */
-	async #sync(chain: LotusChain, head: TipSet, label: string): Promise<Finding> {
+	async #checkSync(chain: LotusChain, head: TipSet, label: string): Promise<Finding> {
 		const { clock } = this.#ports;
 		const { config, roster } = this.#node;
 		const epochMs = configuredEpochMs(config, roster.network) ?? (await chain.version()).blockDelaySeconds * 1000;
@@ -247,7 +255,7 @@ export class ChainChecks implements AsyncDisposable {
 		if (isPublicNetwork(roster.network)) {
 			const ageMs = clock.wallMs() - head.timestamp * 1000;
 			if (ageMs < stallMs) return synced;
-			// The answer shows which program this is.
+			// This call sets `chain.program`, on which the advice depends.
 			await chain.version();
 			const fix = adviceOf({ advice: SYNC_FIX, step: 'sync' }, { fullNode: chain.program });
 			return fail(`the head of ${label} is ${duration(ageMs)} old`, fix);

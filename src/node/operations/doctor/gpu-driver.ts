@@ -6,7 +6,10 @@ import type { CudaVersions } from '../../../ports/prover.ts';
 import type { Workers } from '../../proving/workers/workers.ts';
 import { type Finding, type Findings, fail, ok } from './finding.ts';
 
-/** sppark allocates with `cudaMallocAsync`, which came with CUDA 11.2. */
+/**
+ * CUDA numbers its versions as 1000 * major + 10 * minor. sppark allocates with `cudaMallocAsync`, which came with
+ * 11.2.
+ */
 const OLDEST_CUDA = 11_020;
 /** The first series of Linux drivers that supports a CUDA version. */
 const FIRST_DRIVERS: ReadonlyMap<number, number> = new Map([

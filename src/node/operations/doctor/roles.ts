@@ -10,15 +10,19 @@ import { type ExaminedNode, type Findings, fail, ok, warn } from './finding.ts';
 export function* checkRoles({ home, config, roster, isStopped }: ExaminedNode, reported?: Partial<OwnRoles>): Findings {
 	const { id } = home.identity;
 	const { name, roles: granted, slots } = ownEntry(roster, id);
-	// Release 0.1 reports no inactive roles.
+	// An inactive role is one that the config enables and the roster does not grant. Release 0.1 does not report them.
 	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...reported };
-	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
+	const rosterSetAdvice = (flag: string): string =>
+		`On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
 	// `roster miner senders` enables the submitter first, and grants the role with the first sender.
 	const awaitsSender = inactiveRoles.includes('submitter') && !roster.miners.some(hasSender);
-	const refused = inactiveRoles.filter((role) => !(awaitsSender && role === 'submitter'));
-	yield refused.length === 0
+	const ungranted = inactiveRoles.filter((role) => !(awaitsSender && role === 'submitter'));
+	yield ungranted.length === 0
 		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)
-		: fail(`the roster does not grant ${refused.join(', ')} to ${name}`, set(`--add-roles ${refused.join()}`));
+		: fail(
+				`the roster does not grant ${ungranted.join(', ')} to ${name}`,
+				rosterSetAdvice(`--add-roles ${ungranted.join()}`),
+			);
 	if (awaitsSender) {
 		yield warn(
 			`${name} does not submit yet, because no miner has a sender`,
@@ -33,7 +37,7 @@ export function* checkRoles({ home, config, roster, isStopped }: ExaminedNode, r
 	}
 	const configured = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
 	if (configured > slots) {
-		yield warn(`the roster allows only ${slots} of ${configured} slots`, set(`--slots ${configured}`));
+		yield warn(`the roster allows only ${slots} of ${configured} slots`, rosterSetAdvice(`--slots ${configured}`));
 	}
 	for (const miner of unnamedMiners(config.submitter?.miners ?? [], roster)) {
 		yield fail(

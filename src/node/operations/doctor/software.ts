@@ -1,4 +1,8 @@
-/** Checks that the config names the program that proves each miner, and probes it once. */
+/**
+ * The checks of `doctor` for [[miner_software]]. Each entry names the program that proves some miners, so that the node
+ * can watch it. This probes each program, its full nodes and its workers once. If a miner has no entry, the finding
+ * shows one to paste.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -36,16 +40,16 @@ export async function* checkSoftware(
 	const checks = records.flatMap((record) => [checkEntry(record, http), checkWorkers(record, workersOf(record), http)]);
 	yield* (await Promise.all(checks)).flat();
 	if (config.chain === undefined) return;
-	const named = new Set(records.flatMap(({ miners }) => miners));
+	const withEntry = new Set(records.flatMap(({ miners }) => miners));
 	const served = servedMiners(roster, home.identity.id).map(({ miner }) => miner);
-	const unnamed = served.filter((miner) => !named.has(miner));
-	const [first] = unnamed;
+	const withoutEntry = served.filter((miner) => !withEntry.has(miner));
+	const [first] = withoutEntry;
 	if (first === undefined) return;
-	const finding = gap(
-		`this node has no [[miner_software]] entry for ${namesOf(unnamed)}`,
+	const finding = missingSetting(
+		`this node has no [[miner_software]] entry for ${namesOf(withoutEntry)}`,
 		'The entry lets the mesh report dead miner software within minutes. Unless another node has it, add one like this to config.toml',
 	);
-	yield { ...finding, fix: `${finding.fix}\n${example(config, first, unnamed)}` };
+	yield { ...finding, fix: `${finding.fix}\n${exampleEntry(config, first, withoutEntry)}` };
 }
 
 async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Finding[]> {
@@ -62,10 +66,10 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Find
 	const findings = [...new Map(faults.map((fault) => [fault.message, fault])).values()];
 	const entry = `the ${program} entry for ${subject}`;
 	if (api.length === 0)
-		findings.push(gap(`${entry} has no api to probe`, "Add the program's address to miner_software.api"));
+		findings.push(missingSetting(`${entry} has no api to probe`, "Add the program's address to miner_software.api"));
 	if (fullNodes.length === 0) {
 		const message = `${entry} has no full_nodes, so nothing notices when its full node stops syncing`;
-		findings.push(gap(message, "Add the program's full node to miner_software.full_nodes"));
+		findings.push(missingSetting(message, "Add the program's full node to miner_software.full_nodes"));
 	}
 	return findings.length > 0 ? findings : [ok(`${name} and its full node answer for ${subject}`)];
 }
@@ -94,16 +98,16 @@ function warningsOf(part: PartState | undefined, outageSubject: string): Finding
  * Reports a missing entry or option as a skipped check. It is not a warning, because another member may have the
  * entry, and a miner that only the mesh proves needs none.
  */
-function gap(message: string, edit: string): Finding {
+function missingSetting(message: string, edit: string): Finding {
 	return { status: 'skip', message, fix: `${edit}, and run \`poster-node reload\` (${MANUAL}).` };
 }
 
 /** An entry overrides the program that an adapter implies, so the example must not name another one. */
-function example(config: Config, first: ActorId, unnamed: readonly ActorId[]): string {
-	const known = programIn(config, first);
-	const program = known ?? PROGRAM_KINDS[0];
-	const others = known === undefined ? PROGRAM_KINDS.slice(1) : [];
-	const miners = PROGRAMS[program].servesMany ? unnamed : [first];
+function exampleEntry(config: Config, first: ActorId, withoutEntry: readonly ActorId[]): string {
+	const implied = programIn(config, first);
+	const program = implied ?? PROGRAM_KINDS[0];
+	const others = implied === undefined ? PROGRAM_KINDS.slice(1) : [];
+	const miners = PROGRAMS[program].servesMany ? withoutEntry : [first];
 	return [
 		'[[miner_software]]',
 		`program = "${program}"`,

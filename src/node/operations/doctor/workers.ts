@@ -36,7 +36,8 @@ export function* checkParameters(
 	// A slot without filters is meant to prove for every miner.
 	const provesAll = config.prover?.slots.some(({ proofTypes, miners }) => !proofTypes && !miners?.length);
 	for (const [type, entries] of Map.groupBy(needed, ([, type]) => type)) {
-		if (verifiable.includes(type) && (!provesAll || proofTypes.includes(type))) continue;
+		const lacksParameters = provesAll && !proofTypes.includes(type);
+		if (verifiable.includes(type) && !lacksParameters) continue;
 		const miners = minersText(entries.map(([miner]) => minerAddress(miner)));
 		yield fail(
 			`${folder} lacks valid files for ${circuitName(type)}, the proof type of ${miners}`,

@@ -1,4 +1,8 @@
-/** Raises `proof-held` on a submitter: which sectors are skipped, where they were, and when the proof is sent. */
+/**
+ * Raises `proof-held` on a submitter. The mesh holds back a proof that skips unreadable sectors until shortly before
+ * the close, in case they return. The alarm tells the operator which sectors these are, on which node and path they
+ * were last seen, and when the proof will be sent. start.ts calls `update` every few seconds.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { HeldProof } from '../../../core/reader.ts';
@@ -20,8 +24,8 @@ const PLACES_NAMED = 2;
 export class HeldAlarm {
 	readonly #node: Needs<'core' | 'alarms'>;
 	readonly #health: Pick<HealthMonitor, 'ask' | 'summaries'>;
-	/** By alarm subject. */
-	readonly #located = new Map<string, { readonly sectors: Bitfield; readonly places: readonly Place[] }>();
+	/** By alarm subject, such as `f01000/12`. An entry is valid while the same sectors are skipped. */
+	readonly #placeCache = new Map<string, { readonly sectors: Bitfield; readonly places: readonly Place[] }>();
 
 	constructor(node: Needs<'core' | 'alarms'>, health: Pick<HealthMonitor, 'ask' | 'summaries'>) {
 		this.#node = node;
@@ -36,25 +40,25 @@ export class HeldAlarm {
 		const raised = new Map<string, Facts<'proof-held'>>();
 		for (const one of held.filter(({ miner }) => core.hasRole('submitter', miner))) {
 			const subject = `${minerAddress(one.miner)}/${one.deadline}`;
-			raised.set(subject, this.#facts(one, await this.#places(subject, one, signal)));
+			raised.set(subject, this.#facts(one, await this.#findPlaces(subject, one, signal)));
 		}
-		for (const subject of this.#located.keys()) if (!raised.has(subject)) this.#located.delete(subject);
+		for (const subject of this.#placeCache.keys()) if (!raised.has(subject)) this.#placeCache.delete(subject);
 		alarms.replace('proof-held', raised);
 	}
 
 	/** The places of a sample of the sectors. If no chain node answers, the holdings name the nodes. */
-	async #places(subject: string, { miner, sectors }: HeldDeadline, signal: AbortSignal): Promise<readonly Place[]> {
-		const known = this.#located.get(subject);
-		if (known?.sectors.equals(sectors)) return known.places;
-		const step = Math.ceil(sectors.size / limits.sectorsLocated);
-		const request = { miner, sectors: [...sectors].filter((_, i) => i % step === 0) };
+	async #findPlaces(subject: string, { miner, sectors }: HeldDeadline, signal: AbortSignal): Promise<readonly Place[]> {
+		const cached = this.#placeCache.get(subject);
+		if (cached?.sectors.equals(sectors)) return cached.places;
+		const sampleStride = Math.ceil(sectors.size / limits.sectorsLocated);
+		const request = { miner, sectors: [...sectors].filter((_, i) => i % sampleStride === 0) };
 		const found = await this.#health.ask(LOCATE, request, { signal, timeoutMs: limits.healthAskMs }).catch(expected);
 		const { core } = this.#node;
 		if (found instanceof PosterError)
 			return core.holdersOf(miner, sectors).map((id) => ({ node: core.nameOf(id), path: null }));
 		const copies = found.flatMap(({ holders }) => holders);
 		const places = [...new Map(copies.map((copy) => [placeText(copy), copy])).values()];
-		this.#located.set(subject, { sectors, places });
+		this.#placeCache.set(subject, { sectors, places });
 		return places;
 	}
 

@@ -5,7 +5,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -38,20 +38,20 @@ export async function select(parts: SelectionParts, miner: ActorId, request: Giv
 	if (undo && !isFiltered && candidates.size > 0) return { sectors: candidates, readable: 0 };
 	const located = await locate(parts, miner, candidates);
 	if (!undo) requireLive(miner, located);
-	const isThere = (copy: SectorLocation['holders'][number]): boolean =>
-		(node ?? copy.node) === copy.node && (path === undefined || trimmed(path) === trimmed(copy.path ?? ''));
+	const isAtPlace = (copy: SectorLocation['holders'][number]): boolean =>
+		(node === undefined || node === copy.node) && (path === undefined || trimmed(path) === trimmed(copy.path ?? ''));
 	// No proof waits for a sector that is already faulty, so there is nothing to give up.
-	const due = located.filter(({ state }) => undo || state !== 'faulty');
-	const chosen = due
-		.filter((sector) => (deadline ?? sector.deadline) === sector.deadline)
-		.filter(({ holders }) => (node ?? path) === undefined || holders.some(isThere));
-	if (chosen.length === 0) throw nothingSelected(miner, request, due);
+	const eligible = located.filter(({ state }) => undo || state !== 'faulty');
+	const chosen = eligible
+		.filter((sector) => deadline === undefined || deadline === sector.deadline)
+		.filter(({ holders }) => (node === undefined && path === undefined) || holders.some(isAtPlace));
+	if (chosen.length === 0) throw nothingSelected(miner, request, eligible);
 	const readable = chosen.filter(({ copies }) => copies > 0).length;
 	return { sectors: Bitfield.of(chosen.map(({ sector }) => sector)), readable };
 }
 
 function givenUp({ core }: SelectionParts, miner: ActorId, named: Bitfield | undefined): Bitfield {
-	const all = standingGiveUps(core, miner).reduce((sum, { sectors }) => sum.union(sectors), Bitfield.empty);
+	const all = unionOf(standingGiveUps(core, miner).map(({ sectors }) => sectors));
 	return named === undefined ? all : all.intersect(named);
 }
 
@@ -61,7 +61,7 @@ async function unreadable(parts: SelectionParts, miner: ActorId, only: number | 
 		parts.health.ask(SELECT, { miner, filter: 'no-holder', ...(deadline !== undefined && { deadline }) });
 	let all = Bitfield.empty;
 	for (const { deadline, count, sectors } of await ask(only)) {
-		// One answer lists a limited number of sectors.
+		// One answer lists a limited number of sectors. If a deadline's list was cut, ask for that deadline alone.
 		const rows = sectors.length < count && only === undefined ? await ask(deadline) : [{ sectors }];
 		all = all.union(Bitfield.of(rows.flatMap((row) => row.sectors)));
 	}

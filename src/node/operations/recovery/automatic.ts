@@ -35,7 +35,9 @@ export class AutomaticRecovery {
 		try {
 			for (const deadline of near) {
 				const key = `${miner}/${deadline.index}`;
-				if (epoch < (this.#nextCheck.get(key) ?? epoch) || !(await this.#check(miner, deadline, signal))) continue;
+				if (epoch < (this.#nextCheck.get(key) ?? epoch)) continue;
+				const hasChecked = await this.#check(miner, deadline, signal);
+				if (!hasChecked) continue;
 				// Bad sectors are checked again after a third of a challenge window (20 epochs on mainnet). Near the cutoff, it
 				// is a third of the time left, so that a late repair still counts.
 				this.#nextCheck.set(key, epoch + Math.min(challengeWindow, deadline.faultCutoff - epoch) / 3);
@@ -61,15 +63,8 @@ export class AutomaticRecovery {
 		if (wanted.size === 0) return false;
 		let good = 0;
 		for await (const result of checkFaults(this.#ports, work, partitions, wanted, signal)) good += result.good.size;
-		const facts = {
-			miner: minerAddress(miner),
-			deadline: index,
-			faultCutoff,
-			sectors: wanted.size,
-			good,
-			work: work.id,
-		};
-		log.info(facts, 'checked faulty sectors');
+		const deadline = { miner: minerAddress(miner), deadline: index, faultCutoff };
+		log.info({ ...deadline, sectors: wanted.size, good, work: work.id }, 'checked faulty sectors');
 		return true;
 	}
 }

@@ -47,7 +47,7 @@ export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: F
 const LOW_LIMIT_CLEARS_AT = 1.125;
 
 /** The worst case, in which every sector expires on a day of its own. */
-const WORST_DAYS = Number.POSITIVE_INFINITY;
+const WORST_EXPIRY_DAYS = Number.POSITIVE_INFINITY;
 
 /** A partition's next proof, if its faulty sectors recover and its unreadable ones are skipped. */
 interface NextProof extends Expense {
@@ -63,24 +63,26 @@ interface PeriodCost {
 	readonly once: bigint;
 }
 
-/** `lost` counts the deadline's unreadable sectors. They may all be in this partition. */
+/** `unreadable` counts the deadline's unreadable sectors. They may all be in this partition. */
 function nextProofOf(
 	deadline: DeadlineSectors,
 	partition: PartitionState,
 	shape: PartitionShape,
-	lost: number,
+	unreadable: number,
 ): NextProof {
 	const { live, faulty } = partition;
-	const gasWith = (count: number): number =>
+	const gasWithSkips = (count: number): number =>
 		proofGas(live, shape, { faults: Math.min(count, live.size - 1), recovered: faulty });
 	const plainGas = proofGas(live, shape);
-	const extraGas = gasWith(Math.ceil(lost / deadline.partitions.length)) - plainGas;
-	const proof = { partition, gas: gasWith(lost), plainGas, extraGas, room: limits.feeRoom };
-	const does = [lost > 0 && 'skips the unreadable sectors', faulty.size > 0 && 'recovers the faulty sectors'].filter(
-		Boolean,
-	);
-	const what = does.length === 0 ? 'a proof' : `the proof that ${does.join(' and ')} of deadline ${deadline.index}`;
-	return { ...proof, what, ...(faulty.size > 0 && lost === 0 && { otherwise: STAYS_FAULTY }) };
+	const extraGas = gasWithSkips(Math.ceil(unreadable / deadline.partitions.length)) - plainGas;
+	const proof = { partition, gas: gasWithSkips(unreadable), plainGas, extraGas, room: limits.feeRoom };
+	const actions: string[] = [];
+	if (unreadable > 0) actions.push('skips the unreadable sectors');
+	if (faulty.size > 0) actions.push('recovers the faulty sectors');
+	const what =
+		actions.length === 0 ? 'a proof' : `the proof that ${actions.join(' and ')} of deadline ${deadline.index}`;
+	const onlyRecovers = faulty.size > 0 && unreadable === 0;
+	return { ...proof, what, ...(onlyRecovers && { otherwise: STAYS_FAULTY }) };
 }
 
 /** A proving period is one day on public networks. */
@@ -96,7 +98,8 @@ export class FundsWatch {
 	readonly #values: Pick<SharedValues, 'publish'>;
 	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
 	readonly #shapes: PartitionShapes;
-	#low = new Map<string, Facts<'low-balance'>>();
+	/** The alarms of the last `update`, by miner address. */
+	#lowBalances = new Map<string, Facts<'low-balance'>>();
 	#lowLimits = new Map<string, Facts<'low-fee-limit'>>();
 	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
 
@@ -113,7 +116,7 @@ export class FundsWatch {
 	}
 
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
-		const low = new Map<string, Facts<'low-balance'>>();
+		const lowBalances = new Map<string, Facts<'low-balance'>>();
 		const lowLimits = new Map<string, Facts<'low-fee-limit'>>();
 		for (const view of miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? [])) {
 			const miner = minerAddress(view.miner);
@@ -127,15 +130,15 @@ export class FundsWatch {
 			if (funds === null) continue;
 			this.#publish(view, funds);
 			const lowBalance = sends && this.#lowBalance(miner, funds, filText(cost.once));
-			if (lowBalance) low.set(miner, lowBalance);
+			if (lowBalance) lowBalances.set(miner, lowBalance);
 		}
-		this.#low = low;
+		this.#lowBalances = lowBalances;
 		this.#lowLimits = lowLimits;
 		this.#alarms.replace('low-fee-limit', lowLimits);
-		this.#alarms.replace('low-balance', low);
+		this.#alarms.replace('low-balance', lowBalances);
 	}
 
-	/** The miner's proofs in the coming proving period, dearest first. A partition that was not read gets `expiryDays`. */
+	/** The miner's proofs in the coming proving period, costliest first. A partition that was not read gets `expiryDays`. */
 	#nextProofs(miner: ActorId, expiryDays = 1): readonly NextProof[] {
 		const { health } = this.#ports;
 		const summary = health.summaries().find(({ minerId }) => minerId === miner);
@@ -157,14 +160,14 @@ export class FundsWatch {
 	 */
 	async #readShape(view: ChainView, head: TipSet): Promise<void> {
 		const { miner, sender } = view;
-		const proofs = this.#nextProofs(miner, WORST_DAYS);
-		const dearest = proofs.find(
+		const proofs = this.#nextProofs(miner, WORST_EXPIRY_DAYS);
+		const costliest = proofs.find(
 			({ extraGas, partition }) => extraGas > 0 && !this.#shapes.isFresh(miner, partition, head),
 		);
 		const totalGas = proofs.reduce((sum, { gas }) => sum + gas, 0);
-		if (dearest === undefined || findShortfall({ ...dearest, totalGas }, view, sender) === null) return;
+		if (costliest === undefined || findShortfall({ ...costliest, totalGas }, view, sender) === null) return;
 		// A failed read is repeated at the next head.
-		await this.#shapes.read(miner, dearest.partition, head).catch(expected);
+		await this.#shapes.read(miner, costliest.partition, head).catch(expected);
 	}
 
 	/**
@@ -184,8 +187,9 @@ export class FundsWatch {
 		{ sender, balanceFil, dailyFil, daysLeft }: Funds,
 		onceFil: string,
 	): Facts<'low-balance'> | null {
-		const wanted = this.#low.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
-		if (daysLeft === null || daysLeft >= wanted) return null;
+		// A raised alarm clears at a higher balance than raised it, so that it does not flap.
+		const minDays = this.#lowBalances.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
+		if (daysLeft === null || daysLeft >= minDays) return null;
 		const amount = Math.ceil(Number(dailyFil) * TOP_UP_PERIODS + Number(onceFil));
 		const extra = onceFil === '0' ? '' : ` The coming skips and recoveries add up to ${onceFil} FIL.`;
 		return {
@@ -202,15 +206,15 @@ export class FundsWatch {
 		};
 	}
 
-	#lowFeeLimit(view: ChainView, dearest: Expense | undefined): Facts<'low-fee-limit'> | undefined {
+	#lowFeeLimit(view: ChainView, costliest: Expense | undefined): Facts<'low-fee-limit'> | undefined {
 		const { address, maxFee } = view.sender;
 		const miner = minerAddress(view.miner);
-		if (dearest === undefined) return undefined;
-		const facts = findShortfall(dearest, view, { address, maxFee });
+		if (costliest === undefined) return undefined;
+		const facts = findShortfall(costliest, view, { address, maxFee });
 		if (facts !== null) return { miner, ...facts };
 		// The alarm outlasts the base fee's ordinary swings.
-		const gas = Math.ceil(dearest.gas * LOW_LIMIT_CLEARS_AT);
-		return findShortfall({ ...dearest, gas }, view, { address, maxFee }) ? this.#lowLimits.get(miner) : undefined;
+		const gas = Math.ceil(costliest.gas * LOW_LIMIT_CLEARS_AT);
+		return findShortfall({ ...costliest, gas }, view, { address, maxFee }) ? this.#lowLimits.get(miner) : undefined;
 	}
 
 	/** Prices a plain proof by the submitter's last gas estimate, if it has one. */

@@ -78,10 +78,10 @@ export class ManualRecovery {
 		const deadlines = found.map((deadline) => this.#describe(deadline));
 		const isRunning = deadlines.some(({ state }) => state === 'checking' || state === 'declaring');
 		const isDone = deadlines.every(({ faulty, recovering }) => recovering === faulty);
-		const notFaulty = [...Bitfield.of(request.sectors)].filter(
-			(sector) => !found.some(({ faulty }) => faulty.has(sector)),
-		);
-		return { miner, state: isRunning ? 'running' : isDone ? 'done' : 'incomplete', deadlines, notFaulty, problems };
+		const isFaulty = (sector: number): boolean => found.some(({ faulty }) => faulty.has(sector));
+		const notFaulty = [...Bitfield.of(request.sectors)].filter((sector) => !isFaulty(sector));
+		const finalState = isDone ? 'done' : 'incomplete';
+		return { miner, state: isRunning ? 'running' : finalState, deadlines, notFaulty, problems };
 	}
 
 	#start(request: RecoverRequest): Run {
@@ -116,11 +116,11 @@ export class ManualRecovery {
 		const { key, height } = await chain.head();
 		const current = await chain.provingDeadline(miner, key);
 		const deadlines: Deadline[] = [];
-		let unknown = named;
+		let notLive = named;
 		for (let ahead = 0; ahead < current.periodDeadlines; ahead++) {
 			const index = deadlineIndex((current.index + ahead) % current.periodDeadlines);
 			const partitions = await chain.partitions(miner, index, key);
-			for (const { live } of partitions) unknown = unknown.subtract(live);
+			for (const { live } of partitions) notLive = notLive.subtract(live);
 			const faulty = unionOf(partitions.map((one) => (named.size === 0 ? one.faulty : one.faulty.intersect(named))));
 			if (faulty.size === 0) continue;
 			const shift = ahead * current.challengeWindow;
@@ -136,8 +136,8 @@ export class ManualRecovery {
 				isChecked: false,
 			});
 		}
-		if (unknown.size > 0) {
-			throw new PosterError('recover-sector', `${minerAddress(miner)} has no live sector ${[...unknown].join(', ')}`, {
+		if (notLive.size > 0) {
+			throw new PosterError('recover-sector', `${minerAddress(miner)} has no live sector ${[...notLive].join(', ')}`, {
 				advice: 'List the faulty sectors with `poster-node faults`. A terminated sector cannot recover.',
 			});
 		}

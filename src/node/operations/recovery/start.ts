@@ -1,4 +1,9 @@
-/** Starts automatic recovery and the funds alarms on a submitter, watches fee debt on a chain node, and serves `recover` on every node. */
+/**
+ * Starts the parts of this folder. At each new head, a submitter checks its senders' funds (funds-watch.ts) and looks
+ * for faulty sectors that can recover (automatic.ts). A chain node looks for fee debt (fee-debt.ts).
+ *
+ * Every node serves `recover`, by forwarding it (forward.ts) to a submitter (manual.ts).
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
@@ -52,14 +57,14 @@ export function startRecovery(
 	settings.follow(['recovery']);
 	recoveryRoutes(node);
 	if (chain === undefined) return;
-	const miners = (): readonly ActorId[] =>
+	const submittedMiners = (): readonly ActorId[] =>
 		minerIds({ miners: roster().miners.filter(hasSender) }).filter(
 			(miner) => chain.signs(miner) && core.hasRole('submitter', miner),
 		);
 	const ports = { ...node, chain: chain.client, health };
 	const manual = new ManualRecovery(ports, tasks.signal);
 	const recover = (request: RecoverRequest): Promise<RecoverReport> => {
-		if (miners().includes(actorId(request.miner))) return manual.poll(request);
+		if (submittedMiners().includes(actorId(request.miner))) return manual.poll(request);
 		throw new PosterError('wallet-not-allowed', 'the node has no sender or wallet for the miner', {
 			advice: 'Set the sender in the roster, and give this node its key.',
 		});
@@ -68,16 +73,17 @@ export function startRecovery(
 	const debts = new FeeDebtWatch(ports, node.alarms);
 	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
-	let seen = -1;
+	let lastHeight = -1;
 	tasks.onChange('recovery', RECOVERY_POLL_MS, async (signal) => {
 		const { head } = chain.follower;
-		if (head === undefined || head.height === seen) return;
-		seen = head.height;
+		if (head === undefined || head.height === lastHeight) return;
+		lastHeight = head.height;
 		// These are separate tasks, so that a failure of one leaves the others running. Each runs again at the next head.
-		void tasks.run('funds', () => funds.update(miners(), head));
+		void tasks.run('funds', () => funds.update(submittedMiners(), head));
 		const followed = minerIds(roster()).filter((miner) => chain.follower.follows(miner));
 		await tasks.run('fee-debt', () => debts.update(followed, head));
-		for (const miner of settings.current.recovery.enabled ? miners() : []) {
+		for (const miner of settings.current.recovery.enabled ? submittedMiners() : []) {
+			// The chain refuses the recoveries of a miner with fee debt.
 			if (debts.has(miner)) continue;
 			void tasks.run(`recovery/${minerAddress(miner)}`, () => automatic.run(miner, head.height, signal));
 		}

@@ -1,4 +1,9 @@
-/** Reads the config again and applies it. The command and SIGHUP both end here. */
+/**
+ * Reads the config again and applies it, for `poster-node reload` and SIGHUP. `preview` only says what would change.
+ *
+ * Runs never overlap. The config can name a file on a hung mount, so a caller waits only for a limited time, and then
+ * gets `reload-pending` while the run goes on.
+ */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -30,11 +35,11 @@ export interface ReloaderPorts extends Needs<'settings' | 'clock' | 'alarms' | '
 export class Reloader {
 	readonly #ports: ReloaderPorts;
 	readonly #source: Pick<ConfigSource, 'file' | 'load'>;
-	/** Of the settings in force. */
+	/** Where each setting in force comes from, such as a file, a flag or a variable. */
 	#origins: readonly Origin[];
-	#last: Promise<unknown> = Promise.resolve();
+	#queueTail: Promise<unknown> = Promise.resolve();
 	/** Requests share the run that has not begun yet, so at most one of each kind waits. */
-	readonly #waiting = new Map<string, Promise<Outcome>>();
+	readonly #queued = new Map<string, Promise<Outcome>>();
 
 	constructor(ports: ReloaderPorts, source: Omit<ConfigSource, 'onHangup'>) {
 		this.#ports = ports;
@@ -49,7 +54,7 @@ export class Reloader {
 
 	/** What a reload would do now. Rejects like `loadConfig`. */
 	preview(): Promise<ReloadReport> {
-		return this.#inTurn('preview', async () => {
+		return this.#enqueue('preview', async () => {
 			const { config, origins } = await this.#source.load();
 			return { ...this.#ports.settings.compare(this.#withoutAdopted(config)), overrides: overridesOf(origins) };
 		});
@@ -61,7 +66,7 @@ export class Reloader {
 		const { file } = this.#source;
 		log.info({ by: cause, file }, 'reloading the config');
 		try {
-			return await this.#inTurn('reload', () => this.#apply());
+			return await this.#enqueue('reload', () => this.#apply());
 		} catch (error) {
 			if (tasks.signal.aborted) throw error;
 			log.error({ error, file }, 'cannot reload the config; the node keeps its settings');
@@ -83,9 +88,8 @@ export class Reloader {
 		const { settings, listedPaths } = this.#ports;
 		const adopted = new Set(listedPaths?.()).difference(new Set(settings.current.storage?.paths));
 		const { storage } = config;
-		return storage
-			? { ...config, storage: { ...storage, paths: storage.paths.filter((path) => !adopted.has(path)) } }
-			: config;
+		if (!storage) return config;
+		return { ...config, storage: { ...storage, paths: storage.paths.filter((path) => !adopted.has(path)) } };
 	}
 
 	async #apply(): Promise<Outcome> {
@@ -93,8 +97,9 @@ export class Reloader {
 		const { config, origins } = await this.#source.load();
 		tasks.signal.throwIfAborted();
 		const changes = { ...(await settings.apply(config)), overrides: overridesOf(origins) };
-		const isWaiting = ({ key }: Origin): boolean => covers(changes.needsRestart, key);
-		this.#origins = [...this.#origins.filter(isWaiting), ...origins.filter((origin) => !isWaiting(origin))];
+		// An option that needs a restart keeps its old value, and so its old origin.
+		const awaitsRestart = ({ key }: Origin): boolean => covers(changes.needsRestart, key);
+		this.#origins = [...this.#origins.filter(awaitsRestart), ...origins.filter((origin) => !awaitsRestart(origin))];
 		alarms.clear('reload-failed', 'config');
 		if (changes.needsRestart.length === 0) log.info({ ...changes }, 'reloaded the config');
 		else log.warn({ ...changes }, 'reloaded the config; some options need a restart');
@@ -102,28 +107,23 @@ export class Reloader {
 	}
 
 	/** A run that hangs is not abandoned: each further read of a hung mount would block another I/O thread. */
-	async #inTurn(kind: string, run: () => Promise<Outcome>): Promise<ReloadReport> {
+	async #enqueue(kind: string, run: () => Promise<Outcome>): Promise<ReloadReport> {
 		const { file } = this.#source;
-		let turn = this.#waiting.get(kind);
-		if (turn === undefined) {
-			turn = this.#last.then(() => {
-				this.#waiting.delete(kind);
+		let result = this.#queued.get(kind);
+		if (result === undefined) {
+			result = this.#queueTail.then(() => {
+				this.#queued.delete(kind);
 				return run();
 			});
-			this.#waiting.set(kind, turn);
-			this.#last = turn.catch(() => undefined);
+			this.#queued.set(kind, result);
+			this.#queueTail = result.catch(() => undefined);
 		}
 		const overdue = Promise.withResolvers<void>();
-		const changes = await Promise.race([turn, overdue.promise]).finally(
-			this.#ports.clock.after(limits.reloadMs, overdue.resolve),
-		);
+		const cancelTimer = this.#ports.clock.after(limits.reloadMs, overdue.resolve);
+		const changes = await Promise.race([result, overdue.promise]).finally(cancelTimer);
 		if (changes) return { file, ...changes };
-		throw stillReading(file);
+		throw new PosterError('reload-pending', `the node is still reading ${file} or a file that it names`, {
+			advice: 'Repair the mount that hangs, and run `poster-node reload` again.',
+		});
 	}
-}
-
-function stillReading(file: string): PosterError {
-	return new PosterError('reload-pending', `the node is still reading ${file} or a file that it names`, {
-		advice: 'Repair the mount that hangs, and run `poster-node reload` again.',
-	});
 }

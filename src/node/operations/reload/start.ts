@@ -12,7 +12,10 @@ type ReloadParts = Needs<'home' | 'settings' | 'clock' | 'core' | 'alarms' | 'ta
 	readonly workers: { readonly local?: { readonly listed: readonly string[] } | undefined };
 };
 
-/** Call this after every feature has declared what it follows. Without `source`, the home's config file is read. */
+/**
+ * A feature names the options that it can change without a restart in `settings.follow`. Call this after every feature
+ * has done so. Without `source`, the home's config file is read.
+ */
 export function startReload(node: ReloadParts, source: ConfigSource | undefined): Reloader {
 	const { settings, log, core, tasks, control } = node;
 	const file = node.home.paths.config;

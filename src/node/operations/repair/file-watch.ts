@@ -63,6 +63,7 @@ export class FileWatch {
 	 * listed.
 	 */
 	readonly #damaged = new Map<ActorId, ReadonlyMap<number, string>>();
+	/** Rises when sectors vanish or are forgotten. It is an input of the step, so the rehearsal then repeats that. */
 	#changes = 0;
 
 	constructor(ports: FileWatchPorts) {
@@ -72,14 +73,14 @@ export class FileWatch {
 	scanned(miner: ActorId, holdings: Holdings): void {
 		const { vanished, clock } = this.#ports;
 		this.#scans.set(miner, holdings);
-		if (!this.#isUnfollowed(miner)) void vanished.suspend(miner);
+		if (!this.#lacksChainNode(miner)) void vanished.suspend(miner);
 		else if (vanished.compare(miner, holdings, clock.wallMs())) this.#changes++;
 	}
 
 	steps(): readonly Step[] {
 		const { core, roster } = this.#ports;
 		const miners = servedMinerIds(roster(), core.self).filter(
-			(miner) => this.#scans.has(miner) && this.#isUnfollowed(miner),
+			(miner) => this.#scans.has(miner) && this.#lacksChainNode(miner),
 		);
 		const step = { step: 'files', target: 'files', miners: [], inputs: [this.#changes] };
 		return miners.length === 0 ? [] : [{ ...step, run: (attempt) => this.#run(miners, attempt) }];
@@ -95,21 +96,19 @@ export class FileWatch {
 		return entries;
 	}
 
-	#isUnfollowed(miner: ActorId): boolean {
+	#lacksChainNode(miner: ActorId): boolean {
 		return this.#ports.core.members('chain', miner).length === 0;
 	}
 
 	async #run(miners: readonly ActorId[], attempt: Attempt): Promise<readonly Problem[]> {
 		const { clock, core, vanished } = this.#ports;
-		if (!core.hasRole('storage')) return this.#withoutRole(miners);
+		if (!core.hasRole('storage')) return this.#missingRoleProblems(miners);
 		const entries = vanished.list().filter(({ miner }) => miners.includes(miner));
-		const share = Math.max(
-			limits.rehearsalStoredSectors,
-			Math.min(MINER_SECTORS, Math.floor(ROUND_SECTORS / miners.length)),
-		);
+		const evenShare = Math.floor(ROUND_SECTORS / miners.length);
+		const share = Math.max(limits.rehearsalStoredSectors, Math.min(MINER_SECTORS, evenShare));
 		const losses = await withTimeout(clock, attempt, async (signal) => {
 			const sampled = Promise.all(miners.map((miner) => this.#sample(miner, share, signal)));
-			const gone = Array.fromAsync(entries, (entry) => this.#judge(entry, signal));
+			const gone = Array.fromAsync(entries, (entry) => this.#findLosses(entry, signal));
 			return (await Promise.all([gone, sampled])).flat(2);
 		});
 		await vanished.save();
@@ -118,7 +117,7 @@ export class FileWatch {
 	}
 
 	/** Leaves out the sectors that another storage node lists. */
-	#withoutCopies(miner: ActorId, sectors: Bitfield): Bitfield {
+	#heldNowhereElse(miner: ActorId, sectors: Bitfield): Bitfield {
 		const { core } = this.#ports;
 		const others = core.members('storage', miner).filter(({ self }) => !self);
 		return others.reduce(
@@ -128,20 +127,19 @@ export class FileWatch {
 	}
 
 	/** The provers fetch nothing from a node without the storage role. `role-missing` covers a miner that has no other. */
-	#withoutRole(miners: readonly ActorId[]): readonly Problem[] {
+	#missingRoleProblems(miners: readonly ActorId[]): readonly Problem[] {
 		const { core } = this.#ports;
 		const node = core.nameOf(core.self);
 		const harmed = miners
 			.filter((miner) => core.members('storage', miner).length > 0)
-			.filter((miner) => this.#withoutCopies(miner, heldIn((this.#scans.get(miner) as Holdings).pages)).size > 0);
+			.filter((miner) => this.#heldNowhereElse(miner, heldIn((this.#scans.get(miner) as Holdings).pages)).size > 0);
+		if (harmed.length === 0) return [];
 		const facts = {
 			reason: `${node} has sectors that no storage node has, but the roster does not give it the storage role.`,
 			advice: `Add the role with \`poster-node roster set ${node} --add-roles storage --add-miners ${harmed.map(minerAddress).join()}\`. If the mesh does not need these sectors, remove [storage] on ${node} and restart it.`,
 			node,
 		};
-		return harmed.length === 0
-			? []
-			: [{ code: 'storage-unavailable', subject: `sectors on ${node}`, facts, miners: harmed }];
+		return [{ code: 'storage-unavailable', subject: `sectors on ${node}`, facts, miners: harmed }];
 	}
 
 	/**
@@ -153,43 +151,50 @@ export class FileWatch {
 	 *
 	 * Otherwise they are forgotten after `VANISHED_EPOCHS`.
 	 */
-	async #judge({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
+	async #findLosses({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
 		const { clock, core, vanished, replicas, caches } = this.#ports;
 		// A scan or `forget` may have changed the entry since the round began.
 		const current = (): Vanished | undefined => vanished.list().find((one) => one.miner === miner && one.path === path);
 		const entry = current();
 		if (entry === undefined) return [];
 		const { paths, pages, problems } = this.#scans.get(miner) as Holdings;
-		const isInService = path === null || (paths?.some((one) => one.path === path) ?? true);
-		const sectors = this.#withoutCopies(miner, isInService ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty);
+		const isPathConfigured = path === null || (paths?.some((one) => one.path === path) ?? true);
+		const stillMissing = isPathConfigured ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty;
+		const sectors = this.#heldNowhereElse(miner, stillMissing);
 		vanished.set({ ...entry, sectors });
 		if (sectors.size === 0) return [];
-		if (sectors.size >= Math.min(VANISHED_SECTORS, Math.max(2, heldIn(pages).size))) {
+
+		const manySectors = Math.min(VANISHED_SECTORS, Math.max(2, heldIn(pages).size));
+		if (sectors.size >= manySectors) {
 			const forbidden = problems.find(({ cause }) => cause === 'denied');
 			const loss = { miner, path, sectors, cause: 'the replica or the cache is gone', forbidden };
-			return [await this.#explain(loss, signal)];
+			return [await this.#checkPermission(loss, signal)];
 		}
-		// The sectors whose replica is still there. Undefined if the path cannot be listed, and then nothing is forgotten.
-		const cacheless = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
-		if (cacheless?.size)
-			return [await this.#explain({ miner, path, sectors: cacheless, cause: 'the cache is gone' }, signal)];
-		const cached = path !== null && cacheless ? await caches(miner, path, sectors, signal) : Bitfield.empty;
-		if (cached.size > 0) return [{ miner, path, sectors: cached, cause: 'the replica is gone' }];
+
+		const withReplica = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
+		// The path cannot be listed, so nothing is reported or forgotten.
+		if (withReplica === undefined) return [];
+		if (withReplica.size > 0)
+			return [await this.#checkPermission({ miner, path, sectors: withReplica, cause: 'the cache is gone' }, signal)];
+		const withCache = path === null ? Bitfield.empty : await caches(miner, path, sectors, signal);
+		if (withCache.size > 0) return [{ miner, path, sectors: withCache, cause: 'the replica is gone' }];
+
 		const isOld = clock.wallMs() - entry.sinceWallMs > VANISHED_EPOCHS * core.longEpochMs();
-		if (cacheless && isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
+		if (isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
 		return [];
 	}
 
 	/**
 	 * A sector also drops out of the scan if the node may not read its cache. Reading one of them tells that case apart.
 	 */
-	async #explain(loss: Loss, signal: AbortSignal): Promise<Loss> {
+	async #checkPermission(loss: Loss, signal: AbortSignal): Promise<Loss> {
 		const read = await this.#ports.own?.read(loss.miner, loss.sectors.bounds[0] as number, signal).catch(expected);
 		return read && 'damage' in read && isDenied(read.damage)
 			? { ...loss, cause: safeText(read.damage), isDenied: true }
 			: loss;
 	}
 
+	/** Reads `count` random sectors and those that failed before, and returns the damaged ones. */
 	async #sample(miner: ActorId, count: number, signal: AbortSignal): Promise<readonly Loss[]> {
 		const { own, source, random } = this.#ports;
 		const { pages, paths, problems } = this.#scans.get(miner) as Holdings;

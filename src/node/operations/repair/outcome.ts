@@ -1,4 +1,8 @@
-/** Runs the worker on one planned sector, and words the outcome for the operator. The command calls it, never the node. */
+/**
+ * Repairs one sector for `sectors repair`. The node plans the repair (plan.ts), but never writes to storage, so this
+ * runs in the command's process. It has the native worker rebuild the sector's cache from each of its replicas, and
+ * returns a row for each. `explain` turns a fault into a message with advice.
+ */
 import { dirname, join } from 'node:path';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import {
@@ -51,7 +55,7 @@ export async function repairPlanned(plan: RepairPlan, planned: PlannedSector, ru
 	});
 	if (commR === null) return [failed(notLive(plan, planned))];
 	const storage = plan.storage.filter((path) => !run.unsearched.has(path));
-	if (storage.length === 0) return [failed(orOutage({ code: 'no-replica', reason: NO_PATHS, path: null }, run))];
+	if (storage.length === 0) return [failed(blameHungPath({ code: 'no-replica', reason: NO_PATHS, path: null }, run))];
 	const job = { ...plan, timeoutMs: REPAIR_OPERATION_MS, ...run, storage, sector, commR };
 	const outcome = await repairSector({ ...job, pAux: planned.pAux ?? undefined }, run.progress).catch(expected);
 	if (outcome instanceof PosterError) {
@@ -66,7 +70,7 @@ export async function repairPlanned(plan: RepairPlan, planned: PlannedSector, ru
 		if (hung !== undefined) run.unsearched.set(hung, reason);
 		return failed(copy.error, copy.replica);
 	};
-	return outcome.fault === null ? outcome.copies.map(rowOf) : [failed(orOutage(outcome.fault, run))];
+	return outcome.fault === null ? outcome.copies.map(rowOf) : [failed(blameHungPath(outcome.fault, run))];
 }
 
 const NO_PATHS = 'this node has no storage paths';
@@ -80,22 +84,23 @@ function notLive({ miner }: RepairPlan, { state }: PlannedSector): RepairFault {
  * If the worker found no file while a storage path could not be searched, the file may be on that path. The operator is
  * then told to restore the mount, and not the sector.
  */
-function orOutage(fault: RepairFault, { unsearched }: RepairRun): RepairFault {
+function blameHungPath(fault: RepairFault, { unsearched }: RepairRun): RepairFault {
 	const [first] = unsearched;
 	if (first === undefined || fault.path !== null) return fault;
-	return { code: 'hung', reason: `it may be on a path that cannot be read: ${first[1]}`, path: first[0] };
+	const [path, reason] = first;
+	return { code: 'hung', reason: `it may be on a path that cannot be read: ${reason}`, path };
 }
 
 function explain(fault: RepairFault, plan: RepairPlan, planned: PlannedSector, { out }: RepairRun): RepairError {
 	const { sector, holders } = planned;
 	const command = `poster-node sectors repair ${sector} --miner ${plan.miner}`;
-	const elsewhere = [...new Set(holders.map(({ node }) => node).filter((node) => node !== plan.node))].join(', ');
-	const source = elsewhere === '' ? 'a backup' : `${elsewhere} or a backup`;
-	const code = fault.code === 'no-replica' && elsewhere !== '' ? 'other-node' : fault.code;
+	const otherNodes = [...new Set(holders.map(({ node }) => node).filter((node) => node !== plan.node))].join(', ');
+	const source = otherNodes === '' ? 'a backup' : `${otherNodes} or a backup`;
+	const code = fault.code === 'no-replica' && otherNodes !== '' ? 'other-node' : fault.code;
 	const advice: Readonly<Record<string, string>> = {
 		'unknown-sector': 'Check the number and --miner.',
 		terminated: 'A terminated sector cannot regain its power.',
-		'other-node': `The sector is on ${elsewhere}. Run \`${command}\` there.`,
+		'other-node': `The sector is on ${otherNodes}. Run \`${command}\` there.`,
 		'no-replica': `Mount the disk with the replica, or restore it from a backup. \`poster-node sectors ${sector}\` shows where it was last seen.`,
 		'replica-damaged': `Restore the replica from ${source}, and run \`${command}\` again.`,
 		'replica-unreadable': `Check the disk and the file's permissions. If the disk is failing, restore the replica from ${source}.`,

@@ -48,26 +48,23 @@ export class OwnSectors {
 	/** Rejects with `vanilla-unavailable`. */
 	async read(miner: ActorId, sector: number, signal: AbortSignal): Promise<Reading> {
 		const number = sectorNumber(sector);
-		const generate = (proofType: PoStProofType, commR: Hex32): Promise<VanillaResult[]> =>
-			Array.fromAsync(
-				this.#source.generate(
-					{ miner, proofType, randomness: randomChallenge(this.#random), sectors: [{ number, commR }] },
-					signal,
-				),
-			);
-		const known = this.#types.get(miner);
-		const types = known === undefined ? Object.values(WINDOW_TYPES) : [known];
+		const generate = (proofType: PoStProofType, commR: Hex32): Promise<VanillaResult[]> => {
+			const request = { miner, proofType, randomness: randomChallenge(this.#random), sectors: [{ number, commR }] };
+			return Array.fromAsync(this.#source.generate(request, signal));
+		};
+		const knownType = this.#types.get(miner);
+		const types = knownType === undefined ? Object.values(WINDOW_TYPES) : [knownType];
 		const results = await generate(types[0] as PoStProofType, NO_COMMITMENT);
 		const [refusal = ''] = results.flatMap((result) => ('detail' in result ? result.detail : []));
-		const found = FOUND_COMMITMENT.exec(refusal)?.[1];
+		const commitment = FOUND_COMMITMENT.exec(refusal)?.[1];
 		// A refusal that names no file comes from proxy storage, or concerns a sector that has just left.
-		if (found === undefined) return refusal.startsWith('/') ? damageIn(results) : undefined;
+		if (commitment === undefined) return refusal.startsWith('/') ? damageIn(results) : undefined;
 		const failures: VanillaResult[] = [];
 		for (const proofType of types) {
-			for (const result of await generate(proofType, hex32(found))) {
+			for (const result of await generate(proofType, hex32(commitment))) {
 				if ('proof' in result) {
 					this.#types.set(miner, proofType);
-					return { number, commR: hex32(found), proofType, pAux: result.proof.subarray(-P_AUX_BYTES) };
+					return { number, commR: hex32(commitment), proofType, pAux: result.proof.subarray(-P_AUX_BYTES) };
 				}
 				failures.push(result);
 			}

@@ -31,16 +31,16 @@ export interface KeeperPorts {
 
 export class PAuxKeeper {
 	readonly #ports: KeeperPorts;
-	readonly #proven = new Map<ActorId, Map<number, Uint8Array>>();
+	readonly #unsavedFromProofs = new Map<ActorId, Map<number, Uint8Array>>();
 	/** By miner and page: the sectors whose file could not be read. */
-	readonly #failed = new Map<string, Bitfield>();
+	readonly #unreadable = new Map<string, Bitfield>();
 	/** Paths on which a read hung. Their scans may still work. */
-	readonly #hung = new Set<string>();
+	readonly #hungPaths = new Set<string>();
 	/**
 	 * The pages with nothing left to copy. A scan returns the same object for an unchanged page, so only a changed one is
 	 * examined again.
 	 */
-	#settled = new WeakSet<Bitfield>();
+	#completePages = new WeakSet<Bitfield>();
 
 	constructor(ports: KeeperPorts) {
 		this.#ports = ports;
@@ -48,14 +48,14 @@ export class PAuxKeeper {
 
 	/** A vanilla proof ends with the content of `p_aux`, which the worker has checked against CommR. */
 	proven(miner: ActorId, sector: number, proof: Uint8Array): void {
-		const pending = this.#proven.get(miner) ?? new Map<number, Uint8Array>();
+		const pending = this.#unsavedFromProofs.get(miner) ?? new Map<number, Uint8Array>();
 		if (pending.size < P_AUX_PENDING) pending.set(sector, new Uint8Array(proof.subarray(-P_AUX_BYTES)));
-		this.#proven.set(miner, pending);
+		this.#unsavedFromProofs.set(miner, pending);
 	}
 
 	async saveProven(): Promise<void> {
-		const batches = [...this.#proven];
-		this.#proven.clear();
+		const batches = [...this.#unsavedFromProofs];
+		this.#unsavedFromProofs.clear();
 		for (const [miner, copies] of batches) await this.#ports.store.put(miner, copies, 'verified');
 	}
 
@@ -65,41 +65,39 @@ export class PAuxKeeper {
 		const [page, sectors] = (await this.#nextBatch(miner, holdings)) ?? [];
 		if (sectors === undefined) return false;
 		const paths = pathsOf(holdings, configuredPaths());
-		const working = paths.filter((path) => outageOf(holdings, path) === undefined && !this.#hung.has(path));
+		const working = paths.filter((path) => outageOf(holdings, path) === undefined && !this.#hungPaths.has(path));
 		const byPath = Map.groupBy(sectors, (sector) => paths[source.folderOf(miner, sectorNumber(sector)) ?? -1]);
 		const copies = new Map<number, Uint8Array>();
-		await forEachPath(
-			working.filter((path) => byPath.has(path)),
-			async (path) => {
-				// Lotus may keep a cache on another path than its replica.
-				const storage = [path, ...working.filter((other) => other !== path)];
-				const { files, hung } = await read(miner, storage, byPath.get(path) ?? []);
-				for (const [sector, copy] of files) copies.set(sector, copy);
-				if (hung !== undefined) this.#hung.add(hung);
-			},
-		);
+		const toRead = working.filter((path) => byPath.has(path));
+		await forEachPath(toRead, async (path) => {
+			// Lotus may keep a cache on another path than its replica.
+			const storage = [path, ...working.filter((other) => other !== path)];
+			const { files, hung } = await read(miner, storage, byPath.get(path) ?? []);
+			for (const [sector, copy] of files) copies.set(sector, copy);
+			if (hung !== undefined) this.#hungPaths.add(hung);
+		});
 		await store.put(miner, copies, 'unverified');
 		const key = `${miner}/${page}`;
 		const failed = Bitfield.of(sectors.filter((sector) => !copies.has(sector)));
-		this.#failed.set(key, failed.union(this.#failed.get(key) ?? Bitfield.empty));
+		this.#unreadable.set(key, failed.union(this.#unreadable.get(key) ?? Bitfield.empty));
 		return true;
 	}
 
 	/** Makes `copyNext` try the unreadable files again. */
 	retry(): void {
-		this.#failed.clear();
-		this.#hung.clear();
-		this.#settled = new WeakSet();
+		this.#unreadable.clear();
+		this.#hungPaths.clear();
+		this.#completePages = new WeakSet();
 	}
 
 	async #nextBatch(miner: ActorId, { pages }: Holdings): Promise<[page: number, sectors: number[]] | undefined> {
 		for (const [page, held] of [...pages].sort(([a], [b]) => b - a)) {
-			if (this.#settled.has(held)) continue;
+			if (this.#completePages.has(held)) continue;
 			const kept = await this.#ports.store.kept(miner, page);
-			const missing = held.subtract(kept).subtract(this.#failed.get(`${miner}/${page}`) ?? Bitfield.empty);
+			const missing = held.subtract(kept).subtract(this.#unreadable.get(`${miner}/${page}`) ?? Bitfield.empty);
 			await this.#ports.clock.nextTurn();
 			if (missing.size > 0) return [page, this.#newestOnFewPaths(miner, missing)];
-			this.#settled.add(held);
+			this.#completePages.add(held);
 		}
 		return undefined;
 	}
@@ -107,14 +105,13 @@ export class PAuxKeeper {
 	/** Reading from a path starts a worker process, so a batch takes its sectors from only a few paths. */
 	#newestOnFewPaths(miner: ActorId, sectors: Bitfield): number[] {
 		const folders = new Set<number | undefined>();
-		const chosen = [...sectors]
-			.reverse()
-			.values()
-			.filter((sector) => {
-				const folder = this.#ports.source.folderOf(miner, sectorNumber(sector));
-				if (folders.size < limits.repairPathsAtOnce) folders.add(folder);
-				return folders.has(folder);
-			});
-		return chosen.take(P_AUX_BATCH_SECTORS).toArray();
+		const batch: number[] = [];
+		for (const sector of [...sectors].reverse()) {
+			const folder = this.#ports.source.folderOf(miner, sectorNumber(sector));
+			if (folders.size < limits.repairPathsAtOnce) folders.add(folder);
+			if (folders.has(folder)) batch.push(sector);
+			if (batch.length === P_AUX_BATCH_SECTORS) break;
+		}
+		return batch;
 	}
 }

@@ -4,7 +4,7 @@
  * node never writes to storage.
  */
 
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { listReplicas } from '../../../io/native/storage/repair.ts';
@@ -69,13 +69,13 @@ export async function findSuspects(
 	const bad = failed.map(({ sectors }) => sectors);
 	const unsearched: Suspects['unsearched'][number][] = [];
 	// A scan omits a sector that has no cache. So list the replicas: those that are not in `held` have lost their cache.
-	const list = async (storage: readonly string[]): Promise<void> => {
+	const findLostCaches = async (storage: readonly string[]): Promise<void> => {
 		const replicas = await listReplicas({ worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs }, signal);
 		if (replicas instanceof Bitfield) return void bad.push(replicas.subtract(held));
 		const path = storage.find((one) => `${replicas.path}/`.startsWith(`${one}/`)) ?? (storage[0] as string);
 		unsearched.push({ path, reason: replicas.reason });
 		// The worker stops at the first path that fails.
-		if (storage.length > 1) await list(storage.filter((other) => other !== path));
+		if (storage.length > 1) await findLostCaches(storage.filter((other) => other !== path));
 	};
 	const working: string[] = [];
 	for (const path of paths) {
@@ -83,17 +83,15 @@ export async function findSuspects(
 		if (reason === undefined) working.push(path);
 		else unsearched.push({ path, reason });
 	}
-	await forEachPath(Map.groupBy(working, (_, i) => i % REPAIR_LISTINGS).values(), list);
-	const suspects = bad.reduce((all, some) => all.union(some), Bitfield.empty);
+	const pathsByProcess = Map.groupBy(working, (_, i) => i % REPAIR_LISTINGS);
+	await forEachPath(pathsByProcess.values(), findLostCaches);
+
+	// Only a live sector is worth a repair. One that is faulty on chain is a suspect too, if this node has it.
+	const suspects = unionOf(bad);
 	const found: Bitfield[] = [];
 	for (const { index } of (await health.refresh(miner)).deadlines) {
-		for (const { live, faulty } of await health.ask(
-			PARTITIONS,
-			{ miner, deadline: deadlineIndex(index) },
-			{ signal },
-		)) {
-			found.push(live.intersect(suspects).union(faulty.intersect(held)));
-		}
+		const partitions = await health.ask(PARTITIONS, { miner, deadline: deadlineIndex(index) }, { signal });
+		for (const { live, faulty } of partitions) found.push(live.intersect(suspects).union(faulty.intersect(held)));
 	}
 	return { sectors: found.flatMap((some) => [...some]).sort((a, b) => a - b), unsearched };
 }
@@ -119,22 +117,23 @@ export async function planSectors(
 	return { proofType: commitments.proofType, sectors: planned };
 }
 
+/** Runs the usual sector check as if this were the only storage node, so that a good copy elsewhere hides no damage. */
 async function damagedHere(
 	{ ports }: HealthMonitor,
 	miner: ActorId,
 	commitments: ResponseOf<typeof COMMITMENTS>,
 	signal: AbortSignal,
 ): Promise<Bitfield> {
-	const own = ports.members.storage(miner).filter(({ id }) => id === ports.members.self);
+	const thisNode = ports.members.storage(miner).filter(({ id }) => id === ports.members.self);
 	const { problems } = await checkBatch(
-		{ ...ports, members: { ...ports.members, storage: () => own } },
+		{ ...ports, members: { ...ports.members, storage: () => thisNode } },
 		{ miner, proofType: commitments.proofType, randomness: randomChallenge(ports.random) },
 		commitments,
 		{ signal },
 	);
 	// A sector that the scan lists and that is `unavailable` is on a path that does not answer, and needs no repair. But
 	// while any path hangs, a sector without a cache is `unavailable` too. The scan does not list that one.
-	const listed = own[0]?.listed?.intersect(Bitfield.of(problems.map(({ sector }) => sector)));
+	const listed = thisNode[0]?.listed?.intersect(Bitfield.of(problems.map(({ sector }) => sector)));
 	const damaged = problems.filter(({ sector, cause }) => cause !== 'unavailable' || !listed?.has(sector));
 	return Bitfield.of(damaged.map(({ sector }) => sector));
 }

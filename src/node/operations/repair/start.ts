@@ -1,4 +1,9 @@
-/** A storage node keeps copies of `p_aux` and watches its files. Every node serves `sectors repair` and `sectors forget`. */
+/**
+ * Starts three things that deal with lost sector files:
+ * - `keepCopies`: a storage node saves each sector's `p_aux`, without which its cache cannot be rebuilt.
+ * - `watchFiles`: a storage node notices damaged and vanished files, for the miners that no chain node follows.
+ * - `repairRoutes`: every node serves `sectors repair` and `sectors forget`.
+ */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -61,8 +66,9 @@ type Node = Needs<
 	| 'values'
 > & { readonly workers: Pick<Workers, 'files'> };
 
-interface Shared {
+interface RepairState {
 	readonly store: PAuxStore;
+	/** The native worker's command line. Empty without local storage paths. */
 	readonly worker: readonly string[];
 	/** The latest scan of each miner. */
 	readonly scans: ReadonlyMap<ActorId, Holdings>;
@@ -77,10 +83,10 @@ export async function startRepair(
 	const { home, config, log, tasks } = node;
 	const scans = new Map<ActorId, Holdings>();
 	const worker = config.storage?.paths.length ? await nativeCommand(config, log, tasks.signal) : [];
-	const shared = { store: new PAuxStore(join(home.paths.root, 'p-aux')), worker, scans };
-	if (storage !== undefined && worker.length > 0) keepCopies(node, storage, shared);
-	const watch = storage && (await watchFiles(node, storage, shared));
-	repairRoutes(node, health, shared, watch);
+	const state = { store: new PAuxStore(join(home.paths.root, 'p-aux')), worker, scans };
+	if (storage !== undefined && worker.length > 0) keepCopies(node, storage, state);
+	const watch = storage && (await watchFiles(node, storage, state));
+	repairRoutes(node, health, state, watch);
 	const scanned = (miner: ActorId, holdings: Holdings): void => {
 		scans.set(miner, holdings);
 		watch?.scanned(miner, holdings);
@@ -88,7 +94,7 @@ export async function startRepair(
 	return { scanned: tasks.guard('repair/scans', scanned), fileSteps: () => watch?.steps() ?? [] };
 }
 
-async function watchFiles(node: Node, { source }: Storage, { store, worker }: Shared): Promise<FileWatch> {
+async function watchFiles(node: Node, { source }: Storage, { store, worker }: RepairState): Promise<FileWatch> {
 	const own = new OwnSectors(source, node.random);
 	serveStoredSectors(node, own, store);
 	const vanished = new VanishedSectors(node.store);
@@ -113,9 +119,9 @@ async function watchFiles(node: Node, { source }: Storage, { store, worker }: Sh
 function keepCopies(
 	{ settings, clock, log, core, tasks, workers }: Node,
 	{ source, vanilla }: Storage,
-	shared: Shared,
+	state: RepairState,
 ): void {
-	const { store, worker, scans } = shared;
+	const { store, worker, scans } = state;
 	const read: KeeperPorts['read'] = async (miner, storage, sectors) => {
 		const search = { worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs };
 		const round = { signal: tasks.signal, timeoutMs: P_AUX_ROUND_MS };
@@ -152,9 +158,9 @@ function keepCopies(
 	});
 }
 
-export function repairRoutes(node: Node, health: HealthMonitor, shared: Shared, watch: FileWatch | undefined) {
+export function repairRoutes(node: Node, health: HealthMonitor, state: RepairState, watch: FileWatch | undefined) {
 	const { config, settings, roster, core, tasks, control } = node;
-	const { store, worker, scans } = shared;
+	const { store, worker, scans } = state;
 	const pathsFor = (miner: ActorId): readonly string[] =>
 		pathsOf(scans.get(miner), settings.current.storage?.paths ?? []);
 	return serve(control, {

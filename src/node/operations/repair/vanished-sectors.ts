@@ -41,7 +41,7 @@ export class VanishedSectors {
 	/** The latest scans. They are stored, because files can also vanish while the node is stopped. */
 	readonly #scans = new Map<ActorId, Scan>();
 	readonly #unsavedScans = new Set<ActorId>();
-	#isSaved = true;
+	#areEntriesSaved = true;
 
 	constructor(store: Store) {
 		this.#store = store;
@@ -61,14 +61,16 @@ export class VanishedSectors {
 
 	/** `store-stalled` reports a failed write, and the next call repeats it. */
 	async save(): Promise<void> {
-		if (this.#isSaved && this.#unsavedScans.size === 0) return;
+		if (this.#areEntriesSaved && this.#unsavedScans.size === 0) return;
 		const miners = [...this.#unsavedScans];
 		this.#unsavedScans.clear();
-		this.#isSaved = true;
+		this.#areEntriesSaved = true;
 		const rows = this.list().map(({ miner, path, sectors, sinceWallMs }) => [miner, path, sectors.bounds, sinceWallMs]);
 		const scans = miners.map((miner) => writeScan(miner, this.#scans.get(miner)));
-		if (await this.#store.write([{ type: 'put', key: KEY, value: encodeCbor(rows) }, ...scans]).catch(expected)) {
-			this.#isSaved = false;
+		const entries: Write = { type: 'put', key: KEY, value: encodeCbor(rows) };
+		const error = await this.#store.write([entries, ...scans]).catch(expected);
+		if (error) {
+			this.#areEntriesSaved = false;
 			for (const miner of miners) this.#unsavedScans.add(miner);
 		}
 	}
@@ -80,7 +82,8 @@ export class VanishedSectors {
 	/** An entry without sectors is removed. */
 	set(entry: Vanished): void {
 		const key = `${entry.miner}/${entry.path}`;
-		this.#isSaved &&= entry.sectors.equals(this.#entries.get(key)?.sectors ?? Bitfield.empty);
+		const previous = this.#entries.get(key)?.sectors ?? Bitfield.empty;
+		if (!entry.sectors.equals(previous)) this.#areEntriesSaved = false;
 		if (entry.sectors.size > 0) this.#entries.set(key, entry);
 		else this.#entries.delete(key);
 	}
@@ -101,29 +104,30 @@ export class VanishedSectors {
 		this.#scans.set(miner, after);
 		if (!hasSamePages(before, after)) this.#unsavedScans.add(miner);
 		const add = (path: string | null, sectors: Bitfield): void => {
-			const known = this.#entries.get(`${miner}/${path}`) ?? { miner, path, sectors, sinceWallMs: Math.round(wallMs) };
-			this.set({ ...known, sectors: known.sectors.union(sectors) });
+			const entry = this.#entries.get(`${miner}/${path}`) ?? { miner, path, sectors, sinceWallMs: Math.round(wallMs) };
+			this.set({ ...entry, sectors: entry.sectors.union(sectors) });
 		};
-		let hasLost = false;
+		let hasVanished = false;
 		for (const [page, held] of before.pages) {
-			const now = after.pages.get(page) ?? Bitfield.empty;
-			let gone = held === now ? Bitfield.empty : held.subtract(now);
+			const remaining = after.pages.get(page) ?? Bitfield.empty;
+			let gone = held === remaining ? Bitfield.empty : held.subtract(remaining);
 			if (gone.size === 0) continue;
-			hasLost = true;
-			const byPath = new Map<number, Run[]>();
-			forEachRun(before.copies?.get(page), (first, last, position) => {
-				const runs = byPath.get(position) ?? [];
+			hasVanished = true;
+			// Each vanished sector is filed under the first path on which the previous scan saw it, or else under no path.
+			const runsByPath = new Map<number, Run[]>();
+			forEachRun(before.copies?.get(page), (first, last, pathIndex) => {
+				const runs = runsByPath.get(pathIndex) ?? [];
 				runs.push({ start: page * PAGE_SECTORS + first, end: page * PAGE_SECTORS + last + 1 });
-				byPath.set(position, runs);
+				runsByPath.set(pathIndex, runs);
 			});
-			for (const [position, runs] of byPath) {
-				const there = gone.intersect(Bitfield.ofRuns(runs.sort((a, b) => a.start - b.start)));
-				add(before.paths?.[position]?.path ?? null, there);
-				gone = gone.subtract(there);
+			for (const [pathIndex, runs] of runsByPath) {
+				const goneFromPath = gone.intersect(Bitfield.ofRuns(runs.sort((a, b) => a.start - b.start)));
+				add(before.paths?.[pathIndex]?.path ?? null, goneFromPath);
+				gone = gone.subtract(goneFromPath);
 			}
 			add(null, gone);
 		}
-		return hasLost;
+		return hasVanished;
 	}
 }
 

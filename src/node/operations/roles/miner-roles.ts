@@ -1,4 +1,9 @@
-/** Serves `POST /roster/miner`: which members can do each role for a miner, and what the others lack. */
+/**
+ * Serves `POST /roster/miner`: which members can do each role for a miner, and what the others lack.
+ *
+ * The roster only grants a role. Whether a member has the sectors, parameters or key for it is known to that member
+ * alone, so `roleRows` asks each one (role-check.ts). `rowFor` then sums up the answers for one role.
+ */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
@@ -16,7 +21,7 @@ import { serve, withBody } from '../../base/control/routes.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Member, type MemberDirectory, provesOnlyWinning } from '../../monitoring/observations/members/members.ts';
-import { patience, ROLE_CHECK, type RoleCheck } from './role-check.ts';
+import { boundedWait, ROLE_CHECK, type RoleCheck } from './role-check.ts';
 
 export interface RoleRow {
 	readonly role: Role;
@@ -33,6 +38,7 @@ export interface MinerRolesReport {
 	readonly pendingProofs: number;
 }
 
+type Answers = Map<NodeId, RoleCheck | Error>;
 type Parts = Needs<'clock' | 'roster' | 'core' | 'queries' | 'control'>;
 
 const Body = z.strictObject({ miner: u53.transform(actorId) });
@@ -62,18 +68,21 @@ async function roleRows(parts: Parts, members: readonly Member[], miner: ActorId
 	const roles = roster.miners.flatMap((entry) =>
 		entry.miner === miner ? requiredRoles(entry, isWatched, proves) : [],
 	);
-	const answers = new Map<NodeId, RoleCheck | Error>();
+
+	const answers: Answers = new Map();
 	// The miner may have been added a moment ago, so wait briefly for the members that still have an older roster.
 	const behind = (): readonly NodeId[] =>
 		parts.core
 			.members()
 			.flatMap(({ id, isUp, record }) => (isUp && (record?.rosterVersion ?? 0) < roster.version ? id : []));
-	await patience(parts.clock)(() => behind().length === 0);
+	const waitFor = boundedWait(parts.clock);
+	await waitFor(() => behind().length === 0);
 	const outdated = { reason: 'it has not received the roster', advice: 'Run `poster-node doctor` on it.' };
 	for (const id of behind()) answers.set(id, { proofType: null, faults: roles.map((role) => ({ role, ...outdated })) });
+
 	let proofType: number | null = null;
 	// The chain nodes answer first, because the others need the miner's sector size.
-	for (const asked of [['chain'] as const, roles]) {
+	for (const askedRoles of [['chain'] as const, roles]) {
 		const request = { miner, proofType };
 		const ask = async ({ id }: Member): Promise<void> => {
 			const answer = await parts.queries
@@ -85,25 +94,25 @@ async function roleRows(parts: Parts, members: readonly Member[], miner: ActorId
 		const running = members.filter(({ id, state }) => state !== 'down' && !answers.has(id));
 		const configured = (role: Role): readonly Member[] =>
 			grantedPeers(running, role, miner).filter((member) => isConfigured(member, role));
-		await Promise.all([...new Set(asked.flatMap(configured))].map(ask));
+		await Promise.all([...new Set(askedRoles.flatMap(configured))].map(ask));
 	}
-	return roles.map((role) => {
-		const granted = grantedPeers(members, role, miner);
-		if (granted.length === 0) {
-			const candidate = members.find(({ profile }) => profile?.roles.includes(role));
-			return { role, ready: [], faults: [{ member: null, ...notGranted(role, miner, candidate) }] };
-		}
-		const judged = granted.map(
-			(member) => [member.name, faultOf(member, role, miner, answers.get(member.id))] as const,
-		);
-		return {
-			role,
-			ready: judged.flatMap(([name, fault]) => (fault === undefined ? [name] : [])),
-			faults: judged.flatMap(([member, fault]) =>
-				fault ? [{ member, reason: fault.reason, advice: fault.advice }] : [],
-			),
-		};
-	});
+	return roles.map((role) => rowFor(role, miner, members, answers));
+}
+
+function rowFor(role: Role, miner: ActorId, members: readonly Member[], answers: Answers): RoleRow {
+	const granted = grantedPeers(members, role, miner);
+	if (granted.length === 0) {
+		const candidate = members.find(({ profile }) => profile?.roles.includes(role));
+		return { role, ready: [], faults: [{ member: null, ...notGranted(role, miner, candidate) }] };
+	}
+	const ready: string[] = [];
+	const faults: RoleRow['faults'][number][] = [];
+	for (const member of granted) {
+		const fault = faultOf(member, role, miner, answers.get(member.id));
+		if (fault === undefined) ready.push(member.name);
+		else faults.push({ member: member.name, reason: fault.reason, advice: fault.advice });
+	}
+	return { role, ready, faults };
 }
 
 function isConfigured({ profile }: Member, role: Role): boolean {

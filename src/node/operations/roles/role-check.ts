@@ -1,4 +1,10 @@
-/** A member checks whether it can do its roles for one miner, which the roster may have gained a moment ago. */
+/**
+ * A member's answer to the question of `roster miner` (miner-roles.ts): can it do its roles for this miner?
+ *
+ * Each role has a prerequisite. A chain node must read the miner, a storage node must hold a sector of it, a prover
+ * needs a slot for its sector size, and a submitter needs the sender's key. The roster may have gained the miner a
+ * moment ago, so the member waits briefly for its scan and its first read of the chain.
+ */
 
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -51,34 +57,33 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 	parts.queries.handle(ROLE_CHECK, async (request, _peer, signal) => {
 		const { core, clock, chain } = parts;
 		const miner = actorId(request.miner);
-		const soon = patience(clock, signal);
-		const read = await (chain && readProofType(chain, miner).catch(expected));
-		const known = typeof read === 'number' ? read : request.proofType;
-		const proofType = known !== null && isWindowProofType(known as PoStProofType) ? (known as PoStProofType) : null;
-		const needs: Record<string, () => Promise<Diagnosis | undefined>> = {
-			chain: async () => (read instanceof Error ? unreadable(miner, read) : undefined),
-			storage: async () => ((await soon(() => holdsSectors(parts, miner))) ? undefined : noSectors(miner)),
+		const waitFor = boundedWait(clock, signal);
+		const fromChain = await (chain && readProofType(chain, miner).catch(expected));
+		const type = typeof fromChain === 'number' ? fromChain : request.proofType;
+		const proofType = type !== null && isWindowProofType(type as PoStProofType) ? (type as PoStProofType) : null;
+		const prerequisites: Record<string, () => Promise<Diagnosis | undefined>> = {
+			chain: async () => (fromChain instanceof Error ? unreadable(miner, fromChain) : undefined),
+			storage: async () => ((await waitFor(() => holdsSectors(parts, miner))) ? undefined : noSectors(miner)),
 			prover: async () => proverFault(parts, miner, proofType),
-			submitter: async () => (await submitterFault(parts, miner, soon)) ?? verifierFault(parts, proofType),
+			submitter: async () => (await submitterFault(parts, miner, waitFor)) ?? verifierFault(parts, proofType),
 		};
 		const roles = ROLES.filter((role) => core.hasRole(role, miner));
-		const unmet = await Promise.all(roles.map(async (role) => needs[role]?.()));
+		const unmet = await Promise.all(roles.map(async (role) => prerequisites[role]?.()));
 		// A member that has what a role needs must also pass the role's checks.
 		const failed = await parts.checkRoles(miner, signal);
 		const address = minerAddress(miner);
 		const setup = parts.setupOf?.([core.nameOf(core.self)], address) ?? {};
 		const faults = roles.flatMap((role, index) => {
 			const fault = unmet[index] ?? failed.find((one) => one.role === role);
-			return fault === undefined
-				? []
-				: [{ role, reason: fault.reason, advice: adviceOf({ ...fault, miner: address }, setup) }];
+			if (fault === undefined) return [];
+			return [{ role, reason: fault.reason, advice: adviceOf({ ...fault, miner: address }, setup) }];
 		});
 		return { proofType, faults };
 	});
 }
 
 /** Returns a function that waits for a condition. All its calls end within `limits.roleCheckWaitMs` from now. */
-export function patience(clock: Clock, signal?: AbortSignal): (isTrue: () => boolean) => Promise<boolean> {
+export function boundedWait(clock: Clock, signal?: AbortSignal): (isTrue: () => boolean) => Promise<boolean> {
 	const end = clock.now() + limits.roleCheckWaitMs;
 	return async (isTrue) => {
 		while (!isTrue() && clock.now() < end) await clock.sleep(ROLE_CHECK_POLL_MS, signal);
@@ -128,7 +133,7 @@ function proverFault({ core }: RoleCheckParts, miner: ActorId, proofType: PoStPr
 async function submitterFault(
 	{ core, wallet, roster }: RoleCheckParts,
 	miner: ActorId,
-	soon: (isTrue: () => boolean) => Promise<boolean>,
+	waitFor: (isTrue: () => boolean) => Promise<boolean>,
 ): Promise<Diagnosis | undefined> {
 	const entry = roster().miners.find((each) => each.miner === miner);
 	if (wallet === undefined || entry === undefined || !hasSender(entry)) return undefined;
@@ -141,7 +146,7 @@ async function submitterFault(
 	const error = await wallet.checkKey(miner).catch(expected);
 	if (error)
 		return { reason: error.message, advice: error.advice ?? 'Run `poster-node doctor` on it.', ...stepOf(error) };
-	if (await soon(() => core.chainView(miner)?.sender.address === entry.sender)) {
+	if (await waitFor(() => core.chainView(miner)?.sender.address === entry.sender)) {
 		return core.chainView(miner)?.sender.fault ?? undefined;
 	}
 	return { reason: `it has not read ${minerAddress(miner)} from the chain`, advice: 'Run `poster-node doctor` on it.' };

@@ -19,12 +19,10 @@ export function startRoleChecks(
 	checks: readonly RehearsalCheck[],
 ): void {
 	const { clock, core } = node;
-	const checkRoles: RoleCheckParts['checkRoles'] = async (miner, signal) =>
-		roleFaults(
-			await runChecks(clock, checks, { signal, waitMs: limits.roleCheckWaitMs, miner }),
-			core.nameOf(core.self),
-			setups(node),
-		);
+	const checkRoles: RoleCheckParts['checkRoles'] = async (miner, signal) => {
+		const reports = await runChecks(clock, checks, { signal, waitMs: limits.roleCheckWaitMs, miner });
+		return roleFaults(reports, core.nameOf(core.self), setups(node));
+	};
 	serveRoleChecks({ ...node, checkRoles, setupOf: (...which) => setups(node)(...which) });
 	serveMinerRoles(node, members);
 }

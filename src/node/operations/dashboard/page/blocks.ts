@@ -48,12 +48,11 @@ export function Blocks({ theme }: { theme: string }): VNode | null {
 	if (few.length > 0) warnings.push(html`<p>${tag('critical', 'Too few blocks')} ${few.join(', ')}</p>`);
 	if (requests === 0 && !miners.some(({ onChain }) => onChain))
 		return card('Blocks', ranges, [warnings, empty('No WinningPoSt was requested in this period.')]);
-	const totals = COUNTS.toReversed()
-		.filter(({ value }) => bars.some((bar) => value(bar) !== null))
-		.map(({ label, tone, value }) => [
-			tag(tone, `${label} ${number(Math.round(sum(bars, (bar) => value(bar) ?? 0) * 10) / 10)}`),
-			' ',
-		]);
+	const withData = COUNTS.toReversed().filter(({ value }) => bars.some((bar) => value(bar) !== null));
+	const totals = withData.map(({ label, tone, value }) => {
+		const total = sum(bars, (bar) => value(bar) ?? 0);
+		return [tag(tone, `${label} ${number(Math.round(total * 10) / 10)}`), ' '];
+	});
 	return card(
 		'Blocks',
 		ranges,
@@ -80,21 +79,19 @@ function plot(title: string, series: readonly Series[], { bars, barMs }: BlockTr
 function seriesOf(series: readonly Series[], bars: readonly BlockBar[], element: HTMLElement): uPlot.Series[] {
 	return series.map(({ label, tone, value, top }) => {
 		const stroke = colorOf(tone, element);
-		const shape =
-			top === undefined
-				? { width: 1.5, spanGaps: true, points: { show: bars.length < 60, fill: stroke } }
-				: {
-						width: 0,
-						fill: stroke,
-						points: { show: false },
-						paths: uPlot.paths.bars?.({ size: [0.7, 40] }) as uPlot.Series.PathBuilder,
-					};
+		const lineStyle = { width: 1.5, spanGaps: true, points: { show: bars.length < 60, fill: stroke } };
+		const shape = top === undefined ? lineStyle : barStyle(stroke);
 		const legend = (index: number | null): string => {
 			const shown = index === null ? null : value(bars[index] as BlockBar);
 			return shown === null ? '--' : number(shown);
 		};
 		return { label, stroke, ...shape, value: (_plot, _top, _series, index) => legend(index) };
 	});
+}
+
+function barStyle(fill: string): uPlot.Series {
+	const paths = uPlot.paths.bars?.({ size: [0.7, 40] }) as uPlot.Series.PathBuilder;
+	return { width: 0, fill, points: { show: false }, paths };
 }
 
 /** A canvas cannot use CSS variables. */

@@ -22,8 +22,12 @@ export function DeadlineDetail({
 	const waiting = state === 'loading' ? 'Loading.' : 'The node does not answer.';
 	return html`<section class="detail" aria-label=${title}>
 		<div class="heading"><h3>${title}</h3><button onClick=${close}>Close</button></div>
-		${data === undefined ? empty(waiting) : 'error' in data ? empty(`Not available: ${data.error}.`) : html`<${Tables} ...${data} />`}
+		${data === undefined ? empty(waiting) : content(data)}
 	</section>`;
+}
+
+function content(answer: DeadlineReport | { readonly error: string }): VNode {
+	return 'error' in answer ? empty(`Not available: ${answer.error}.`) : html`<${Tables} ...${answer} />`;
 }
 
 function Tables({ miner, deadline, partitions, bad, badCount }: DeadlineReport): VNode {

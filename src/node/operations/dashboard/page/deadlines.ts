@@ -35,20 +35,21 @@ export function legend(): ComponentChildren {
 }
 
 export function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: number; epochMs: number }): VNode {
-	const [chosen, choose] = useState<number | null>(null);
-	const [opened, open] = useState<number | null>(null);
+	const [hovered, setHovered] = useState<number | null>(null);
+	const [expanded, setExpanded] = useState<number | null>(null);
 	const deadlines = miner.deadlines.toSorted((a, b) => a.open - b.open);
-	const wanted = chosen ?? opened;
+	// The heading describes the deadline under the pointer or focus, else the expanded one, else the next with sectors.
+	const wanted = hovered ?? expanded;
 	const selected = deadlines.find(({ index, live }) => (wanted === null ? live > 0 : index === wanted)) ?? deadlines[0];
-	const most = Math.max(1, ...deadlines.map(({ live }) => live));
-	const reset = (): void => choose(null);
+	const mostSectors = Math.max(1, ...deadlines.map(({ live }) => live));
+	const reset = (): void => setHovered(null);
 	const cells = deadlines.map((deadline) => {
 		const { index, live } = deadline;
-		const select = (): void => choose(index);
+		const select = (): void => setHovered(index);
 		return html`<button key=${index} class=${toneOf(deadline, epoch)} aria-label=${describe(deadline, epoch, epochMs)}
 			tabindex=${deadline === selected ? 0 : -1} onFocus=${select} onMouseEnter=${select} onBlur=${reset}
-			aria-expanded=${index === opened} onClick=${() => open(index === opened ? null : index)}>
-			<i style=${{ height: live === 0 ? 0 : `${30 + (70 * live) / most}%` }} /><span>${index}</span>
+			aria-expanded=${index === expanded} onClick=${() => setExpanded(index === expanded ? null : index)}>
+			<i style=${{ height: live === 0 ? 0 : `${30 + (70 * live) / mostSectors}%` }} /><span>${index}</span>
 		</button>`;
 	});
 	const marks = [0, 1, 2, 3].map((quarter) =>
@@ -61,7 +62,7 @@ export function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch
 		</div>
 		<div class="cells" role="toolbar" aria-label="Deadlines of ${miner.miner}" onKeyDown=${moveFocus} onMouseLeave=${reset}>${cells}</div>
 		<div class="axis" aria-hidden="true">${marks.map((mark) => html`<small>${mark}</small>`)}</div>
-		${opened !== null && html`<${DeadlineDetail} key=${opened} miner=${miner} index=${opened} close=${() => open(null)} />`}
+		${expanded !== null && html`<${DeadlineDetail} key=${expanded} miner=${miner} index=${expanded} close=${() => setExpanded(null)} />`}
 	</div>`;
 }
 

@@ -27,14 +27,15 @@ interface Column {
 }
 
 const REFRESH_MS = 3_000;
-const STATES = ['at-risk', 'unknown', 'safe'];
+const WORST_FIRST = ['at-risk', 'unknown', 'safe'];
 
-function figure(value: (row: Row) => number | undefined, show: (value: number) => ComponentChildren): Column {
+function numberColumn(value: (row: Row) => number | undefined, show: (value: number) => ComponentChildren): Column {
 	return { value, cell: (row) => (value(row) === undefined ? null : show(value(row) as number)) };
 }
 
-function trouble(tone: string, value: (row: Row) => number | undefined): Column {
-	return { ...figure(value, (count) => (count === 0 ? '0' : tag(tone, number(count)))), isDescending: true };
+/** A count that is highlighted unless it is 0. */
+function problemColumn(tone: string, value: (row: Row) => number | undefined): Column {
+	return { ...numberColumn(value, (count) => (count === 0 ? '0' : tag(tone, number(count)))), isDescending: true };
 }
 
 const COLUMNS = {
@@ -42,47 +43,52 @@ const COLUMNS = {
 	// A miner without sectors needs no attention. Of equal states, one with an alarm comes first.
 	Verdict: {
 		value: ({ verdict: { state, cause, alarms } }) =>
-			2 * STATES.indexOf(cause === 'no-sectors' ? 'safe' : state) + Number(alarms === 0),
+			2 * WORST_FIRST.indexOf(cause === 'no-sectors' ? 'safe' : state) + Number(alarms === 0),
 		cell: ({ verdict }) => verdictTag(verdict),
 	},
-	'Time left': figure(
+	'Time left': numberColumn(
 		({ verdict }) => verdict.leftMs ?? undefined,
 		(ms) => (ms === 0 ? 'none' : duration(ms)),
 	),
-	Alarms: trouble('warning', ({ verdict }) => verdict.alarms),
+	Alarms: problemColumn('warning', ({ verdict }) => verdict.alarms),
 	Mode: { value: ({ mode }) => mode, cell: ({ mode }) => mode },
-	'Raw power': { ...figure(({ summary }) => summary && summary.active * summary.sectorSize, size), isDescending: true },
-	'At risk': trouble('critical', ({ summary }) => summary?.atRisk),
-	Faulty: trouble('critical', ({ summary }) => summary?.faulty),
-	'Next proof due': figure(({ nextMs }) => nextMs, duration),
-	'Sender pays for': figure(({ daysLeft }) => daysLeft, daysText),
+	'Raw power': {
+		...numberColumn(({ summary }) => summary && summary.active * summary.sectorSize, size),
+		isDescending: true,
+	},
+	'At risk': problemColumn('critical', ({ summary }) => summary?.atRisk),
+	Faulty: problemColumn('critical', ({ summary }) => summary?.faulty),
+	'Next proof due': numberColumn(({ nextMs }) => nextMs, duration),
+	'Sender pays for': numberColumn(({ daysLeft }) => daysLeft, daysText),
 } satisfies Record<string, Column>;
 type Title = keyof typeof COLUMNS;
 
 export function Fleet(snapshot: Snapshot): VNode | null {
 	const [order, setOrder] = useState<{ by: Title; sign: number }>({ by: 'Verdict', sign: 1 });
-	const [opened, open] = useState<string | null>(null);
+	const [openMiner, setOpenMiner] = useState<string | null>(null);
 	const sorted = rowsOf(snapshot).sort(
 		(a, b) => compare(order.by, order.sign, a, b) || compare('Time left', 1, a, b) || compare('Miner', 1, a, b),
 	);
-	const [shown, more] = useFolded(sorted, ({ verdict }) => needsAttention(verdict) || verdict.miner === opened);
+	const [shown, more] = useFolded(sorted, ({ verdict }) => needsAttention(verdict) || verdict.miner === openMiner);
 	if (sorted.length < 2) return null;
 	const columns = Object.entries(COLUMNS) as [Title, Column][];
+	const sortDirection = order.sign > 0 ? 'ascending' : 'descending';
 	const heads = columns.map(([by, { isDescending }]) => {
-		const direction = by !== order.by ? undefined : order.sign > 0 ? 'ascending' : 'descending';
-		const sign = by === order.by ? -order.sign : isDescending ? -1 : 1;
+		const isSortedBy = by === order.by;
+		const direction = isSortedBy ? sortDirection : undefined;
+		const firstSign = isDescending ? -1 : 1;
+		const sign = isSortedBy ? -order.sign : firstSign;
 		return html`<th scope="col" aria-sort=${direction}><button class="plain" onClick=${() => setOrder({ by, sign })}>${by}</button></th>`;
 	});
 	const rows = shown.flatMap((row) => {
 		const { miner } = row.verdict;
-		const isOpen = miner === opened;
+		const isOpen = miner === openMiner;
 		const line = html`<tr key=${miner}>
-			<td><button class="plain" aria-expanded=${isOpen} onClick=${() => open(isOpen ? null : miner)}>${miner}</button></td>
+			<td><button class="plain" aria-expanded=${isOpen} onClick=${() => setOpenMiner(isOpen ? null : miner)}>${miner}</button></td>
 			${columns.slice(1).map(([title, column]) => cell(title, column.cell(row)))}
 		</tr>`;
-		return isOpen
-			? [line, html`<tr key="detail"><td colspan=${columns.length}>${detail(row, snapshot)}</td></tr>`]
-			: line;
+		if (!isOpen) return line;
+		return [line, html`<tr key="detail"><td colspan=${columns.length}>${detail(row, snapshot)}</td></tr>`];
 	});
 	const table = html`<div class="scroll fleet" tabindex="0" role="group" aria-label="Fleet table"><table>
 		<thead><tr>${heads}</tr></thead><tbody>${rows}</tbody>
@@ -96,14 +102,14 @@ function needsAttention({ state, cause, alarms }: ShownVerdict): boolean {
 
 function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): Row[] {
 	return verdicts.map((verdict) => {
-		const isOwn = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
-		const summary = miners.find(isOwn);
-		const mode = modes.find(isOwn);
+		const isThisMiner = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
+		const summary = miners.find(isThisMiner);
+		const mode = modes.find(isThisMiner);
 		return {
 			verdict,
 			summary,
 			mode: verdict.requestsOnly ? 'on request' : mode?.known ? modeName(mode) : undefined,
-			daysLeft: funds.find(isOwn)?.daysLeft ?? undefined,
+			daysLeft: funds.find(isThisMiner)?.daysLeft ?? undefined,
 			nextMs: summary?.next ? (summary.next.close - epoch) * epochMs : undefined,
 		};
 	});

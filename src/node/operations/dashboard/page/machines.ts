@@ -19,12 +19,7 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 		Roles: ({ roles }) => roles.join(', ') || null,
 		'Slots busy': ({ slots, slotsInUse, state }) =>
 			slots === 0 || state === 'down' ? null : `${slotsInUse} of ${slots}`,
-		'Proof time': ({ proofTimes }) =>
-			proofTimes.length === 0
-				? null
-				: proofTimes.map(
-						({ proof, p50Ms }) => html`<div>${duration(Math.max(p50Ms, 1000))} <small>${proof}</small></div>`,
-					),
+		'Proof time': ({ proofTimes }) => (proofTimes.length === 0 ? null : proofTimes.map(proofTime)),
 		Hardware: ({ cpu, memoryBytes, gpus }) =>
 			cpu && [count(cpu.cores, 'core'), size(memoryBytes ?? 0), ...(gpus ?? [])].join(' · '),
 		Version: ({ version }) => version,
@@ -39,6 +34,10 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 		[tally(sorted.map(({ state }) => state)), alerts].map((text) => html`<span>${text}</span>`),
 		[rows, more],
 	);
+}
+
+function proofTime({ proof, p50Ms }: { proof: string; p50Ms: number }): VNode {
+	return html`<div>${duration(Math.max(p50Ms, 1000))} <small>${proof}</small></div>`;
 }
 
 /** A healthy storage node of a large mesh is quiet for minutes, so the age matters only for a member that is down. */
@@ -56,6 +55,7 @@ function faultOf({ node, problem }: FleetPath, nodes: Snapshot['nodes']): string
 	return problem === null ? undefined : 'unavailable';
 }
 
+/** The snapshot has only the first few paths. `AllPaths` loads the rest when the table is unfolded. */
 export function Storage({ miners, nodes, paths, pathCount, brokenPaths }: Snapshot): VNode | null {
 	const [isOpen, setOpen] = useState(false);
 	if (miners.length === 0) return null;
@@ -88,6 +88,7 @@ export function pathTable(
 		Sectors: ({ sectors }) => number(sectors),
 		'Read time': (path) => (path.speed && !faultOf(path, nodes) ? `${number(path.speed.readMs)} ms` : null),
 		'Lost if the node fails': ({ node }) => {
+			// Both map a node's name to a number of sectors.
 			const counts = miners.flatMap(({ lostWith, alsoLostWithMachine = {} }) => [lostWith, alsoLostWithMachine]);
 			return number(sum(counts, (byNode) => (Object.hasOwn(byNode, node) ? (byNode[node] ?? 0) : 0)));
 		},

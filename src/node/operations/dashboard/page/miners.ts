@@ -8,7 +8,7 @@ import { card, tag, withCode } from './parts.ts';
 export type ShownVerdict = Snapshot['verdicts'][number];
 
 const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
-const MODES = {
+const MODE_NOTES = {
 	watch: 'proves on request',
 	shadow: 'sends nothing',
 	standby: 'sends if needed',
@@ -35,10 +35,13 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 	const summary = miners.find((one) => one.miner === miner);
 	const sender = funds.find((one) => one.miner === miner);
 	const mode = modes.find((one) => one.miner === miner);
-	const stakes = [
-		powerBytes === null ? [] : `${size(powerBytes)} at stake`,
-		leftMs === null ? [] : leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`,
-	].flat();
+	const stakes: string[] = [];
+	if (powerBytes !== null) stakes.push(`${size(powerBytes)} at stake`);
+	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`);
+	const modeText = mode?.known ? modeName(mode) : null;
+	const modeNote = mode?.known && (mode.onlyWatched ? 'no prover yet' : MODE_NOTES[mode.mode]);
+	const rawPower = summary && `${size(summary.active * summary.sectorSize)} raw`;
+	const balance = sender && `${number(Number(sender.balanceFil))} FIL`;
 	const adjusted = summary?.qualityAdjustedBytes;
 	return html`<div class="miner">
 		<h3>${miner} ${verdictTag(verdict)}</h3>
@@ -50,9 +53,9 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(evidenceAgeMs)}.</p>`}
 		</div>
 		<dl>
-			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', mode?.known ? modeName(mode) : null, mode?.known && (mode.onlyWatched ? 'no prover yet' : MODES[mode.mode]))}
-			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
-			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
+			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', modeText, modeNote)}
+			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), rawPower)}
+			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), balance)}
 		</dl>
 	</div>`;
 }

@@ -27,37 +27,35 @@ function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, w
 		.sort((a, b) => a.close - b.close);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
-	const sectors = count(
-		sum(miners, ({ active }) => active),
-		'active sector',
-	);
+	const activeSectors = sum(miners, ({ active }) => active);
 	const slots = `${sum(up, (node) => node.slotsInUse)} of ${sum(up, (node) => node.slots)} slots busy`;
 	const figure = (label: string, value = '–', note = ''): VNode =>
 		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
-	const lastMs = Math.max(...adapters.map(({ lastRequestWallMs }) => lastRequestWallMs ?? 0), 0);
-	const ofRequests = [
+	const lastRequestMs = Math.max(...adapters.map(({ lastRequestWallMs }) => lastRequestWallMs ?? 0), 0);
+	const requestFigures = [
 		figure('Adapters ready', `${adapters.filter(({ state }) => state === 'ready').length} of ${adapters.length}`),
-		figure('Last request', lastMs === 0 ? 'none' : `${duration(wallMs - lastMs)} ago`),
+		figure('Last request', lastRequestMs === 0 ? 'none' : `${duration(wallMs - lastRequestMs)} ago`),
 	];
-	const ofChain = [
-		miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors),
+	const chainFigures = [
+		miners.length === 0 ? figure('Raw power') : figure('Raw power', power, count(activeSectors, 'active sector')),
 		figure(
 			'Next proof in',
 			next && duration((next.close - epoch) * epochMs),
 			next && `${next.miner} deadline ${next.deadline}`,
 		),
 	];
-	const usual = miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly) ? ofRequests : ofChain;
+	const servesOnlyRequests = miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly);
+	const usual = servesOnlyRequests ? requestFigures : chainFigures;
 	const { level, powerBytes, leftMs } = verdict;
 	// The stakes can include sectors that have no power now: faulty, recovering or new ones.
-	const whole = size(sum(miners, ({ live, sectorSize }) => live * sectorSize));
+	const livePower = size(sum(miners, ({ live, sectorSize }) => live * sectorSize));
 	const left =
 		leftMs === 0
 			? figure('Time left', 'none', 'repair it now to limit the loss')
 			: figure('Time left', duration(leftMs ?? 0), 'to repair it');
 	const stake = level === 'critical' ? 'Power at risk' : 'Power in doubt';
 	return html`<dl>
-		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${whole} raw`)}
+		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${livePower} raw`)}
 		${leftMs === undefined ? usual[1] : left}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;

@@ -72,6 +72,7 @@ export function Partitions({ partitions, epoch }: Snapshot): VNode {
 function row(bar: PartitionBar): VNode {
 	const [label, stages, tone] = phaseOf(bar);
 	const place = bar.kind === 'request' ? 'outside request' : `deadline ${bar.deadline} · #${bar.partition}`;
+	const afterClose = bar.kind === 'request' ? '–' : 'closed';
 	const fill = (stage: number): object => ({ width: `${100 * Math.min(1, Math.max(0, stages - stage))}%` });
 	return html`<li key=${bar.work} class="partition">
 		<span><b>${bar.miner}</b> <span class="muted">${place}</span></span>
@@ -87,6 +88,6 @@ function row(bar: PartitionBar): VNode {
 			${bar.skipped > 0 && tag('critical', `${number(bar.skipped)} skipped`)}
 			${bar.kind === 'dry' && tag('unknown', 'dry run')}
 		</span>
-		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : bar.kind === 'request' ? '–' : 'closed'}</span>
+		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : afterClose}</span>
 	</li>`;
 }
