@@ -20,12 +20,11 @@ export async function mayReachService(url: string, service = serviceUid()): Prom
 		['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
 	);
 	// The columns are those of proc_net(5).
-	const owners = tables
-		.join('\n')
-		.split('\n')
-		.flatMap((line) => {
-			const [, address = '', , state, , , , uid] = line.trim().split(/\s+/);
-			return state === LISTEN && Number.parseInt(address.split(':')[1] ?? '', 16) === Number(port) ? Number(uid) : [];
-		});
+	const lines = tables.join('\n').split('\n');
+	const owners = lines.flatMap((line) => {
+		const [, address = '', , state, , , , uid] = line.trim().split(/\s+/);
+		const localPort = Number.parseInt(address.split(':')[1] ?? '', 16);
+		return state === LISTEN && localPort === Number(port) ? Number(uid) : [];
+	});
 	return owners.length === 0 || owners.includes(service);
 }

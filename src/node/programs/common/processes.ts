@@ -32,23 +32,23 @@ export function procFolder(env: NodeJS.ProcessEnv): string {
 
 /**
  * Lists the processes whose name begins with one of `names`. `proc` is the proc filesystem, which may hide the
- * processes of other users, so `known` can add program names by pid. `withDaemons` also lists those named `lotus`.
+ * processes of other users, so `namesByPid` can add program names by pid. `withDaemons` also lists those named `lotus`.
  */
 export async function minerProcesses(
 	proc: string,
 	names: readonly string[],
-	known: ReadonlyMap<number, string> = new Map(),
+	namesByPid: ReadonlyMap<number, string> = new Map(),
 	{ withDaemons = false } = {},
 ): Promise<MinerProcess[]> {
 	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
+	const isWanted = (name: string | undefined): boolean =>
+		names.some((start) => name?.startsWith(start)) || (withDaemons && name === 'lotus');
 	const found: MinerProcess[] = [];
-	for (const pid of new Set([...known.keys(), ...pids])) {
+	for (const pid of new Set([...namesByPid.keys(), ...pids])) {
 		const folder = join(proc, String(pid));
 		const read = (name: string): Promise<string | undefined> =>
 			readFile(join(folder, name), 'utf8').catch(() => undefined);
-		const program = [known.get(pid), (await read('comm'))?.trim()].find(
-			(name) => names.some((start) => name?.startsWith(start)) || (withDaemons && name === 'lotus'),
-		);
+		const program = [namesByPid.get(pid), (await read('comm'))?.trim()].find(isWanted);
 		if (program === undefined) continue;
 		const owner = /^Uid:\s+(\d+)/m.exec((await read('status')) ?? '')?.[1];
 		const uid = owner === undefined ? undefined : Number(owner);

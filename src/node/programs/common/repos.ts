@@ -1,4 +1,7 @@
-/** Finds a program's repo, which a variable or a flag can move. */
+/**
+ * Finds a program's repo, the directory with its config and tokens. For example, that of lotus-miner is ~/.lotusminer,
+ * unless --miner-repo or LOTUS_MINER_PATH names another. A server is a running process of the program.
+ */
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { fromEnv } from '../../base/config/values/environment.ts';

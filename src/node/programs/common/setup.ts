@@ -154,11 +154,8 @@ export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
 	return (kind, miner) => {
 		const all = values.list(valueType(kind)).filter(({ subject }) => subject === String(miner));
 		const newestFirst = all.sort((a, b) => b.epoch - a.epoch).map(({ value }) => value);
-		const setup =
-			newestFirst.find(hasConfig) ??
-			newestFirst.find(({ configError }) => configError) ??
-			newestFirst[0] ??
-			UNKNOWN_SETUP;
+		const withError = newestFirst.find(({ configError }) => configError);
+		const setup = newestFirst.find(hasConfig) ?? withError ?? newestFirst[0] ?? UNKNOWN_SETUP;
 		const admin = hasAdminParts(setup) ? undefined : newestFirst.find(hasAdminParts);
 		const combined = admin === undefined ? setup : withAdminParts(setup, admin);
 		const workers = workerListOf(values, miner);

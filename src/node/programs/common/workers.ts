@@ -88,23 +88,23 @@ export function workerListOf(values: Pick<SharedValues, 'list'>, miner: ActorId)
 
 /** Merges a new reading into the shared list, and publishes the result if more than its time has changed. */
 export function shareWorkers(values: Pick<SharedValues, 'list' | 'publish'>, reading: WorkerList): void {
-	const known = workerListOf(values, reading.miner as ActorId);
-	const list = updated(known, reading);
-	if (known !== undefined && isDeepStrictEqual(known, { ...list, readWallMs: known.readWallMs })) return;
+	const previous = workerListOf(values, reading.miner as ActorId);
+	const list = mergeReading(previous, reading);
+	if (previous !== undefined && isDeepStrictEqual(previous, { ...list, readWallMs: previous.readWallMs })) return;
 	publish(values, list);
 }
 
 /** Records stores that the program's own process has attached since the last reading, as from a retired worker. */
 export function shareLocalStores(
 	values: Pick<SharedValues, 'list' | 'publish'>,
-	known: WorkerList,
+	previous: WorkerList,
 	ids: readonly string[],
 ): void {
-	const added = new Set(ids.map(storeKey)).difference(new Set(known.localStores));
+	const added = new Set(ids.map(storeKey)).difference(new Set(previous.localStores));
 	if (added.size === 0) return;
-	const localStores = [...known.localStores, ...added].sort();
+	const localStores = [...previous.localStores, ...added].sort();
 	// The newest list wins, so this one must be dated after the one that it replaces.
-	publish(values, { ...known, readWallMs: known.readWallMs + 1, localStores });
+	publish(values, { ...previous, readWallMs: previous.readWallMs + 1, localStores });
 }
 
 /**
@@ -112,29 +112,32 @@ export function shareLocalStores(
  */
 function publish(values: Pick<SharedValues, 'publish'>, list: WorkerList): void {
 	const localStores = fitStatement(list.localStores);
+	// The stores go in as the first item only so that their size counts.
 	const workers = fitStatement<unknown>([localStores, ...list.workers]).slice(1) as Worker[];
 	values.publish(WORKER_LISTS, String(list.miner), { ...list, localStores, workers });
 }
 
-function updated(known: WorkerList | undefined, reading: WorkerList): WorkerList {
-	const before = new Map(known?.workers.map((worker) => [worker.address, worker]));
+function mergeReading(previous: WorkerList | undefined, reading: WorkerList): WorkerList {
+	const previousWorkers = new Map(previous?.workers.map((worker) => [worker.address, worker]));
 	const localStores = reading.localStores.map(storeKey).sort();
 	const { hiddenProofs = [] } = reading;
-	const doneProofs = new Set([...hiddenProofs, ...reading.workers.flatMap(({ proofs }) => proofs ?? [])]);
+	const coveredProofs = new Set([...hiddenProofs, ...reading.workers.flatMap(({ proofs }) => proofs ?? [])]);
 	// A worker that is silent or forgotten stays responsible for its kinds of proof until another worker computes them.
 	// Being listed does not show that it is still needed: the program lists a killed worker even after its replacement.
 	const proofsLeftTo = (address: string): ProofKind[] =>
-		before.get(address)?.proofs?.filter((kind) => !doneProofs.has(kind)) ?? [];
+		previousWorkers.get(address)?.proofs?.filter((kind) => !coveredProofs.has(kind)) ?? [];
 	const listed = reading.workers.map(({ address, stores, proofs }) => ({
 		address,
 		stores: stores.map(storeKey).sort(),
 		proofs: proofs ?? proofsLeftTo(address),
 	}));
-	const knownStores = new Set([...localStores, ...listed.flatMap(({ stores }) => stores)]);
-	const forgotten = [...before.values()].filter(({ address }) => !listed.some((one) => one.address === address));
+	const servedStores = new Set([...localStores, ...listed.flatMap(({ stores }) => stores)]);
+	const forgotten = [...previousWorkers.values()].filter(
+		({ address }) => !listed.some((one) => one.address === address),
+	);
 	const detached = forgotten.map(({ address, stores }) => ({
 		address,
-		stores: stores.filter((key) => !knownStores.has(key)),
+		stores: stores.filter((key) => !servedStores.has(key)),
 		proofs: proofsLeftTo(address),
 		isDetached: true,
 	}));
@@ -143,7 +146,7 @@ function updated(known: WorkerList | undefined, reading: WorkerList): WorkerList
 		program: reading.program,
 		miner: reading.miner,
 		// The clock of the reader may be behind that of the previous one.
-		readWallMs: Math.max(reading.readWallMs, (known?.readWallMs ?? 0) + 1),
+		readWallMs: Math.max(reading.readWallMs, (previous?.readWallMs ?? 0) + 1),
 		localStores,
 		workers,
 		hiddenProofs,

@@ -50,7 +50,7 @@ export class LotusIndex {
 	/** The sectors that the last reading found indexed in a wrong or lost store. The next reading must confirm them. */
 	#misplaced = Bitfield.empty;
 	/** The mesh's stores and their sector counts at the last comparison. A change may mean that sectors have moved. */
-	#counts = '';
+	#lastCounts = '';
 	/** When that comparison began. */
 	#comparedAtMs = -Infinity;
 
@@ -69,26 +69,27 @@ export class LotusIndex {
 	}
 
 	/**
-	 * The index is large. So unless `isDue` asks for a routine reading, it is read only if our copy is wrong about a
+	 * The index is large. So unless `isScheduled` asks for a routine reading, it is read only if our copy is wrong about a
 	 * sector that must be proven.
 	 */
-	async update(miner: ActorId, isDue: boolean, signal: AbortSignal): Promise<void> {
+	async update(miner: ActorId, isScheduled: boolean, signal: AbortSignal): Promise<void> {
 		const { core, clock, health } = this.#ports;
-		if (!isDue && clock.now() - this.#comparedAtMs < RECHECK_EPOCHS * core.longEpochMs()) return;
+		if (!isScheduled && clock.now() - this.#comparedAtMs < RECHECK_EPOCHS * core.longEpochMs()) return;
 		const counts = this.#paths(miner)
 			.map(({ id, sectors }) => `${id}:${sectors}`)
 			.join();
-		const mustRead = isDue || this.#needsRecheck(miner);
-		if (!mustRead && counts === this.#counts) return;
-		this.#counts = counts;
+		const mustRead = isScheduled || this.#needsRecheck(miner);
+		if (!mustRead && counts === this.#lastCounts) return;
+		this.#lastCounts = counts;
 		this.#comparedAtMs = clock.now();
 		await ownTurn(clock);
-		const stored = await health.stores(miner, signal);
+		const onDisk = await health.stores(miner, signal);
 		if (!mustRead) {
 			// Only the counts have changed, as they do after each new sector. Our copy of the index may still be right.
-			const moved = await misplacedIn(clock, this.#indexed, stored);
-			if (this.#isAnyDue(miner, moved) === false) return;
+			const moved = await misplacedIn(clock, this.#indexed, onDisk);
+			if (this.#mustProveAny(miner, moved) === false) return;
 		}
+
 		// The holdings are taken before the index, so that a sector that is sealed in between does not look unindexed.
 		let held = Bitfield.empty;
 		for (const { id } of core.members('storage', miner).filter(({ isUp }) => isUp)) {
@@ -100,19 +101,20 @@ export class LotusIndex {
 		await index.refresh(this.#rpc, signal, () => ownTurn(clock), miner);
 		this.storeIds = [...index.stores.keys()];
 		this.#indexed = new Map([...index.stores].filter(([id]) => !lost.includes(id)));
+
 		// If the index has a sector in a local store that is lost, Lotus may take that entry, and then tries no other copy
 		// (storage/paths/local.go:608).
 		const onLostStores = lost
 			.filter((id) => this.localStores?.includes(id))
 			.flatMap((id) => index.stores.get(id) ?? []);
-		const misplaced = unionOf([await misplacedIn(clock, this.#indexed, stored), ...onLostStores]).intersect(held);
+		const misplaced = unionOf([await misplacedIn(clock, this.#indexed, onDisk), ...onLostStores]).intersect(held);
 		const notInIndex = held.subtract(unionOf([...index.pages(miner).values()]));
 		const misplacedTwice = misplaced.intersect(this.#misplaced);
-		const lacking = notInIndex.union(misplacedTwice);
+		const unfindable = notInIndex.union(misplacedTwice);
 		this.#misplaced = misplaced;
-		const undeclared = [...index.stores.keys()].filter((id) => stored.get(id)?.intersect(lacking).size);
+		const undeclared = [...index.stores.keys()].filter((id) => onDisk.get(id)?.intersect(unfindable).size);
 		this.found = {
-			unindexed: Bitfield.ofBounds(lacking.bounds.slice(0, 2 * UNINDEXED_RUNS)),
+			unindexed: Bitfield.ofBounds(unfindable.bounds.slice(0, 2 * UNINDEXED_RUNS)),
 			undeclared: undeclared.slice(0, limits.riskAlarms),
 		};
 		await this.#findRemoteSectors(miner, signal);
@@ -120,20 +122,24 @@ export class LotusIndex {
 
 	/** True if the last reading found the index wrong about a due sector. Without a full node, any moved one counts. */
 	#needsRecheck(miner: ActorId): boolean {
-		return this.#isAnyDue(miner, this.#misplaced.union(this.found.unindexed)) ?? this.#misplaced.size > 0;
+		return this.#mustProveAny(miner, this.#misplaced.union(this.found.unindexed)) ?? this.#misplaced.size > 0;
 	}
 
+	/**
+	 * Sets `hasRemoteSectors` and `remoteSectors`. One worker's store with a due sector that no local store has is
+	 * enough.
+	 */
 	async #findRemoteSectors(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { localStores } = this;
 		if (localStores === undefined) return;
-		const others = [...this.#indexed].filter(([id]) => !localStores.includes(id));
+		const remoteStores = [...this.#indexed].filter(([id]) => !localStores.includes(id));
 		let local: Bitfield | undefined;
-		for (const [id, sectors] of others) {
+		for (const [id, sectors] of remoteStores) {
 			if (await isOnlyForSealing(this.#rpc, id, signal)) continue;
 			local ??= unionOf(localStores.flatMap((one) => this.#indexed.get(one) ?? []));
-			if (this.#isAnyDue(miner, sectors.subtract(local)) === false) continue;
+			if (this.#mustProveAny(miner, sectors.subtract(local)) === false) continue;
 			this.hasRemoteSectors = true;
-			const { bounds } = unionOf(others.map(([, stored]) => stored)).subtract(local);
+			const { bounds } = unionOf(remoteStores.map(([, indexed]) => indexed)).subtract(local);
 			this.remoteSectors = Bitfield.ofBounds(bounds.slice(0, 2 * UNINDEXED_RUNS - this.found.unindexed.bounds.length));
 			return;
 		}
@@ -141,7 +147,7 @@ export class LotusIndex {
 	}
 
 	/** Whether any of the sectors must be proven. Undefined if this node does not have the miner's state on chain. */
-	#isAnyDue(miner: ActorId, sectors: Bitfield): boolean | undefined {
+	#mustProveAny(miner: ActorId, sectors: Bitfield): boolean | undefined {
 		if (sectors.size === 0) return false;
 		const all = this.#ports.health.state(miner)?.deadlines.flatMap(({ partitions }) => partitions);
 		return all?.some((one) => sectorsToProve(one).intersect(sectors).size > 0);
@@ -153,13 +159,13 @@ export class LotusIndex {
 }
 
 /**
- * The sectors that the index has only in stores which lack them. `stored` is what the mesh finds in each store. For a
+ * The sectors that the index has only in stores which lack them. `onDisk` is what the mesh finds in each store. For a
  * store that the mesh does not read, we assume that the index is right.
  */
-async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promise<Bitfield> {
+async function misplacedIn(clock: Clock, indexed: Stores, onDisk: Stores): Promise<Bitfield> {
 	const absent: Bitfield[] = [];
 	for (const [id, sectors] of indexed) {
-		const found = stored.get(id) ?? sectors;
+		const found = onDisk.get(id) ?? sectors;
 		if (found.equals(sectors)) continue;
 		await ownTurn(clock);
 		absent.push(sectors.subtract(found));
@@ -169,7 +175,7 @@ async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promi
 	for (const [id, sectors] of indexed) {
 		if (rest.size === 0) break;
 		await ownTurn(clock);
-		rest = rest.subtract(rest.intersect(sectors).intersect(stored.get(id) ?? sectors));
+		rest = rest.subtract(rest.intersect(sectors).intersect(onDisk.get(id) ?? sectors));
 	}
 	return rest;
 }

@@ -93,14 +93,14 @@ export function shareLotusSetups(node: SetupPorts): void {
 		readers = new Map();
 		// A record and [lotus_worker] can name one lotus-miner by two addresses. We read each miner once, and start from
 		// the end of the list, because [lotus_worker] comes last and has the admin token.
-		const taken = new Set<ActorId>();
+		const minersRead = new Set<ActorId>();
 		for (const target of targets.toReversed()) {
 			const key = `${target.token}:${target.href}`;
 			const reader = before.get(key) ?? new SetupReader(node, target);
 			readers.set(key, reader);
 			if (reader.miner !== undefined) {
-				if (taken.has(reader.miner)) continue;
-				taken.add(reader.miner);
+				if (minersRead.has(reader.miner)) continue;
+				minersRead.add(reader.miner);
 			}
 			const share = async (signal: AbortSignal): Promise<void> => void (await reader.share(signal).catch(expected));
 			void node.tasks.run(`lotus-setup/${target.label}`, share);
@@ -168,6 +168,10 @@ class SetupReader {
 		return this.#process?.miner;
 	}
 
+	/**
+	 * One round: notices a restart, reads the config and the paths, makes the costly calls if due, and publishes the
+	 * setup.
+	 */
 	async share(signal: AbortSignal): Promise<void> {
 		const session = await this.#rpc.call('Session', [], z.string(), signal);
 		if (this.#process?.session !== session) {
@@ -185,7 +189,9 @@ class SetupReader {
 			this.#isAdmin = !isPosterError(error, 'adapter-token');
 		}
 		const workerCounts = Object.values(this.#workers ?? {}).map(({ otherWorkers }) => otherWorkers);
-		const isDue = this.#takeTurn([session, ...this.#paths, ...this.#index.lostStores(miner), ...workerCounts].join());
+
+		const state = [session, ...this.#paths, ...this.#index.lostStores(miner), ...workerCounts].join();
+		const isDue = this.#claimCostlyCalls(state);
 		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
 		if (isDue) parts.push(this.#readAddresses(signal));
 		if (this.#isAdmin) parts.push(this.#readWorkers(miner, isDue, signal));
@@ -202,12 +208,9 @@ class SetupReader {
 		if (known === undefined || this.#repo === undefined) return;
 		const attached = new Set(await lotusPaths(this.#repo));
 		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
-		const own = paths.filter(({ node, path }) => node === core.nameOf(core.self) && attached.has(path ?? ''));
-		shareLocalStores(
-			values,
-			known,
-			own.flatMap(({ id }) => id ?? []),
-		);
+		const local = paths.filter(({ node, path }) => node === core.nameOf(core.self) && attached.has(path ?? ''));
+		const storeIds = local.flatMap(({ id }) => id ?? []);
+		shareLocalStores(values, known, storeIds);
 	}
 
 	async #shareWorkers(miner: ActorId, signal: AbortSignal): Promise<void> {
@@ -225,7 +228,7 @@ class SetupReader {
 	}
 
 	/** True if the costly calls are due now. It then schedules their next turn. */
-	#takeTurn(state: string): boolean {
+	#claimCostlyCalls(state: string): boolean {
 		const now = this.#ports.clock.now();
 		const last = this.#schedule?.state === state ? this.#schedule : undefined;
 		if (last !== undefined && now < last.untilMs) return false;
@@ -303,7 +306,8 @@ class SetupReader {
 		const recorded = recordsByMiner(this.#ports, 'lotus').get(miner)?.repo;
 		const repos = recorded ? [recorded] : [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
 		let failure: { readonly file: string; readonly error: unknown } | undefined;
-		for (const repo of new Set([...repos.filter((one) => one === this.#repo), ...repos])) {
+		const lastMatchFirst = new Set([...repos.filter((one) => one === this.#repo), ...repos]);
+		for (const repo of lastMatchFirst) {
 			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
 			if (repo !== recorded) {
 				if (this.#target.token === undefined) continue;
@@ -315,9 +319,8 @@ class SetupReader {
 			}
 			this.#repo = repo;
 			try {
-				const config = ConfigFile.parse(
-					lowerKeys(parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' })),
-				);
+				const table = parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' });
+				const config = ConfigFile.parse(lowerKeys(table));
 				this.#configError = undefined;
 				return config;
 			} catch (error) {

@@ -1,4 +1,10 @@
-/** Reads Curio's config layers, as `curio config get NAME` prints them (curio `deps/config/`). */
+/**
+ * Reads Curio's settings for `init`. Curio keeps them in its database as layers, which are TOML documents that override
+ * each other (curio `deps/config/`). The operator saves them with `curio config get NAME`.
+ *
+ * We take the miners, the full nodes, the cluster's secret, and the settings that decide how Curio pays for a proof.
+ * Keys are in lower case here, because Curio ignores their case.
+ */
 import { parse } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -37,11 +43,11 @@ const NOT_TAKEN = /^(proving\.|cuzk\.|subsystems\.\w*win(dow|ning)post)/i;
 
 /** lotus-miner also has [Addresses], [Fees], [Proving] and [Subsystems], but with other keys or beside other sections. */
 export function isCurioLayer({ file, table }: ForeignFile): boolean {
-	const has = (pattern: RegExp): boolean => Object.keys(table).some((section) => pattern.test(section));
-	if (has(/^(apis|cuzk|ingest|seal|alerting|batching)$/i)) return true;
+	const hasSection = (pattern: RegExp): boolean => Object.keys(table).some((section) => pattern.test(section));
+	if (hasSection(/^(apis|cuzk|ingest|seal|alerting|batching)$/i)) return true;
 	if (keysOf(table).some((key) => /^addresses\.mineraddresses$/i.test(key))) return true;
-	const isLotus = parse(file).base === 'config.toml' || has(/^(api|sealing|storage|chainstore)$/i);
-	return !isLotus && has(/^(addresses|fees|proving|subsystems)$/i);
+	const isLotus = parse(file).base === 'config.toml' || hasSection(/^(api|sealing|storage|chainstore)$/i);
+	return !isLotus && hasSection(/^(addresses|fees|proving|subsystems)$/i);
 }
 
 /** Stacks the layers as `ApplyLayers` does: base comes first, and a later value replaces an earlier one. */
@@ -57,30 +63,30 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 	let entries: readonly Addresses[] = [];
 	for (const { addresses } of layers) entries = addresses?.map((entry, i) => ({ ...entries[i], ...entry })) ?? entries;
 	const miners = new Set(entries.flatMap(({ mineraddresses = [] }) => mineraddresses));
-	const named = new Set(layers.flatMap(({ addresses = [] }) => addresses.flatMap((a) => a.mineraddresses ?? [])));
-	const replaced = [...named.difference(miners)].map(minerAddress);
+	const inAnyLayer = new Set(layers.flatMap(({ addresses = [] }) => addresses.flatMap((a) => a.mineraddresses ?? [])));
+	const replaced = [...inAnyLayer.difference(miners)].map(minerAddress);
 	if (replaced.length > 0) {
 		findings.notes.push(
 			`Skipped ${minersText(replaced)}: as in Curio, a later layer replaces [[Addresses]]. To add them, run \`poster-node roster miner import\` with one layer at a time.`,
 		);
 	}
-	const last = <T>(pick: (layer: z.infer<typeof Layer>) => T | undefined): T | undefined =>
+	const effective = <T>(pick: (layer: z.infer<typeof Layer>) => T | undefined): T | undefined =>
 		layers.map(pick).findLast((value) => value !== undefined);
-	const maxFee = last(({ fees }) => fees?.maxwindowpostgasfee);
+	const maxFee = effective(({ fees }) => fees?.maxwindowpostgasfee);
 	const addresses = entries.flatMap(addressSettings);
-	const fullNodes = last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url }));
+	const fullNodes = effective(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url }));
 	return {
 		origin: ordered.map(({ file }) => file).join(', '),
 		isSaved: true,
 		miners: [...miners],
 		fullNodes,
 		software: { program: 'curio', miners: [...miners], fullNodes },
-		clusterSecret: decodeSecret(last(({ apis }) => apis?.storagerpcsecret)),
+		clusterSecret: decodeSecret(effective(({ apis }) => apis?.storagerpcsecret)),
 		maxFee,
 		layerSettings: compact({
 			// Layers that name no miner lack the base layer, which may set another limit.
 			max_fee_fil: maxFee ?? (miners.size > 0 ? DEFAULT_MAX_FEE : undefined),
-			maximize_fee_cap: last(({ fees }) => fees?.maximizefeecap),
+			maximize_fee_cap: effective(({ fees }) => fees?.maximizefeecap),
 			addresses: addresses.length > 0 ? addresses : undefined,
 		}),
 	};

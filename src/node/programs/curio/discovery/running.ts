@@ -12,25 +12,26 @@ export async function askApi(search: Search): Promise<void> {
 	const { findings, attach = 'curio', env, processes, isFirstNode } = search;
 	// Curio is not asked if --attach names another program. A node that joins an existing mesh needs only its storage
 	// paths from Curio, so it does not ask if it already has those.
-	if (attach !== 'curio' || (!isFirstNode && findings.get('storage') !== undefined)) return;
-	const layers = findings.all('software').find(({ program }) => program === 'curio');
+	if (attach !== 'curio') return;
+	if (!isFirstNode && findings.get('storage') !== undefined) return;
+	const savedLayers = findings.all('software').find(({ program }) => program === 'curio');
 	const addresses = curioAddresses(env, processes);
-	if (layers === undefined && addresses.length === 0) return;
+	if (savedLayers === undefined && addresses.length === 0) return;
 	const cluster = await findCurioCluster(addresses, findings);
 	if (cluster === undefined) return;
 	const { api, miners, admin } = cluster;
 	// Curio prefers this variable to its layers (`resolveChainAPIInfo` in its deps package).
 	const variables = serversOf(processes, 'curio')[0]?.env ?? {};
-	const named = await findings.optional("Curio's full node", async () =>
+	const fromVariable = await findings.optional("Curio's full node", async () =>
 		endpointsFromEnv(variables, 'FULLNODE_API_INFO'),
 	);
-	const fullNodes = named ?? layers?.fullNodes;
+	const fullNodes = fromVariable ?? savedLayers?.fullNodes;
 	// A Curio without miners, such as one that serves only PDP, proves nothing.
 	if (miners.length > 0)
 		findings.add({ origin: 'Curio', software: { program: 'curio', api, miners, fullNodes, isRunning: true } });
-	if (layers !== undefined) {
-		findings.addRunning({ origin: 'Curio', fullNodes: named });
-		replaceSavedMiners(search, layers.miners ?? [], miners);
+	if (savedLayers !== undefined) {
+		findings.addRunning({ origin: 'Curio', fullNodes: fromVariable });
+		replaceSavedMiners(search, savedLayers.miners ?? [], miners);
 	}
 	if (admin !== undefined && findings.get('storage') === undefined)
 		await findings.optional("Curio's storage paths", () => addCurioPaths(admin, findings));

@@ -36,21 +36,20 @@ export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSe
  * skips of all partitions, so that one more request suffices.
  */
 export async function proveBatch(service: ProofService, batch: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
-	const skip = Promise.withResolvers<void>();
-	const done = new AbortController();
+	const anySkip = Promise.withResolvers<void>();
+	const batchEnded = new AbortController();
 	const prove = async (sectors: readonly ManifestSector[]): Promise<WindowProof> => {
 		const gathered = Promise.withResolvers<void>();
-		const ended = new AbortController();
-		const result = await Promise.race([
-			service.proveWindow(
-				{ ...batch, source: 'damocles', sectors },
-				AbortSignal.any([signal, done.signal, ended.signal]),
-				(progress) => progress === 'gathered' && gathered.resolve(),
-			),
-			Promise.all([skip.promise, gathered.promise]).then(() => ({ proof: null, skipped: [] })),
-		]);
-		ended.abort();
-		if (result.skipped.length > 0) skip.resolve();
+		const partitionEnded = new AbortController();
+		const proving = service.proveWindow(
+			{ ...batch, source: 'damocles', sectors },
+			AbortSignal.any([signal, batchEnded.signal, partitionEnded.signal]),
+			(progress) => progress === 'gathered' && gathered.resolve(),
+		);
+		const abandoned = Promise.all([anySkip.promise, gathered.promise]).then(() => ({ proof: null, skipped: [] }));
+		const result = await Promise.race([proving, abandoned]);
+		partitionEnded.abort();
+		if (result.skipped.length > 0) anySkip.resolve();
 		return result;
 	};
 	try {
@@ -58,6 +57,6 @@ export async function proveBatch(service: ProofService, batch: WindowBatch, sign
 		const skipped = results.flatMap((result) => result.skipped);
 		return { proof: skipped.length > 0 ? null : Buffer.concat(results.flatMap(({ proof }) => proof ?? [])), skipped };
 	} finally {
-		done.abort();
+		batchEnded.abort();
 	}
 }

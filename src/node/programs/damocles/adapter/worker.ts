@@ -1,4 +1,9 @@
-/** Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker). */
+/**
+ * Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker).
+ *
+ * This worker does not listen. `#allocate` asks the manager for jobs while the mesh has slots to spare. `#run` then has
+ * the mesh prove a job, sends heartbeats meanwhile, and reports the proof or the error.
+ */
 
 import { z } from 'zod';
 import type { Adapter } from '../../../../compat/adapter-list.ts';
@@ -80,7 +85,7 @@ export class DamoclesWorker {
 			const [job] = (await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal)) ?? [];
 			if (job === undefined) return;
 			this.#ports.adapters.requested(this.#adapter);
-			if (!this.#failed.has(job.Id)) await this.#returnTry(job.Id);
+			if (!this.#failed.has(job.Id)) await this.#resetTries(job.Id);
 			// After missed heartbeats or `wdpost reset`, the manager can offer us a job that we are still proving.
 			if (this.#jobs.has(job.Id)) return;
 			this.#runs.add(this.#run(job.Id, job.Input));
@@ -92,7 +97,7 @@ export class DamoclesWorker {
 	 * so two restarts of this node would lose the deadline. A reset clears the count but also releases the job, so a
 	 * heartbeat then takes it back (job_mgr_kv.go).
 	 */
-	async #returnTry(job: string): Promise<void> {
+	async #resetTries(job: string): Promise<void> {
 		const { signal } = this.#closed;
 		try {
 			await this.#rpc.call('WdPoStResetJob', [job], z.unknown(), signal);
@@ -112,11 +117,11 @@ export class DamoclesWorker {
 		this.#jobs.set(job, 1);
 		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
 		try {
-			const outcome = await this.#prove(job, input, signal);
-			while (!(await this.#report('WdPoStFinishJob', [job, ...outcome], signal))) {
+			const [output, reason] = await this.#prove(job, input, signal);
+			while (!(await this.#report('WdPoStFinishJob', [job, output, reason], signal))) {
 				await clock.sleep(limits.compatRetryMs, signal);
 			}
-			if (outcome[0] === null) log.warn({ job, reason: outcome[1] }, 'a Damocles job failed');
+			if (output === null) log.warn({ job, reason }, 'a Damocles job failed');
 			else log.info({ job }, 'finished a Damocles job');
 		} catch (error) {
 			if (!this.#closed.signal.aborted) log.warn({ job, reason: errorText(error) }, 'dropped a Damocles job');

@@ -62,9 +62,8 @@ export async function readDamoclesManager(
 	const { common, miners = [], wdpost = [], winpost = [] } = config;
 	const keys = keysOf(table);
 	// An entry without `Bin` becomes a built-in slot, which has no use for some of its settings.
-	const lost = wdpost.some(({ bin }) => bin === undefined)
-		? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k)))
-		: [];
+	const hasStockProver = wdpost.some(({ bin }) => bin === undefined);
+	const lost = hasStockProver ? keysLostInSlot(keys.filter((key) => /^wdpost/i.test(key))) : [];
 	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...lost]));
 	const unproven = miners.flatMap(({ actor, post }) => (actor && post?.enabled === false ? minerAddress(actor) : []));
 	if (unproven.length > 0) {
@@ -74,13 +73,14 @@ export async function readDamoclesManager(
 	}
 	const stores = common && (await findings.storageFile('the storage paths', () => damoclesPaths(file)));
 	// An entry whose Actor is commented out has the id 0.
-	const own = { miners: miners.flatMap(({ actor }) => actor || []), fullNodes: common?.api && fullNodes(common.api) };
+	const facts = { miners: miners.flatMap(({ actor }) => actor || []), fullNodes: common?.api && fullNodes(common.api) };
 	// A config from standard input or a pipe cannot be read again.
 	const isFile = statSync(file, { throwIfNoEntry: false })?.isFile();
 	return {
 		origin: file,
-		...own,
-		software: own.miners.length > 0 ? { program: 'damocles', ...own, ...(isFile && { configFile: file }) } : undefined,
+		...facts,
+		software:
+			facts.miners.length > 0 ? { program: 'damocles', ...facts, ...(isFile && { configFile: file }) } : undefined,
 		storage: stores && { section: { damocles_config: file }, paths: stores },
 		prover: proverOf(wdpost, dirname(file), env),
 		winning: winningOf(winpost, file, findings, env),

@@ -65,7 +65,8 @@ export function proverOf(
 ): Source['prover'] {
 	const processors = all.filter((entry) => !callsMesh(entry));
 	const wanted = processors.filter(({ bin }) => bin === undefined).flatMap((entry) => slotsOf(entry, gpus));
-	const slots = [...Map.groupBy(wanted, (slot, i) => slot['device'] ?? `cpu-${i}`).values()].map(oneSlot);
+	const byDevice = Map.groupBy(wanted, (slot, i) => slot['device'] ?? `cpu-${i}`);
+	const slots = [...byDevice.values()].map(mergeSlots);
 	const external = processors.flatMap(({ bin, args, envs, concurrent, weight, readyTimeout, options }) => {
 		if (bin === undefined) return [];
 		const limits = { concurrency: Math.max(1, concurrent), weight, ready_timeout_ms: readyTimeout };
@@ -73,10 +74,9 @@ export function proverOf(
 	});
 	const locks = slots.map((slot) => slot['lock_dir']);
 	// Our config does not allow two GPUs with the same `lock_dir`, so a slot keeps it only if no other has that one.
-	const own = slots.map(({ lock_dir: lock, ...slot }) =>
-		lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock) ? { ...slot, lock_dir: lock } : slot,
-	);
-	return own.length + external.length === 0 ? undefined : { slots: own, external };
+	const isUnique = (lock: unknown): boolean => lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock);
+	const builtIn = slots.map(({ lock_dir: lock, ...slot }) => (isUnique(lock) ? { ...slot, lock_dir: lock } : slot));
+	return builtIn.length + external.length === 0 ? undefined : { slots: builtIn, external };
 }
 
 /**
@@ -89,14 +89,15 @@ function slotsOf({ envs, options }: Processor, gpus: readonly number[]): Table[]
 	// The entry has nothing to carry over.
 	if (named.length === 0 && Object.keys(options).length === 0) return [];
 	// An empty value or -1 hides every GPU from CUDA, so such an entry proves on the CPU.
-	const devices = named.length > 0 || visible === '' || visible === '-1' ? named : gpus;
+	const hidesGpus = visible === '' || visible === '-1';
+	const devices = named.length > 0 || hidesGpus ? named : gpus;
 	if (devices.length === 0) return [{ kind: 'cpu', ...options }];
 	return devices.map((device) => ({ kind: 'gpu', device, ...(existsSync(lock) && { lock_dir: lock }), ...options }));
 }
 
 /** Entries that share a GPU become one slot, which may use the cores of each. */
-function oneSlot(sharing: readonly Table[]): Table {
+function mergeSlots(sharing: readonly Table[]): Table {
 	const { cpus: _, ...slot } = sharing.at(-1) ?? {};
-	const lists = [...new Set(sharing.map(({ cpus }) => cpus))];
-	return lists.includes(undefined) ? slot : { ...slot, cpus: lists.join() };
+	const cpuSets = [...new Set(sharing.map(({ cpus }) => cpus))];
+	return cpuSets.includes(undefined) ? slot : { ...slot, cpus: cpuSets.join() };
 }

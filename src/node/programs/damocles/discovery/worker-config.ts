@@ -59,33 +59,37 @@ export async function readDamoclesWorker(
 	const folder = dirname(file);
 	const { worker, attached, processors, sealing, sealing_thread } = decodeAsRust(foreign, WorkerConfig);
 	const threads = await Promise.all(sealing_thread.map((thread) => effectiveThread(thread, sealing, folder)));
-	const all = threads.length === 0 ? [sealing] : threads;
-	const provers = threads.filter(({ plan }) => plan === 'wdpost');
+	const allowLists = threads.length === 0 ? [sealing] : threads;
+	const provingThreads = threads.filter(({ plan }) => plan === 'wdpost');
 	for (const { plan } of threads.filter((thread) => !PLANS.includes(thread.plan)))
 		findings.notes.push(`${file} has the unknown plan "${plan}". Only threads with "wdpost" restrict the slots.`);
-	const filter = compact({
-		miners: allowedByAny(provers.map((thread) => thread.allowed_miners))?.map(minerAddress),
-		proof_types: allowedByAny(provers.map((thread) => thread.allowed_sizes))?.map((size) => `window-${size}`),
+	const slotFilter = compact({
+		miners: allowedByAny(provingThreads.map((thread) => thread.allowed_miners))?.map(minerAddress),
+		proof_types: allowedByAny(provingThreads.map((thread) => thread.allowed_sizes))?.map((size) => `window-${size}`),
 	});
+
 	// Without an entry, the worker proves in its own process.
 	const entries = processors.window_post.length > 0 ? processors.window_post : [Processor.parse({})];
-	const window = entries.map(({ stable_wait: readyTimeout, cgroup, ...entry }) => ({
+	const windowProcessors = entries.map(({ stable_wait: readyTimeout, cgroup, ...entry }) => ({
 		...entry,
 		readyTimeout,
 		weight: 1,
-		options: compact({ cpus: cgroup?.cpuset || undefined, ...filter }),
+		options: compact({ cpus: cgroup?.cpuset || undefined, ...slotFilter }),
 	}));
 	const keys = keysOf(table);
-	const own = entries.some(({ bin }) => !bin) ? keys.filter((key) => key.startsWith('processors.window_post.')) : [];
-	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...keysLostInSlot(own)]));
+	// An entry without `bin` becomes a built-in slot, which has no use for some of its settings.
+	const hasStockProver = entries.some(({ bin }) => !bin);
+	const lost = hasStockProver ? keysLostInSlot(keys.filter((key) => key.startsWith('processors.window_post.'))) : [];
+	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...lost]));
+
 	const scanned = await scanStores([...worker.scan_persist_stores, ...worker.ScanPersistStores]);
 	const paths = [...attached.map(({ location }) => resolve(folder, location)), ...scanned];
 	return {
 		origin: file,
-		miners: [...new Set(all.flatMap((thread) => thread.allowed_miners ?? []))],
-		sectorSizes: allowedByAny(all.map((thread) => thread.allowed_sizes)),
+		miners: [...new Set(allowLists.flatMap((thread) => thread.allowed_miners ?? []))],
+		sectorSizes: allowedByAny(allowLists.map((thread) => thread.allowed_sizes)),
 		storage: paths.length === 0 ? undefined : { section: { paths }, paths },
-		prover: proverOf(window, folder, env, await findGpus(env)),
+		prover: proverOf(windowProcessors, folder, env, await findGpus(env)),
 		params: paramsOf(entries),
 	};
 }

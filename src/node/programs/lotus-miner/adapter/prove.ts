@@ -1,6 +1,11 @@
 /**
- * `GenerateWindowPoSt` and `GenerateWinningPoSt`. Lotus removes substitute sectors, sorts the rest and sends one
- * partition per call. The challenges follow from the randomness and do not depend on the partition's index.
+ * Answers the calls `GenerateWindowPoSt` and `GenerateWinningPoSt`, which lotus-miner makes to a PoSt worker.
+ *
+ * The mesh computes the SNARK. The vanilla proofs come from its own storage nodes if possible, and are otherwise read
+ * through lotus-miner (`reader`).
+ *
+ * Lotus removes substitute sectors, sorts the rest and sends one partition per call. The challenges follow from the
+ * randomness and do not depend on the partition's index.
  */
 import { setMaxListeners } from 'node:events';
 import { z } from 'zod';

@@ -56,7 +56,7 @@ export class Registration {
 	/** The last deadline that the mesh has failed and handed back to Lotus. Its randomness identifies a deadline. */
 	#handedBack: { readonly session: string; readonly randomness: string; readonly error: PosterError } | undefined;
 	/** The worker does not register before `untilMs`, so that Lotus's own prover can finish this deadline. */
-	#yielded: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
+	#stayAway: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
 		this.#ports = ports;
@@ -109,9 +109,9 @@ export class Registration {
 	yieldDeadline(randomness: string, reason: PosterError): void {
 		if (!this.hasFallback) return;
 		const now = this.#ports.clock.now();
-		if (this.#yielded?.randomness !== randomness)
-			this.#yielded = { randomness, reason, untilMs: now + limits.lotusYieldMs };
-		if (now >= this.#yielded.untilMs) return;
+		if (this.#stayAway?.randomness !== randomness)
+			this.#stayAway = { randomness, reason, untilMs: now + limits.lotusYieldMs };
+		if (now >= this.#stayAway.untilMs) return;
 		this.session = CLOSED_SESSION;
 		throw reason;
 	}
@@ -129,10 +129,10 @@ export class Registration {
 		if (!isPosterError(error) || session === CLOSED_SESSION) return;
 		const { yieldMs } = error.meta;
 		if (yieldMs === undefined && error.code !== 'request-no-prover') return;
-		const isSecond = this.#handedBack?.randomness === randomness && this.#handedBack.session !== session;
-		if (typeof yieldMs === 'number' && (error.code === 'request-timeout' || isSecond)) {
+		const hasFailedTwice = this.#handedBack?.randomness === randomness && this.#handedBack.session !== session;
+		if (typeof yieldMs === 'number' && (error.code === 'request-timeout' || hasFailedTwice)) {
 			const reason = new PosterError('request-no-prover', error.message, { advice: error.advice });
-			this.#yielded = { randomness, reason, untilMs: this.#ports.clock.now() + yieldMs };
+			this.#stayAway = { randomness, reason, untilMs: this.#ports.clock.now() + yieldMs };
 		}
 		this.#handedBack = { session, randomness, error };
 		this.session = CLOSED_SESSION;
@@ -160,14 +160,15 @@ export class Registration {
 	/** Registers or disconnects as needed. Rejects with the reason why the miner cannot use this worker. */
 	async update(urlOf: (session: string) => string, signal: AbortSignal): Promise<void> {
 		const { service, clock } = this.#ports;
-		const miner = await this.#identify(signal);
+		const miner = await this.#identifyMiner(signal);
 		const isWanted = this.enabled && service.miners().includes(miner);
 		const slots = isWanted ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
-		if (this.#yielded !== undefined && now < this.#yielded.untilMs) throw this.#yielded.reason;
+		if (this.#stayAway !== undefined && now < this.#stayAway.untilMs) throw this.#stayAway.reason;
 		if (slots > 0) this.#hadProverMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
-		if (isClosed || !isWanted || !this.#isRetrying(slots, now)) this.#requireProver(miner, slots);
+		const staysRegardless = !isClosed && isWanted && this.#shouldStay(slots, now);
+		if (!staysRegardless) this.#requireProver(miner, slots);
 		const isForgotten = now - this.#heartbeatMs >= LOTUS_SILENCE_MS;
 		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
 		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
@@ -178,7 +179,7 @@ export class Registration {
 	 * own prover anew for each batch of partitions, and cannot take that choice back. So the worker does not leave during
 	 * a call, or while the provers may only be restarting. A block cannot wait for a retry.
 	 */
-	#isRetrying(slots: number, now: number): boolean {
+	#shouldStay(slots: number, now: number): boolean {
 		const retryMs = this.kind === 'window' ? this.#ports.service.retryMs() : 0;
 		if (retryMs === 0) return false;
 		return this.#calls > 0 || (slots === 0 && now - this.#hadProverMs < retryMs);
@@ -192,26 +193,21 @@ export class Registration {
 	#requireProver(miner: ActorId, slots: number): void {
 		if (slots === 0) {
 			this.session = CLOSED_SESSION;
-			throw this.#whyIdle(miner);
+			throw this.#whyNoSlots(miner);
 		}
 		if (!this.hasFallback) return;
 		const type = this.#proofType;
 		const state = type === undefined ? 'absent' : this.#ports.service.offer(this.kind, miner, type).state;
 		if (state === 'offered') return;
 		this.session = CLOSED_SESSION;
-		throw new PosterError(
-			'request-no-prover',
-			`no slot's latest ${PROOFS[this.kind]} for f0${miner} verified in time`,
-			{
-				meta: { isUntested: state === 'untested' },
-				advice:
-					'Run `poster-node alerts` for the cause, and `poster-node nodes` for the proof times. The slots test themselves, and a valid proof in time brings the worker back.',
-			},
-		);
+		const message = `no slot's latest ${PROOFS[this.kind]} for f0${miner} verified in time`;
+		const advice =
+			'Run `poster-node alerts` for the cause, and `poster-node nodes` for the proof times. The slots test themselves, and a valid proof in time brings the worker back.';
+		throw new PosterError('request-no-prover', message, { meta: { isUntested: state === 'untested' }, advice });
 	}
 
 	/** A new miner session means a restart, which forgets all workers. */
-	async #identify(signal: AbortSignal): Promise<ActorId> {
+	async #identifyMiner(signal: AbortSignal): Promise<ActorId> {
 		const session = await this.rpc.call('Session', [], z.string(), signal);
 		if (session === this.#minerSession && this.miner !== undefined) return this.miner;
 		const address = await this.rpc.call('ActorAddress', [], MINER_ADDRESS, signal);
@@ -220,7 +216,7 @@ export class Registration {
 		this.miner = actorId(Number(address.slice(2)));
 		this.adapter.miners = [this.miner];
 		this.#minerSession = session;
-		this.#yielded = undefined;
+		this.#stayAway = undefined;
 		this.session = CLOSED_SESSION;
 		return this.miner;
 	}
@@ -249,7 +245,7 @@ export class Registration {
 		log.info({ miner: this.miner, kind: this.kind, slots, session: this.session }, 'registered with lotus-miner');
 	}
 
-	#whyIdle(miner: ActorId): PosterError {
+	#whyNoSlots(miner: ActorId): PosterError {
 		if (!this.enabled) {
 			return new PosterError('adapter-disabled', 'the worker was stopped through its API', {
 				advice: 'Restart this node to register it again.',

@@ -59,8 +59,8 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
 			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
 		};
-		const effect = (): string => (registration.hasFallback ? '' : ` ${registration.whyNoFallback}`);
-		poll(ports, adapter, () => registration.update(urlOf, signal), signal, effect);
+		const noFallbackNote = (): string => (registration.hasFallback ? '' : ` ${registration.whyNoFallback}`);
+		poll(ports, adapter, () => registration.update(urlOf, signal), signal, noFallbackNote);
 	}
 	const close = async (): Promise<void> => {
 		if (!signal.aborted) {
@@ -94,7 +94,7 @@ function handlerOf(workers: readonly Worker[]): Handler {
 function methodsOf(ports: CompatPorts, registration: Registration, reader: RemoteReader, name: string): Methods {
 	const { kind } = registration;
 	const processSession = randomUUID();
-	const proving =
+	const proofMethod =
 		(generate: typeof generateWindow): Methods[string] =>
 		async (params, signal) => {
 			const { miner } = registration;
@@ -121,7 +121,7 @@ function methodsOf(ports: CompatPorts, registration: Registration, reader: Remot
 		Shutdown: () => {
 			registration.enabled = false;
 		},
-		GenerateWindowPoSt: proving(generateWindow),
-		GenerateWinningPoSt: proving(generateWinning),
+		GenerateWindowPoSt: proofMethod(generateWindow),
+		GenerateWinningPoSt: proofMethod(generateWinning),
 	};
 }

@@ -82,25 +82,10 @@ async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignF
 	const endpoint = url === undefined ? undefined : { url, ...(hasOwnToken(tokenFile) && { tokenFile }) };
 	const hasStorage = existsSync(storageFile);
 	const isMiner = (config.sealing ?? config.proving) !== undefined || (hasStorage && isMinersRepo(repo, foreign));
-	const disabled = [
-		...(config.proving?.disablebuiltinwindowpost === true ? ['DisableBuiltinWindowPoSt'] : []),
-		...(config.proving?.disablebuiltinwinningpost === true ? ['DisableBuiltinWinningPoSt'] : []),
-	];
-	if (disabled.length > 0)
-		findings.notes.push(
-			`${foreign.file} sets ${disabled.join(' and ')}, so lotus-miner needs a PoSt worker. \`poster-node status\` says if that worker is not watched.`,
-		);
-	if (config.subsystems?.disablewindowpost === true)
-		findings.notes.push(
-			`${foreign.file} sets DisableWindowPoSt, so lotus-miner sends no WindowPoSt. Watch mode needs it unset.`,
-		);
+	noteDisabledProving(foreign.file, config, findings);
 	if (hasStorage || isMiner) {
-		findings.notes.push(
-			...notTaken(
-				foreign.file,
-				keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key)),
-			),
-		);
+		const ignoredKeys = keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key));
+		findings.notes.push(...notTaken(foreign.file, ignoredKeys));
 		return {
 			...(hasStorage && (await readStorageFile(storageFile, findings))),
 			origin: repo,
@@ -114,6 +99,18 @@ async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignF
 	if (config.api === undefined && config.chainstore === undefined) return undefined;
 	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or pass --full-node.`);
 	return { origin: repo };
+}
+
+function noteDisabledProving(file: string, config: z.infer<typeof LotusConfig>, { notes }: Findings): void {
+	const disabled: string[] = [];
+	if (config.proving?.disablebuiltinwindowpost === true) disabled.push('DisableBuiltinWindowPoSt');
+	if (config.proving?.disablebuiltinwinningpost === true) disabled.push('DisableBuiltinWinningPoSt');
+	if (disabled.length > 0)
+		notes.push(
+			`${file} sets ${disabled.join(' and ')}, so lotus-miner needs a PoSt worker. \`poster-node status\` says if that worker is not watched.`,
+		);
+	if (config.subsystems?.disablewindowpost === true)
+		notes.push(`${file} sets DisableWindowPoSt, so lotus-miner sends no WindowPoSt. Watch mode needs it unset.`);
 }
 
 /**

@@ -1,4 +1,7 @@
-/** Completes the repos of lotus-miner from its processes and its API. */
+/**
+ * The steps of `init` that need a running lotus-miner (see `Discovery` for their order). Its repo names neither its
+ * miner nor its full node. Its API tells the former, and the flags and variables of its process the latter.
+ */
 
 import { z } from 'zod';
 import { RpcClient } from '../../../../compat/rpc-client.ts';
@@ -22,8 +25,8 @@ import { LOTUS_MINER_REPO } from './repo.ts';
  */
 export async function findMiners(sources: readonly Source[], findings: Findings): Promise<Source[]> {
 	const isMinerRepo = ({ software }: Source): boolean => software?.program === 'lotus';
-	const asksAll = !sources.some((source) => isMinerRepo(source) || source.miners?.length);
-	const repos = sources.filter((source) => isMinerRepo(source) || (asksAll && source.minerApis !== undefined));
+	const asksOtherRepos = !sources.some((source) => isMinerRepo(source) || source.miners?.length);
+	const repos = sources.filter((source) => isMinerRepo(source) || (asksOtherRepos && source.minerApis !== undefined));
 	const answers = await Promise.all(
 		repos.map(async (repo) => {
 			const { origin, storage, minerApis: [api] = [] } = repo;
@@ -32,17 +35,13 @@ export async function findMiners(sources: readonly Source[], findings: Findings)
 			return answer ?? (isMinerRepo(repo) ? listSectorMiners(storage?.paths ?? [], findings) : undefined);
 		}),
 	);
-	const unknown = repos.filter((repo, i) => isMinerRepo(repo) && !answers[i]?.miners?.length);
+	const withoutMiner = repos.filter((repo, i) => isMinerRepo(repo) && !answers[i]?.miners?.length);
 	// With several sources, a miner would be left out unnoticed. With only one, later steps of `init` may still find it.
-	if (unknown.length > 0 && sources.length > 1) {
-		throw new PosterError(
-			'config-miner',
-			`cannot find the miner of ${unknown.map(({ origin }) => origin).join(', ')}`,
-			{
-				advice:
-					'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.',
-			},
-		);
+	if (withoutMiner.length > 0 && sources.length > 1) {
+		const origins = withoutMiner.map(({ origin }) => origin).join(', ');
+		const advice =
+			'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.';
+		throw new PosterError('config-miner', `cannot find the miner of ${origins}`, { advice });
 	}
 	return answers.filter((answer) => answer !== undefined);
 }
@@ -51,12 +50,12 @@ export async function findMiners(sources: readonly Source[], findings: Findings)
  * Adds the full nodes of the running lotus-miner. One on another machine is named only in that process's environment.
  */
 export async function readProcesses({ findings, processes }: Search): Promise<void> {
-	const taken = findings.get('repos') ?? [];
+	const knownRepos = findings.get('repos') ?? [];
 	const origin = 'the running lotus-miner';
-	const [server] = taken.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
+	const [server] = knownRepos.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
 	if (server !== undefined)
 		findings.addRunning({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server, 'file')) });
-	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !taken.includes(repo));
+	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !knownRepos.includes(repo));
 	if (others.length > 0)
 		findings.notes.push(
 			`Skipped the lotus-miner that runs in ${others.join(', ')}. To include it, name every repo with --from.`,
@@ -81,8 +80,8 @@ export async function findIndexes(findings: Findings, paths: readonly string[]):
 			const rpc = new RpcClient(target);
 			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));
 			if (!findings.get('miners')?.includes(miner)) return;
-			const own = Object.entries(await minerStores(rpc, signal)).filter(([, path]) => paths.includes(path));
-			indexes.push({ target, localStores: own.map(([id]) => id) });
+			const mounted = Object.entries(await minerStores(rpc, signal)).filter(([, path]) => paths.includes(path));
+			indexes.push({ target, localStores: mounted.map(([id]) => id) });
 		});
 	}
 	return indexes;
