@@ -1,4 +1,9 @@
-/** Chooses the key of the full node's wallet with which the mesh sends a miner's proofs during a rescue. */
+/**
+ * Chooses the key of the full node's wallet with which the mesh sends a miner's proofs during a rescue.
+ *
+ * The miner software may use that key too, and a proof waits behind the key's pending messages. So the best key is an
+ * idle control address with ample funds. lend.ts reads the candidates with `keysOf`, and passes them to `chooseKey`.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerMethod } from '../../../codec/chain/miner-params.ts';
 import type { TipSet } from '../../../domain/chain.ts';
@@ -57,17 +62,18 @@ export function chooseKey(
 	keys: readonly Key[],
 	{ mpool, nextNonces, baseFee, taken }: KeyFacts,
 ): { sender: string | null; reason: string } {
-	const price = BigInt(limits.postGas) * (baseFee + limits.postPremium);
+	const proofCost = BigInt(limits.postGas) * (baseFee + limits.postPremium);
 	const pending = ({ address }: Key) => mpool.filter(({ from }) => from === address);
 	const isProof = ({ to, method }: Message): boolean =>
 		to === minerAddress(miner) && method === minerMethod.submitWindowedPoSt;
-	const whyNot = (key: Key): string | undefined => {
+	const whyUnusable = (key: Key): string | undefined => {
 		if (!key.isHeld) return "is not in the full node's wallet";
 		if (taken.has(key.address)) return 'is already a sender';
-		if (key.balance < price) return `needs at least ${filText(price)} FIL`;
+		if (key.balance < proofCost) return `needs at least ${filText(proofCost)} FIL`;
 		// The full node would queue a proof behind the gap, and the mesh fills none for a borrowed key.
-		const free = nextNonces.get(key.address) ?? 0;
-		if (pending(key).some(({ nonce }) => nonce > free)) return `is blocked until a message takes its nonce ${free}`;
+		const freeNonce = nextNonces.get(key.address) ?? 0;
+		if (pending(key).some(({ nonce }) => nonce > freeNonce))
+			return `is blocked until a message takes its nonce ${freeNonce}`;
 		const stuck = pending(key).find((message) => !isProof(message) && message.gasFeeCap < baseFee);
 		return stuck && `is blocked until its message ${stuck.nonce} gets a fee cap above the base fee`;
 	};
@@ -75,14 +81,14 @@ export function chooseKey(
 	// because only the same key can replace that proof. It would otherwise fail after ours, and still cost its gas.
 	const preferences: readonly ((key: Key) => boolean | bigint)[] = [
 		(key) => pending(key).every(isProof),
-		(key) => key.balance >= AMPLE_PROOFS * price,
+		(key) => key.balance >= AMPLE_PROOFS * proofCost,
 		(key) => pending(key).some(isProof),
 		(key) => !key.isBusy,
 		(key) => key.balance,
 	];
-	const [best] = keys
-		.filter((key) => whyNot(key) === undefined)
-		.sort((a, b) => preferences.map((of) => Number(of(b)) - Number(of(a))).find(Boolean) ?? 0);
+	const bestFirst = (a: Key, b: Key): number =>
+		preferences.map((score) => Number(score(b)) - Number(score(a))).find(Boolean) ?? 0;
+	const [best] = keys.filter((key) => whyUnusable(key) === undefined).sort(bestFirst);
 	if (best !== undefined) return { sender: best.address, reason: `${best.id} has ${filText(best.balance)} FIL.` };
-	return { sender: null, reason: keys.map((key) => `${key.id} ${whyNot(key)}.`).join(' ') };
+	return { sender: null, reason: keys.map((key) => `${key.id} ${whyUnusable(key)}.`).join(' ') };
 }

@@ -53,7 +53,7 @@ export interface Choice {
 }
 
 /** A full node that answers, with a token that can sign. */
-interface Signing extends Lender {
+interface SigningNode extends Lender {
 	readonly endpoint: EndpointOptions;
 	readonly granted: readonly string[];
 }
@@ -65,11 +65,13 @@ interface Obstacle {
 	readonly advice: string;
 }
 
-/** The node changes only if some miner gets a key. */
+const canSign = (fullNode: SigningNode | Obstacle): fullNode is SigningNode => 'endpoint' in fullNode;
+
+/** Returns a choice for each miner. The node saves tokens and edits its config only if some miner gets a key. */
 export async function lendKeys(parts: LendParts, loan: Loan, request: LendRequest): Promise<Choice[]> {
 	const tested = await testFullNodes(parts, request);
-	const signing = tested.filter((one) => 'endpoint' in one);
-	const obstacles = tested.flatMap((one) => ('advice' in one ? one.advice : [])).join(' ');
+	const signing = tested.filter(canSign);
+	const obstacles = tested.flatMap((one) => (canSign(one) ? [] : one.advice)).join(' ');
 	if (signing.length === 0) return request.miners.map((miner) => ({ miner, sender: null, reason: obstacles }));
 
 	// Read the wallets through a temporary client, so that the node's own is untouched if no key is usable.
@@ -86,15 +88,15 @@ export async function lendKeys(parts: LendParts, loan: Loan, request: LendReques
 	const keys = choices.flatMap(({ sender }) => sender ?? []);
 	if (keys.length === 0) return choices;
 
-	const fullNodes = await holdersOf(chain, keys);
+	const fullNodes = await fullNodesWithKeys(chain, keys);
 	const lenders = signing.filter(({ label }) => fullNodes.includes(label));
 	const addedWallet = !walletsOf(parts.settings.current.submitter).includes(IN_FULL_NODE);
 	await loan.extend({ keys, addedWallet }, lenders, () => enableWallet(parts, loan, request.miners));
-	const term =
-		loan.lentAt.length > 0
+	const tokenLifetime =
+		loan.labelsWithLentToken.length > 0
 			? 'The token goes back with the last borrowed key, if the earlier token is enough for the senders that remain.'
 			: 'The node had this token before, and keeps it.';
-	const power = [...lenders.map((lender) => tokenPower(lender)), term].join(' ');
+	const power = [...lenders.map((lender) => tokenPower(lender)), tokenLifetime].join(' ');
 	return choices.map((choice) => ({ ...choice, power, fullNodes }));
 }
 
@@ -102,17 +104,17 @@ export async function lendKeys(parts: LendParts, loan: Loan, request: LendReques
  * Tries the node's own tokens, and then those of the command. A command on another machine, or of a release before 0.11,
  * may bring none. The last resort is then a token from this machine, if the home permits that.
  */
-async function testFullNodes(parts: LendParts, { tokens }: LendRequest): Promise<(Signing | Obstacle)[]> {
+async function testFullNodes(parts: LendParts, { tokens }: LendRequest): Promise<(SigningNode | Obstacle)[]> {
 	const access = parts.loanFile.accessOf(parts.settings.current);
 	const tested = await Promise.all(access.map((entry, index) => testTokens(parts, entry, index === 0, tokens)));
 	// The node's own token for a fallback is not enough, because the keys are usually in the first full node.
-	const hasToken = tested.some((one, index) => 'endpoint' in one && (index === 0 || one.lentToken !== undefined));
-	const lacking = tested.flatMap((one) => ('advice' in one && one.lacksToken ? one.label : []));
-	if (hasToken || lacking.length === 0 || !searchesForTokens(parts.home.paths)) return tested;
+	const hasToken = tested.some((one, index) => canSign(one) && (index === 0 || one.lentToken !== undefined));
+	const withoutToken = tested.flatMap((one) => (!canSign(one) && one.lacksToken ? one.label : []));
+	if (hasToken || withoutToken.length === 0 || !searchesForTokens(parts.home.paths)) return tested;
 
-	const found = (await searchMachine(parts, lacking)).map(({ url, token }) => ({ label: url, token }));
+	const found = (await searchMachine(parts, withoutToken)).map(({ url, token }) => ({ label: url, token }));
 	const retested = tested.map(async (one, index) =>
-		lacking.includes(one.label) ? testTokens(parts, access[index] as FullNodeAccess, index === 0, found) : one,
+		withoutToken.includes(one.label) ? testTokens(parts, access[index] as FullNodeAccess, index === 0, found) : one,
 	);
 	return Promise.all(retested);
 }
@@ -123,9 +125,10 @@ async function testTokens(
 	entry: FullNodeAccess,
 	isFirst: boolean,
 	tokens: LendRequest['tokens'],
-): Promise<Signing | Obstacle> {
+): Promise<SigningNode | Obstacle> {
 	const { url, label } = entry;
 	const offered = tokens.filter((one) => one.label === label).map(({ token }) => token);
+	// `undefined` stands for the node's own token.
 	for (const lentToken of [undefined, ...offered]) {
 		const endpoint = lentToken === undefined ? await endpointOptions(entry).catch(expected) : { url, token: lentToken };
 		if (isPosterError(endpoint)) continue;
@@ -174,7 +177,7 @@ async function chooseKeys(parts: LendParts, chain: LotusChain, request: LendRequ
 }
 
 /** The full nodes that have one of the keys. The node saves no token for the others. */
-async function holdersOf(chain: LotusChain, keys: readonly string[]): Promise<string[]> {
+async function fullNodesWithKeys(chain: LotusChain, keys: readonly string[]): Promise<string[]> {
 	const holders: string[] = [];
 	for (const wallet of chain.wallets()) {
 		const answers = await mapAtOnce(keys, limits.minersPerCommand, (key) => wallet.has(key));

@@ -1,10 +1,15 @@
 /**
- * Holds the tokens and the wallet that `--borrow` adds, and gives them back once the roster names no borrowed key.
+ * Starts and ends a loan on a chain node. In a rescue with `--borrow`, the mesh sends proofs with a key of the miner
+ * software, which stays in the full node's wallet. For that, the node may need two things that its config lacks: a
+ * token that can sign (the lent token), and "node" in submitter.wallets. loan.json records what was added.
  *
- * A token that can sign can spend from every key of the full node, so the node should have it only during the rescue.
- * The loan file records what was added, and outlasts a restart. At each roster change, and once a minute, `#check`
- * tries to end the loan: it removes the wallet from the config, returns to the config's own tokens, and deletes the
- * lent ones. If a remaining sender still needs one of these, it stops there, and tries again later.
+ * Such a token can spend from every key of the full node, so the node should have it only during the rescue.
+ *
+ * Example: a node with a read token rescues f01000.
+ * 1. lend.ts chooses a key and calls `extend`, which saves the lent token. The key is now offered to the command.
+ * 2. The command enters the key into the roster, as the sender of f01000.
+ * 3. After the rescue, the operator takes that sender out of the roster.
+ * 4. `#endIfUnused` removes the wallet from the config, returns to the read token, and deletes the lent one.
  */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -26,14 +31,15 @@ import { editConfig, withoutFullNodeWallet, withoutTokenFile } from '../senders/
 
 const TASK = 'return-token';
 /** The command enters a key into the roster after this node has offered it. After this time, the command has failed. */
-const OFFER_MS = 600_000;
+const OFFER_TIMEOUT_MS = 600_000;
 const RETRY_MS = 60_000;
 
 /** Releases before 0.11 saved a lent token under this name, and wrote that into the config. */
-const OLD_TOKEN = 'chain-token-sign';
+const LEGACY_TOKEN_FILE = 'chain-token-sign';
 
 /** A full node that signs with a borrowed key. `lentToken` is undefined if the token in use can do that. */
 export interface Lender {
+	/** Its URL without secrets. */
 	readonly label: string;
 	readonly lentToken: string | undefined;
 }
@@ -41,17 +47,18 @@ export interface Lender {
 export interface LoanParts extends LotusChainComponents, Needs<'home' | 'settings' | 'roster' | 'tasks'> {
 	readonly wallet: Wallets | undefined;
 	readonly loanFile: LoanFile;
+	/** Reports each change of the roster. */
 	readonly keeper: { onChange(listener: () => void): unknown };
 	readonly reloader: { settings(): { readonly file: string }; reload(cause: 'command'): Promise<unknown> };
 }
 
 export class Loan {
 	readonly #parts: LoanParts;
-	readonly #turns = new Semaphore(1);
+	readonly #lock = new Semaphore(1);
 	/**
 	 * The offered keys that the roster has not named yet. Undefined after a restart, when every key counts as offered.
 	 */
-	#offered: readonly string[] | undefined;
+	#offeredKeys: readonly string[] | undefined;
 	#offeredAtMs: number;
 	#isWatching = false;
 
@@ -59,18 +66,23 @@ export class Loan {
 		this.#parts = parts;
 		this.#offeredAtMs = parts.clock.now();
 		parts.keeper.onChange(() => {
-			if (this.#isWatching) void parts.tasks.run(TASK, this.#check);
+			if (this.#isWatching) void parts.tasks.run(TASK, this.#endIfUnused);
 		});
 		if (existsSync(parts.loanFile.path)) this.#watch();
 	}
 
-	/** A token must not go back while another key is being borrowed with it. */
+	/**
+	 * Runs one change of the loan at a time, so that a token is not deleted while another key is being borrowed with it.
+	 */
 	async inTurn<T>(step: () => Promise<T>): Promise<T> {
-		const release = await this.#turns.acquire(this.#parts.tasks.signal);
+		const release = await this.#lock.acquire(this.#parts.tasks.signal);
 		return step().finally(release);
 	}
 
-	/** Adds to a running loan, and then runs `apply`, which must reload the node. If that fails, the loan stays as it was. */
+	/**
+	 * Starts a loan, or adds to the running one. It saves the lent tokens and the record, and then runs `apply`, which
+	 * must reload the node. If a step fails, the previous record is restored.
+	 */
 	async extend(
 		{ keys, addedWallet }: Pick<LoanTerms, 'keys' | 'addedWallet'>,
 		lenders: readonly Lender[],
@@ -99,13 +111,13 @@ export class Loan {
 			await this.reload().catch(expected);
 			throw error;
 		}
-		this.#offered = keys;
+		this.#offeredKeys = keys;
 		this.#offeredAtMs = clock.now();
 		this.#watch();
 	}
 
-	/** The full nodes whose token goes back with the keys. */
-	get lentAt(): readonly string[] {
+	/** The full nodes at which this node uses a lent token instead of the one in its config. */
+	get labelsWithLentToken(): readonly string[] {
 		return this.#parts.loanFile.terms?.fullNodes?.flatMap(({ label, tokenFile }) => (tokenFile ? label : [])) ?? [];
 	}
 
@@ -120,20 +132,25 @@ export class Loan {
 	}
 
 	#watch(): void {
-		if (!this.#isWatching) this.#parts.tasks.every(TASK, RETRY_MS, this.#check);
+		if (!this.#isWatching) this.#parts.tasks.every(TASK, RETRY_MS, this.#endIfUnused);
 		this.#isWatching = true;
 	}
 
-	readonly #check = (): Promise<void> =>
+	/**
+	 * Runs at each roster change, and once a minute. If another sender still needs the wallet or a lent token, it stops
+	 * at that step, and a later run continues.
+	 */
+	readonly #endIfUnused = (): Promise<void> =>
 		this.inTurn(async () => {
 			const { loanFile } = this.#parts;
 			const terms = await loanFile.read();
 			if (terms === undefined || this.#isInUse(terms)) return;
 			if (terms.addedWallet) {
-				if (await this.#signsInFullNode()) return;
-				await this.#edit(withoutFullNodeWallet, () => true);
+				if (await this.#needsFullNodeWallet()) return;
+				await this.#editAndReload(withoutFullNodeWallet, () => true);
 			}
-			if (!(await this.#restoreTokenFile(terms)) || !(await this.#useOwnTokens(terms))) return;
+			if (!(await this.#restoreLegacyToken(terms))) return;
+			if (!(await this.#restoreConfigTokens(terms))) return;
 			await this.#deleteUnusedTokens();
 			await loanFile.save(undefined);
 			this.#parts.log.info({}, 'gave back the access to the full node that came with the borrowed key');
@@ -142,45 +159,51 @@ export class Loan {
 	/** True while the roster names a borrowed key, or the command may still be about to enter one. */
 	#isInUse({ keys }: LoanTerms): boolean {
 		const { roster, clock } = this.#parts;
-		const named = keys.filter((key) => roster().miners.some(({ sender }) => sender === key));
-		this.#offered = (this.#offered ?? keys).filter((key) => !named.includes(key));
-		return named.length > 0 || (this.#offered.length > 0 && clock.now() - this.#offeredAtMs < OFFER_MS);
+		const inRoster = keys.filter((key) => roster().miners.some(({ sender }) => sender === key));
+		this.#offeredKeys = (this.#offeredKeys ?? keys).filter((key) => !inRoster.includes(key));
+		if (inRoster.length > 0) return true;
+		return this.#offeredKeys.length > 0 && clock.now() - this.#offeredAtMs < OFFER_TIMEOUT_MS;
 	}
 
 	/** The operator may have replaced the borrowed key with another one in the full node's wallet. */
-	async #signsInFullNode(): Promise<boolean> {
+	async #needsFullNodeWallet(): Promise<boolean> {
 		const { wallet } = this.#parts;
 		if (wallet === undefined) return false;
 		for (const miner of wallet.miners()) await wallet.checkKey(miner).catch(expected);
+		// Each miner that this node signs for has its key either in a file or in the full node.
 		return wallet.miners().length > wallet.sendersInFiles().length;
 	}
 
 	/** Returns to the tokens of the config. False if one of them does not suffice. */
-	async #useOwnTokens(terms: LoanTerms): Promise<boolean> {
+	async #restoreConfigTokens(terms: LoanTerms): Promise<boolean> {
 		const { settings, loanFile } = this.#parts;
-		if (this.lentAt.length === 0) return true;
-		const replaced = fullNodesOf(settings.current).filter(({ url }) => this.lentAt.includes(parseApiInfo(url).label));
-		for (const entry of replaced) if (!(await this.#suffices(entry, settings.current))) return false;
+		const labels = this.labelsWithLentToken;
+		if (labels.length === 0) return true;
+		const replaced = fullNodesOf(settings.current).filter(({ url }) => labels.includes(parseApiInfo(url).label));
+		for (const entry of replaced) if (!(await this.#hasSufficientToken(entry, settings.current))) return false;
 		await loanFile.save({ ...terms, fullNodes: [] });
 		await this.reload(() => loanFile.save(terms));
 		return true;
 	}
 
-	/** Does the same for the loan of a release before 0.11, which has edited chain.token_file. */
-	async #restoreTokenFile({ tokenFile }: LoanTerms): Promise<boolean> {
+	/**
+	 * A loan from a release before 0.11 has put its token into the config, as chain.token_file. This undoes that edit.
+	 * Returns false if the config's earlier token does not suffice.
+	 */
+	async #restoreLegacyToken({ tokenFile }: LoanTerms): Promise<boolean> {
 		if (tokenFile === undefined) return true;
-		const isRestored = await this.#edit(
+		const isRestored = await this.#editAndReload(
 			(text) => withoutTokenFile(text, tokenFile),
-			(next) => next.chain === undefined || this.#suffices(next.chain, next),
+			(next) => next.chain === undefined || this.#hasSufficientToken(next.chain, next),
 		);
 		const { reloader, home } = this.#parts;
-		const isNamed = (await readText(reloader.settings().file))?.includes(OLD_TOKEN);
-		if (!isNamed) await rm(join(home.paths.root, OLD_TOKEN), { force: true });
+		const isStillInConfig = (await readText(reloader.settings().file))?.includes(LEGACY_TOKEN_FILE);
+		if (!isStillInConfig) await rm(join(home.paths.root, LEGACY_TOKEN_FILE), { force: true });
 		return isRestored;
 	}
 
 	/** The earlier token may have expired, or be too weak for a sender that was added since. */
-	async #suffices(entry: FullNodeEntry, config: Config): Promise<boolean> {
+	async #hasSufficientToken(entry: FullNodeEntry, config: Config): Promise<boolean> {
 		const endpoints = [await endpointOptions(entry)];
 		const trial = new LotusChain(this.#parts, { endpoints, network: this.#parts.roster().network });
 		const granted = await trial.permissions().catch(expected);
@@ -188,8 +211,10 @@ export class Loan {
 		return !isPosterError(granted) && granted.includes(requiredPermission(config));
 	}
 
-	/** False if `accepts` refuses the edited config. */
-	async #edit(
+	/**
+	 * Applies `change` to the text of config.toml. Returns false, and changes nothing, if `accepts` refuses the result.
+	 */
+	async #editAndReload(
 		change: (text: string) => string,
 		accepts: (next: Config) => boolean | Promise<boolean>,
 	): Promise<boolean> {

@@ -7,7 +7,7 @@ import type { Setup } from '../../../domain/setup.ts';
 import type { Profile } from '../../monitoring/observations/members/profile.ts';
 
 /** The first release whose submitters leave the nonce to the full node. */
-const ASSIGNING_MINOR = 8;
+const FULL_NODE_NONCES_SINCE_MINOR = 8;
 
 export interface Signer {
 	readonly name: string;
@@ -22,8 +22,15 @@ export function risksOfLoan(
 	ownVersion: string,
 ): readonly string[] {
 	const [first = 'the full node', ...fallbacks] = lender.profile?.fullNodes ?? [];
-	const isOlder = ({ profile }: Signer): boolean =>
-		profile?.version !== ownVersion && Number(/^0\.(\d+)\./.exec(profile?.version ?? '0.0.')?.[1]) < ASSIGNING_MINOR;
+	const riskFrom = (signer: Signer): string | undefined => {
+		const version = signer.profile?.version;
+		// An unknown release counts as an old one.
+		const minor = Number(/^0\.(\d+)\./.exec(version ?? '0.0.')?.[1]);
+		if (version !== ownVersion && minor < FULL_NODE_NONCES_SINCE_MINOR)
+			return `${signer.name} (${version ?? 'release unknown'}) chooses nonces itself, and can replace any message of this key. Upgrade it first.`;
+		if (signer === lender) return undefined;
+		return `${signer.name} is a submitter too. If it finds this key in another full node, its proofs can displace a message. Stop it, or let it use the same full node.`;
+	};
 	return [
 		`A proof can displace a message of this key that is sent through another full node than ${first} of ${lender.name}.`,
 		software === undefined
@@ -34,11 +41,6 @@ export function risksOfLoan(
 		// forest `src/message_pool/nonce_tracker.rs` has no stored counter, unlike Lotus and Venus.
 		fullNode === 'forest' &&
 			'Forest assigns a nonce again if its mpool loses the message. Do not restart it while a proof is pending.',
-		...[lender, ...others].map((signer) =>
-			isOlder(signer)
-				? `${signer.name} (${signer.profile?.version ?? 'release unknown'}) chooses nonces itself, and can replace any message of this key. Upgrade it first.`
-				: signer !== lender &&
-					`${signer.name} is a submitter too. If it finds this key in another full node, its proofs can displace a message. Stop it, or let it use the same full node.`,
-		),
+		...[lender, ...others].map(riskFrom),
 	].filter((risk) => typeof risk === 'string');
 }

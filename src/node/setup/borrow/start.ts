@@ -35,6 +35,7 @@ const Body = z.object({
 	tokens: z.array(Token.extend({ member: text })).optional(),
 });
 const Request = Body.extend({
+	/** The keys that other chain nodes have already offered for other miners. */
 	taken: list(text, limits.rosterMiners),
 	tokens: list(Token, TOKENS_PER_MEMBER).optional(),
 });
@@ -104,40 +105,38 @@ export function startBorrow(node: Parts) {
 }
 
 function walletRows(node: Parts): WalletRow[] {
-	const meansOf = rescueMeansIn(node.values);
+	const walletAccessOf = rescueMeansIn(node.values);
 	const setupOf = setups(node);
 	const running = node.core.members().filter(({ isUp }) => isUp);
 	return running.flatMap(({ id, name, self }) => {
 		const program = setupOf([name]).fullNode;
-		const { fullNodes = [], searches = false } = meansOf(id) ?? {};
-		return fullNodes.map((one, index) => ({
-			...one,
-			searches,
-			member: name,
-			self,
-			isFirst: index === 0,
-			program,
-		}));
+		const { fullNodes = [], searches = false } = walletAccessOf(id) ?? {};
+		return fullNodes.map((one, index) => ({ ...one, searches, member: name, self, isFirst: index === 0, program }));
 	});
 }
 
 async function askChainNodes(node: Parts, { miners, token, tokens = [] }: z.infer<typeof Body>) {
 	const { core, queries, roster } = node;
 	const offers: Offer[] = [];
-	const ownFirst = roster().peers.toSorted((a, b) => Number(b.id === core.self) - Number(a.id === core.self));
-	for (const { id, name } of ownFirst) {
-		const open = miners
+	const selfFirst = roster().peers.toSorted((a, b) => Number(b.id === core.self) - Number(a.id === core.self));
+	for (const { id, name } of selfFirst) {
+		const withoutKey = miners
 			.filter((miner) => !offers.some((offer) => offer.miner === miner && offer.sender !== null))
 			.filter((miner) => core.members('chain', actorId(miner)).some((one) => one.id === id && one.isUp));
-		if (open.length === 0) continue;
+		if (withoutKey.length === 0) continue;
 		const taken = offers.flatMap(({ sender }) => sender ?? []);
-		const own = tokens.filter(({ member }) => member === name).slice(0, TOKENS_PER_MEMBER);
+		const memberTokens = tokens.filter(({ member }) => member === name).slice(0, TOKENS_PER_MEMBER);
 		// The token belongs to one full node, so only the first member gets it.
-		const request = { miners: open, taken, tokens: own, ...(offers.length === 0 && token !== undefined && { token }) };
+		const request = {
+			miners: withoutKey,
+			taken,
+			tokens: memberTokens,
+			...(offers.length === 0 && token !== undefined && { token }),
+		};
 		const answer = await queries.ask(id, BORROW, request).catch(expected);
 		const choices = isPosterError(answer)
-			? open.map((miner) => ({ miner, sender: null, reason: `${answer.message}. ${answer.advice ?? ''}` }))
-			: answer.filter(({ miner }) => open.includes(miner));
+			? withoutKey.map((miner) => ({ miner, sender: null, reason: `${answer.message}. ${answer.advice ?? ''}` }))
+			: answer.filter(({ miner }) => withoutKey.includes(miner));
 		offers.push(...choices.map((choice) => ({ ...choice, member: name, risks: risksOf(node, id, choice) })));
 	}
 	return offers;
@@ -153,6 +152,7 @@ function risksOf(node: Parts, lender: NodeId, { miner, sender, fullNodes }: Choi
 	const others = core.members('submitter', actorId(miner)).flatMap(({ id }) => (id === lender ? [] : signer(id)));
 	const setup = setups(node)([core.nameOf(lender)], minerAddress(actorId(miner)));
 	const { name, profile } = signer(lender);
-	const signing = profile && fullNodes ? { ...profile, fullNodes: [...fullNodes] } : profile;
-	return risksOfLoan({ name, profile: signing }, others, setup, version);
+	// Only those of the lender's full nodes count that have a borrowed key.
+	const lenderProfile = profile && fullNodes ? { ...profile, fullNodes: [...fullNodes] } : profile;
+	return risksOfLoan({ name, profile: lenderProfile }, others, setup, version);
 }

@@ -32,12 +32,14 @@ import type { Survey } from './survey.ts';
 export const MAX_FEE = '5 FIL';
 
 /** The advice for a machine that is given a role, but lacks the means for it. */
-const NEEDS = {
+const ROLE_ADVICE = {
 	chain: 'Add --full-node with the output of `lotus auth api-info --perm sign`, or set FULLNODE_API_INFO.',
 	storage: 'Add --storage with a directory that contains sealed/ and cache/.',
 	prover: 'Add --gpus all or --slots 1.',
 	submitter: 'Give a miner a sender, and include the chain role.',
 } as const;
+/** The roles that have a section of their name in the config. */
+const SECTION_ROLES = Object.keys(ROLE_ADVICE) as (keyof typeof ROLE_ADVICE)[];
 
 export interface DraftOptions {
 	readonly file: string;
@@ -70,48 +72,59 @@ export async function draftConfig(
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
 		findings.requireReadable(STORAGE_ADVICE);
 	const notes = [...new Set(findings.notes), ...walletNotes(flags, miners)];
-	const given = await flagLayer(flags, miners, env);
+	const fromFlags = await flagLayer(flags, miners, env);
 	const winning = winningSection(survey, roles, isLowPriority, notes);
-	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));
-	const layer = { ...overlay(without(found, shared), given) };
+	const discovered = await discoveredLayer(survey, miners, roles, notes);
+	const found = overlay({ ...defaults, ...(winning && { winning }) }, discovered);
+	const layer = { ...overlay(omitShared(found, shared), fromFlags) };
+
 	// Without `roles`, each section here gives the node its role. With a shared config, discovery adds no role.
-	const offered = flags.confDir === undefined ? layer : { ...shared, ...given };
-	for (const role of Object.keys(NEEDS) as (keyof typeof NEEDS)[]) {
-		if (!(roles?.includes(role) ?? isTable(offered[role]))) {
-			if (role in given) notes.push(`This node has no ${role} role, so the flags for that role are not saved.`);
-			// `false` switches off a section that the shared config would supply.
-			layer[role] = role in shared ? false : undefined;
-		} else if (!isTable(layer[role] ?? shared[role])) {
-			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
-		}
-	}
+	const offered = flags.confDir === undefined ? layer : { ...shared, ...fromFlags };
+	const granted = roles ?? SECTION_ROLES.filter((role) => isTable(offered[role]));
+	notes.push(...limitToRoles(layer, granted, shared, fromFlags));
+
 	if (isLowPriority && isTable(layer['prover'] ?? shared['prover'])) {
-		Object.assign(layer, overlay(lowPriorityLayer(survey), compact({ prover: given['prover'] })));
+		Object.assign(layer, overlay(lowPriorityLayer(survey), compact({ prover: fromFlags['prover'] })));
 		notes.push(lowPriorityNote(survey));
 	}
 	// `--slots 0` asks for a machine that proves only WinningPoSt.
 	if (hasNoSlots(layer['prover']) && !isTable(shared['winning'])) layer['winning'] ??= {};
 	const paths = isTable(layer['storage']) ? (findings.get('storage')?.paths ?? []) : [];
 	notes.push(...(await pathNotes(paths)));
-	const { sections, needsReserve } = await fitGpus(
-		survey,
-		{ layer, config: await resolveConfig(layer, file), proc },
-		notes,
-	);
+
+	const beforeFit = { layer, config: await resolveConfig(layer, file), proc };
+	const { sections, needsReserve } = await fitGpus(survey, beforeFit, notes);
 	Object.assign(layer, sections);
 	const config = await resolveConfig(layer, file);
 	notes.push(...limitNotes(survey, config, miners));
+
+	// A reserve slot that does not fit in memory is dropped, unless it is the only slot that can prove.
 	const { prover } = layer;
-	if (
-		needsReserve ||
-		!isTable(prover) ||
-		!Array.isArray(prover['slots']) ||
-		fitsReserve(config, machine ?? (await thisMachine()))
-	)
-		return { layer, config, notes };
+	if (needsReserve || !isTable(prover) || !Array.isArray(prover['slots'])) return { layer, config, notes };
+	if (fitsReserve(config, machine ?? (await thisMachine()))) return { layer, config, notes };
 	notes.push('This machine has too little memory for a reserve CPU slot, so it has no stand-in for a failed GPU.');
 	layer['prover'] = { ...prover, slots: prover['slots'].filter((slot) => !isTable(slot) || !slot['reserve']) };
 	return { layer, config: await resolveConfig(layer, file), notes };
+}
+
+/** Removes the sections of all other roles from `layer`, and returns notes. Throws if one of `roles` has no section. */
+function limitToRoles(
+	layer: Record<string, unknown>,
+	roles: readonly Role[],
+	shared: Table,
+	fromFlags: Table,
+): string[] {
+	const notes: string[] = [];
+	for (const role of SECTION_ROLES) {
+		if (!roles.includes(role)) {
+			if (role in fromFlags) notes.push(`This node has no ${role} role, so the flags for that role are not saved.`);
+			// `false` switches off a section that the shared config would supply.
+			layer[role] = role in shared ? false : undefined;
+		} else if (!isTable(layer[role] ?? shared[role])) {
+			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: ROLE_ADVICE[role] });
+		}
+	}
+	return notes;
 }
 
 /** The WinningPoSt program of Damocles is taken only where it can run: on a prover that has the sectors. */
@@ -171,7 +184,7 @@ function fitsReserve(config: Config, machine: Machine): boolean {
 }
 
 /** The survey's findings as config options. */
-async function foundLayer(
+async function discoveredLayer(
 	{ findings, flags }: Survey,
 	miners: readonly RosterMiner[],
 	roles: DraftOptions['roles'],
@@ -191,16 +204,9 @@ async function foundLayer(
 	if (external.length < wanted.length) notes.push('An ext-prover needs --storage, so a built-in slot replaces it.');
 	const submits = chain !== undefined && miners.some(hasSender);
 	// Any machine can prove on its CPU. So the layer has a prover, unless none of these was given or found.
-	const proves =
-		roles ??
-		chain ??
-		storage ??
-		findings.get('prover') ??
-		findings.get('sectorSizes') ??
-		flags.attach ??
-		flags.from ??
-		flags.params ??
-		flags.testParameters;
+	const anyFinding = chain ?? storage ?? findings.get('prover') ?? findings.get('sectorSizes');
+	const anyFlag = flags.attach ?? flags.from ?? flags.params ?? flags.testParameters;
+	const proves = roles ?? anyFinding ?? anyFlag;
 	const reserve = external.length === 0 && slots.every((slot) => slot['kind'] === 'gpu') ? [RESERVE_SLOT] : [];
 	const cpuSlots = external.length === 0 ? 1 : 0;
 	return compact({
@@ -218,11 +224,11 @@ async function foundLayer(
 }
 
 /** Drops what the shared config sets, so that a later change there reaches this node. */
-function without(table: Table, shared: Table): Table {
+function omitShared(table: Table, shared: Table): Table {
 	const entries = Object.entries(table).flatMap(([key, value]) => {
 		const other = shared[key];
 		if (other === undefined) return [[key, value]];
-		const rest = isTable(value) && isTable(other) && key !== 'prover' ? without(value, other) : {};
+		const rest = isTable(value) && isTable(other) && key !== 'prover' ? omitShared(value, other) : {};
 		return Object.keys(rest).length === 0 ? [] : [[key, rest]];
 	});
 	return Object.fromEntries(entries);

@@ -1,9 +1,14 @@
 /**
- * Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up.
+ * Reads the paths that an operator names for `init` or `roster miner import`, such as the repos of several miners.
  *
- * Each path gives one or more sources. `Findings` takes each fact from the first source that has it, so a fact that
- * adds up is merged into an extra source, which goes first. Layers, the settings that the operator has saved from a
- * program's database, override each other, and are therefore read together.
+ * A source is what one file or repo says: its miners, storage paths, full nodes and so on. `Findings` takes each of
+ * these facts from the first source that has it. But the miners and storage paths of all sources must add up, so they
+ * are merged into extra sources, which go first.
+ *
+ * Example: the repos a and b have the miners f01000 and f01001. The sources are then "a, b" with both miners, a, and b.
+ *
+ * Layers, the settings that the operator has saved from a program's database, override each other. All layers of one
+ * program therefore make one source.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -26,7 +31,7 @@ const SINGLE_FACTS = [
 ] as const;
 
 const byOrigin = (a: Source, b: Source): number => a.origin.localeCompare(b.origin, 'en');
-const has = (source: Source, key: keyof Facts): boolean => [source[key] ?? []].flat().length > 0;
+const hasFact = (source: Source, key: keyof Facts): boolean => [source[key] ?? []].flat().length > 0;
 
 export interface FleetOptions {
 	readonly env: NodeJS.ProcessEnv;
@@ -45,7 +50,8 @@ export async function addFleet(
 	for (const path of new Set(paths.map((typed) => (typed === STDIN ? typed : resolve(typed))))) {
 		const { sources: found, layer } = await readPath(path, findings, env);
 		if (found.length === 0 && layer === undefined) throw unknownPath(path);
-		if (layer === undefined && found.every((source) => Object.keys(source).length === 1))
+		const hasOnlyOrigins = found.every((source) => Object.keys(source).length === 1);
+		if (layer === undefined && hasOnlyOrigins)
 			findings.notes.push(`Nothing is taken from ${path}. Commented-out lines do not count.`);
 		sources.push(...found);
 		if (layer !== undefined) layers.push(layer);
@@ -60,13 +66,13 @@ export async function addFleet(
 	if (needsMiners) await completeMiners(sources, findings);
 	// The sources that were added since the sort come last.
 	ranked.push(...sources.slice(ranked.length));
-	findings.add(...combined(ranked, sources), ...ranked);
+	findings.add(...mergedSources(ranked, sources), ...ranked);
 	for (const [key, what] of SINGLE_FACTS) {
-		const others = ranked.filter((source) => has(source, key) && !isDeepStrictEqual(source[key], findings.get(key)));
-		for (const { origin } of others)
-			findings.notes.push(
-				`The ${what} of ${origin} are not taken, because those of ${findings.origin(key)} come first.`,
-			);
+		const isOverruled = (source: Source): boolean =>
+			hasFact(source, key) && !isDeepStrictEqual(source[key], findings.get(key));
+		const winner = findings.origin(key);
+		for (const { origin } of ranked.filter(isOverruled))
+			findings.notes.push(`The ${what} of ${origin} are not taken, because those of ${winner} come first.`);
 	}
 	return sources;
 }
@@ -79,15 +85,15 @@ async function completeMiners(sources: Source[], findings: Findings): Promise<vo
 }
 
 /** One source for each fact that adds up, so that each names its own origins. */
-function combined(sources: readonly Source[], asTyped: readonly Source[]): Source[] {
+function mergedSources(sources: readonly Source[], asTyped: readonly Source[]): Source[] {
 	const combine = <K extends keyof Facts>(
 		key: K,
 		merge: (values: Facts[K][]) => Facts[K],
 		from = sources,
 	): Source[] => {
-		const having = from.filter((source) => has(source, key));
-		const origin = [...new Set(having.map((source) => source.origin))].join(', ');
-		return having.length === 0 ? [] : [{ origin, [key]: merge(having.map((source) => source[key] as Facts[K])) }];
+		const withFact = from.filter((source) => hasFact(source, key));
+		const origin = [...new Set(withFact.map((source) => source.origin))].join(', ');
+		return withFact.length === 0 ? [] : [{ origin, [key]: merge(withFact.map((source) => source[key] as Facts[K])) }];
 	};
 	const repos = sources.filter((source) => source.repos !== undefined);
 	return [
@@ -110,16 +116,18 @@ function union<T>(lists: readonly (readonly T[])[]): T[] {
  */
 function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
 	const first = (key: string): unknown => all.map(({ section }) => section[key]).find(Boolean);
-	const listed = (lists: readonly unknown[]): unknown[] | undefined => {
+	const unionIfAny = (lists: readonly unknown[]): unknown[] | undefined => {
 		const items = [...new Set(lists.flatMap((list) => list ?? []))];
 		return items.length === 0 ? undefined : items;
 	};
 	const manager = first('damocles_config');
+	const plainPaths = ({ section, paths }: Facts['storage']): unknown => {
+		const isFurtherManager = (section['damocles_config'] ?? manager) !== manager;
+		return isFurtherManager ? paths : section['paths'];
+	};
 	const section = compact({
-		paths: listed(
-			all.map(({ section: own, paths }) => ((own['damocles_config'] ?? manager) === manager ? own['paths'] : paths)),
-		),
-		lotus_storage: listed(all.map(({ section: own }) => own['lotus_storage'])),
+		paths: unionIfAny(all.map(plainPaths)),
+		lotus_storage: unionIfAny(all.map((storage) => storage.section['lotus_storage'])),
 		lotus_miner: first('lotus_miner'),
 		damocles_config: manager,
 	});

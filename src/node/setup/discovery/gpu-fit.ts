@@ -20,6 +20,14 @@ const MANUAL = 'docs/gpus.md#building-the-worker';
 
 const isGpu = ({ kind }: Table): boolean => kind === 'gpu';
 
+interface UnfittedDraft {
+	/** The options as config.toml will have them. `config` is the same, resolved. */
+	readonly layer: Table;
+	readonly config: Config;
+	/** Where the proc filesystem is mounted. */
+	readonly proc: string;
+}
+
 interface Fit {
 	/** They replace those of the layer. */
 	readonly sections?: Table;
@@ -27,14 +35,10 @@ interface Fit {
 	readonly needsReserve?: boolean;
 }
 
-/** `config` is `layer`, resolved. */
+/** Called by draft.ts. It adds what the operator should know to `notes`. */
 export async function fitGpus(
 	{ flags, env, findings, gpuError }: Survey,
-	{
-		layer: { prover, native },
-		config,
-		proc,
-	}: { readonly layer: Table; readonly config: Config; readonly proc: string },
+	{ layer: { prover, native }, config, proc }: UnfittedDraft,
 	notes: string[],
 ): Promise<Fit> {
 	if (!isTable(prover)) return {};
@@ -47,39 +51,35 @@ export async function fitGpus(
 		);
 	}
 	if (gpus.length === 0) return {};
+
 	const backend = backendOf(config, env);
 	const worker = config.native.gpuWorker === undefined ? await gpuWorkerState(backend, env) : 'ready';
-	const noWorker =
+	const whyNoWorker =
 		typeof worker === 'string'
 			? undefined
 			: `this installation has no GPU worker, and ${worker.obstacle}. ${releaseAdvice(backend)}, or build the worker`;
 	// A GPU that only nvidia-smi has found is dropped. One from a flag or a config stays, because the operator may
 	// install the worker afterwards. But `--gpus all` does not keep a card that is too small.
-	const stays = (reason: string | undefined): boolean =>
-		findings.origin('prover') !== NVIDIA_SMI && (flags.gpus !== 'all' || reason === noWorker);
-	const unfit = Map.groupBy(
-		gpus,
-		({ device }) =>
-			tooSmall(
-				cards.find(({ index }) => index === device),
-				config,
-			) ?? noWorker,
-	);
-	unfit.delete(undefined);
-	for (const [reason, group] of unfit) {
+	const isKeptDespite = (reason: string | undefined): boolean =>
+		findings.origin('prover') !== NVIDIA_SMI && (flags.gpus !== 'all' || reason === whyNoWorker);
+	const cardOf = ({ device }: Table): Card | undefined => cards.find(({ index }) => index === device);
+	const unfitByReason = Map.groupBy(gpus, (slot) => whyTooSmall(cardOf(slot), config) ?? whyNoWorker);
+	unfitByReason.delete(undefined);
+	for (const [reason, group] of unfitByReason) {
 		const names = `GPU ${group.map(({ device }) => Number(device)).join(', ')}`;
 		const entries = group.map(({ device }) => `{ kind = "gpu", device = ${Number(device)} }`).join(', ');
 		notes.push(
-			stays(reason)
+			isKeptDespite(reason)
 				? `${names} cannot prove yet: ${reason} (${MANUAL}).`
 				: `Left out ${names}: ${reason}. Then put ${entries} into prover.slots, and make any CPU slot there { reserve = true } (${MANUAL}).`,
 		);
 	}
-	const dropped = [...unfit].flatMap(([reason, group]) => (stays(reason) ? [] : group));
+	const dropped = [...unfitByReason].flatMap(([reason, group]) => (isKeptDespite(reason) ? [] : group));
 	const kept = slots.filter((slot) => !dropped.includes(slot));
 	if (!kept.some(isGpu)) return { sections: { prover: { ...prover, slots: cpuSlots(slots) } } };
-	const needsReserve =
-		noWorker !== undefined && !config.prover?.external.length && kept.every((slot) => isGpu(slot) || slot['reserve']);
+
+	const hasOnlyGpus = !config.prover?.external.length && kept.every((slot) => isGpu(slot) || slot['reserve']);
+	const needsReserve = whyNoWorker !== undefined && hasOnlyGpus;
 	if (needsReserve)
 		notes.push('Until you install the GPU worker and restart the node, a reserve slot proves on the CPU.');
 	if (needsReserve && kept.every(isGpu)) kept.push(RESERVE_SLOT);
@@ -98,7 +98,7 @@ function backendOf({ native }: Config, env: NodeJS.ProcessEnv): GpuBackend {
 }
 
 /** The reason and the remedy. The parameters may not be installed yet, so the configured sizes count. */
-function tooSmall(card: Card | undefined, { proofs }: Config): string | undefined {
+function whyTooSmall(card: Card | undefined, { proofs }: Config): string | undefined {
 	const types = (proofs.sectorSizes ?? ['32GiB']).flatMap((size) => WINDOW_TYPES[`window-${size}`] ?? []);
 	const needed = Math.max(...types.map((type) => gpuBytesNeeded(type, proofs.engine)));
 	if (card?.totalBytes === undefined || card.totalBytes >= needed) return undefined;

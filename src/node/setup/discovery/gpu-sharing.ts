@@ -21,7 +21,7 @@ import { PROCESS_NAMES, PROGRAMS } from '../../programs/index.ts';
 const SUPRASEAL = 'with SupraSeal is being used';
 /** A reboot may remove these folders, and a slot is out of service without its `lock_dir`. */
 const VOLATILE = /^\/(tmp|var\/tmp|run|dev\/shm)\//;
-const SEPARATE = 'Keep it off this card with CUDA_VISIBLE_DEVICES, or remove the slot';
+const SEPARATE_ADVICE = 'Keep it off this card with CUDA_VISIBLE_DEVICES, or remove the slot';
 const MANUAL = 'docs/gpus.md#sharing-a-gpu-with-a-sealer';
 
 /** The folder of a lock that a slot can share, or else the reason and the remedy. */
@@ -47,11 +47,13 @@ export async function shareLocks(
 	if (sealers.length === 0)
 		notes.push(`No miner software was seen running here. If it will use the same GPU, see ${MANUAL}.`);
 	for (const card of used) {
-		const at = slots.findIndex(({ device }) => device === card.index);
+		const position = slots.findIndex(({ device }) => device === card.index);
+		const slot = slots[position];
 		const users = usersOf(card, sealers);
-		const free = users.find(({ lockDir }) => lockDir && result.every((slot) => slot['lock_dir'] !== lockDir));
-		if (free !== undefined) result[at] = { ...slots[at], lock_dir: slots[at]?.['lock_dir'] ?? free.lockDir };
-		notes.push(...new Set(users.map((user) => sharingNote(card, user, result[at]?.['lock_dir']))));
+		// A lock can serve only one slot, so look for a sealer whose lock no slot has yet.
+		const partner = users.find(({ lockDir }) => lockDir && result.every((other) => other['lock_dir'] !== lockDir));
+		if (partner !== undefined) result[position] = { ...slot, lock_dir: slot?.['lock_dir'] ?? partner.lockDir };
+		notes.push(...new Set(users.map((user) => sharingNote(card, user, result[position]?.['lock_dir']))));
 	}
 	return result;
 }
@@ -61,7 +63,7 @@ function sharingNote({ index }: Card, { program, lockDir, obstacle }: Sealer, sl
 		return `GPU ${index} takes turns with ${program} through the lock in ${lockDir}. PreCommit2 ignores that lock (${MANUAL}).`;
 	const conflict =
 		slotLock === undefined
-			? `Its lock in ${lockDir} can serve only one slot. ${SEPARATE}`
+			? `Its lock in ${lockDir} can serve only one slot. ${SEPARATE_ADVICE}`
 			: `The slot has another lock. Start it with the slot's lock_dir as its TMPDIR`;
 	return `${program} can use GPU ${index} at the same time as this node, so either may run out of GPU memory. ${obstacle ?? conflict} (${MANUAL}).`;
 }
@@ -81,20 +83,23 @@ async function findSealers(cards: readonly Card[], proc: string): Promise<Sealer
 	return sealers;
 }
 
+/**
+ * Finds the lock of a running sealer. `folder` is its /proc/PID, and `env` is undefined if this user cannot read it.
+ */
 async function lockOf(program: string, folder: string, env: NodeJS.ProcessEnv | undefined): Promise<Lock> {
 	const owner = Object.values(PROGRAMS).find(({ discovery }) =>
 		discovery.processNames.some((start) => program.startsWith(start)),
 	);
-	if (owner?.discovery.sharesGpuLock === false) return { obstacle: `${owner.name} shares no lock. ${SEPARATE}` };
+	if (owner?.discovery.sharesGpuLock === false) return { obstacle: `${owner.name} shares no lock. ${SEPARATE_ADVICE}` };
 	if (env === undefined)
 		return { obstacle: `This user cannot read its TMPDIR. Set the slot's lock_dir to that folder, by default /tmp` };
 	if (env['BELLPERSON_GPUS_PER_LOCK'])
-		return { obstacle: `With BELLPERSON_GPUS_PER_LOCK it ignores the common lock. ${SEPARATE}` };
+		return { obstacle: `With BELLPERSON_GPUS_PER_LOCK it ignores the common lock. ${SEPARATE_ADVICE}` };
 	const search = promisify(execFile)('grep', ['-qF', SUPRASEAL, join(folder, 'exe')], { timeout: limits.discoveryMs });
-	if (await search.catch(() => undefined)) return { obstacle: `A SupraSeal build takes no lock. ${SEPARATE}` };
+	if (await search.catch(() => undefined)) return { obstacle: `A SupraSeal build takes no lock. ${SEPARATE_ADVICE}` };
 	const tmp = env['TMPDIR'] ?? '/tmp';
 	const lockDir = resolve(tmp);
-	if (!isAbsolute(tmp) || !(await isCommon(lockDir, folder).catch(() => false)))
+	if (!isAbsolute(tmp) || !(await isSameFolderFor(lockDir, folder).catch(() => false)))
 		return {
 			obstacle: `This node cannot reach its TMPDIR. Give it a TMPDIR that both can write, and set the slot's lock_dir to that`,
 		};
@@ -104,7 +109,7 @@ async function lockOf(program: string, folder: string, env: NodeJS.ProcessEnv | 
 }
 
 /** In a container, or with systemd's PrivateTmp, the same path names another folder. */
-async function isCommon(path: string, processFolder: string): Promise<boolean> {
+async function isSameFolderFor(path: string, processFolder: string): Promise<boolean> {
 	await access(path, constants.W_OK);
 	const [ours, theirs] = await Promise.all([stat(path), stat(join(processFolder, 'root', path))]);
 	return ours.dev === theirs.dev && ours.ino === theirs.ino;

@@ -1,4 +1,10 @@
-/** Reads and checks miners for a mesh that exists. An import changes no config, so it names what the operator may add. */
+/**
+ * The checks of `roster miner import`, which adds miners to an existing mesh. `readImport` reads the operator's paths
+ * as `init` does, and `checkImport` compares the result with the chain and with this node's config.
+ *
+ * An import changes only the roster. If a new miner also needs a change of the config, such as another storage path,
+ * the operator gets a note.
+ */
 
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -32,10 +38,10 @@ export async function readImport(paths: readonly string[], env: NodeJS.ProcessEn
 export async function checkImport(findings: Findings, added: readonly ActorId[], mesh: Mesh): Promise<string[]> {
 	const notes = [...new Set(findings.notes), ...configNotes(findings, mesh.config)];
 	if (added.length === 0) return notes;
-	const listing = mesh.roster.peers.filter(({ miners }) => miners.length > 0).map(({ name }) => name);
-	if (listing.length > 0) {
+	const restricted = mesh.roster.peers.filter(({ miners }) => miners.length > 0).map(({ name }) => name);
+	if (restricted.length > 0) {
 		notes.push(
-			`These members serve only their listed miners: ${some(listing)}. To extend a list, run \`poster-node roster set NAME --add-miners LIST\`.`,
+			`These members serve only their listed miners: ${shortList(restricted)}. To extend a list, run \`poster-node roster set NAME --add-miners LIST\`.`,
 		);
 	}
 	return [...notes, ...(await chainNotes(added, mesh))];
@@ -62,18 +68,19 @@ function configNotes(findings: Findings, config: Config | undefined): string[] {
 	const paths = findings.get('storage')?.paths.filter((path) => !config?.storage?.paths.includes(path)) ?? [];
 	if (paths.length > 0) {
 		notes.push(
-			`This node does not read ${some(paths)}. Unless another node does, add them under [storage] and run \`poster-node reload\`.`,
+			`This node does not read ${shortList(paths)}. Unless another node does, add them under [storage] and run \`poster-node reload\`.`,
 		);
 	}
 	const registered = config?.lotusWorker?.apiInfo;
-	const hrefs = rpcTargets(
-		'lotus_worker.api_info',
-		registered?.filter((entry) => typeof entry !== 'string' || !entry.startsWith('$')) ?? [],
-	).map(({ href }) => href);
+	// An entry that starts with `$` names an environment variable instead of an address.
+	const literal = registered?.filter((entry) => typeof entry !== 'string' || !entry.startsWith('$')) ?? [];
+	const registeredHrefs = rpcTargets('lotus_worker.api_info', literal).map(({ href }) => href);
 	const apis = (findings.get('minerApis') ?? []).map(({ url }) => parseApiInfo(url, 'v0'));
-	const others = apis.filter(({ href }) => !hrefs.includes(href)).map(({ label }) => label);
-	if (registered !== undefined && others.length > 0)
-		notes.push(`To prove for the miner at ${some(others)}, add it to lotus_worker.api_info and restart this node.`);
+	const unregistered = apis.filter(({ href }) => !registeredHrefs.includes(href)).map(({ label }) => label);
+	if (registered !== undefined && unregistered.length > 0)
+		notes.push(
+			`To prove for the miner at ${shortList(unregistered)}, add it to lotus_worker.api_info and restart this node.`,
+		);
 	const settings = { prover: 'the provers', maxFee: 'MaxWindowPoStGasFee', params: 'the parameter directory' } as const;
 	for (const key of Object.keys(settings) as (keyof typeof settings)[]) {
 		if (findings.get(key) !== undefined)
@@ -82,7 +89,7 @@ function configNotes(findings: Findings, config: Config | undefined): string[] {
 	return notes;
 }
 
-function some(items: readonly string[]): string {
+function shortList(items: readonly string[]): string {
 	const more = items.length - limits.sectorsNamed;
 	return `${items.slice(0, limits.sectorsNamed).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

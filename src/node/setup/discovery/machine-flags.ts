@@ -65,9 +65,7 @@ async function slotsOf({ gpus, slots }: MachineFlags, env: NodeJS.ProcessEnv): P
 	if (gpus === undefined) return slots;
 	const onGpus = await gpuSlots(gpus, env);
 	if (onGpus.length === 0) return slots ?? 1;
-	// A node without the memory for the reserve slot starts without it.
-	return [
-		...onGpus,
-		...(slots === undefined ? [RESERVE_SLOT] : Array.from({ length: slots }, () => ({ kind: 'cpu' }))),
-	];
+	// Without --slots, the CPU gets a reserve slot. A node without the memory for that slot starts without it.
+	const onCpu = slots === undefined ? [RESERVE_SLOT] : Array.from({ length: slots }, () => ({ kind: 'cpu' }));
+	return [...onGpus, ...onCpu];
 }

@@ -10,17 +10,18 @@ import type { ActorId } from '../../../domain/ids.ts';
 import {
 	COMMENT,
 	hasAddress,
-	hasMiner,
 	isComment,
 	isMinerTitle,
 	isNumber,
 	itemsOf,
 	minerAt,
+	minerDetector,
 	plainText,
 	refusal,
 } from './miner-items.ts';
 
 interface Row {
+	/** Its line number, from 1. */
 	readonly number: number;
 	/** Without the empty cells at the end. */
 	readonly cells: readonly string[];
@@ -57,10 +58,10 @@ export function readMinerTable(text: string): readonly ActorId[] | undefined {
 
 /** Leaves out empty rows and the rules between rows. */
 function rowsOf(text: string, delimiter: string): readonly Row[] {
-	const source = delimiter === '|' ? withSingleBars(text) : delimiter === ALIGNED ? withEvenGaps(text) : text;
+	const source = normalizeDelimiters(text, delimiter);
 	const lines = source.split('\n');
 	const rows: Row[] = [];
-	let next = 1;
+	let nextLine = 1;
 	const rowAt = (number: number, record: readonly string[]): Row => {
 		const cells = record.map(plainText);
 		const isCommented = isComment(lines[number - 1]?.trim() ?? '');
@@ -75,35 +76,35 @@ function rowsOf(text: string, delimiter: string): readonly Row[] {
 		relax_column_count: true,
 		skip_records_with_error: true,
 		on_record: (record: string[], { lines: last }) => {
-			rows.push(rowAt(next, record));
-			next = last + 1;
+			rows.push(rowAt(nextLine, record));
+			nextLine = last + 1;
 			return null;
 		},
-		on_skip: () => void rows.push({ ...rowAt(next, lines[next - 1]?.split(delimiter) ?? []), isBroken: true }),
+		on_skip: () => void rows.push({ ...rowAt(nextLine, lines[nextLine - 1]?.split(delimiter) ?? []), isBroken: true }),
 	});
 	return rows.filter(({ cells, isBroken }) => isBroken || /[\p{L}\d]/u.test(cells.join('').replace(/^```.*/, '')));
 }
 
-/** Jira doubles the bars of a header. MediaWiki doubles those between cells, and writes `!` in a header. */
-function withSingleBars(text: string): string {
+/** Gives all gaps between cells the same form, so that a CSV parser can split the text. */
+function normalizeDelimiters(text: string, delimiter: string): string {
+	if (delimiter === ALIGNED) return text.replace(/^ +/gm, '').replace(/ {2,}/g, ALIGNED);
+	if (delimiter !== '|') return text;
+	// Jira doubles the bars of a header. MediaWiki doubles those between cells, and writes `!` in a header.
 	const doubled = /^\{\|/m.test(text) ? /^[!|].*/gm : /^\|\|.*\|\|\s*$/gm;
 	return text.replace(doubled, (line) => line.replace(/\|\||!!|^!/g, '|')).replaceAll('│', '|');
 }
 
-function withEvenGaps(text: string): string {
-	return text.replace(/^ +/gm, '').replace(/ {2,}/g, ALIGNED);
-}
-
 /** The header is above the first miner. Rows above the header are titles. */
 function findTable(all: readonly Row[]): Table | undefined {
-	const live = all.filter(({ isCommented }) => !isCommented);
-	const isMiner = hasMiner(live.flatMap(({ cells }) => cells));
-	const first = live.find(({ cells, isBroken }) => isBroken || cells.some(isMiner));
-	const above = all.filter(({ number, cells }) => number < (first?.number ?? 0) && cells.length > 1);
-	const header =
-		above.findLast(({ cells }) => cells.some(isMinerTitle) && !cells.some(isMiner)) ??
-		// A comment, or a sentence that introduces the list, can contain the delimiter too.
-		above.findLast(({ cells, isCommented }) => cells[0] === '#' || !(isCommented || cells.at(-1)?.endsWith(':')));
+	const uncommented = all.filter(({ isCommented }) => !isCommented);
+	const isMiner = minerDetector(uncommented.flatMap(({ cells }) => cells));
+	const firstDataRow = uncommented.find(({ cells, isBroken }) => isBroken || cells.some(isMiner));
+	const above = all.filter(({ number, cells }) => number < (firstDataRow?.number ?? 0) && cells.length > 1);
+	const titledRow = above.findLast(({ cells }) => cells.some(isMinerTitle) && !cells.some(isMiner));
+	// A comment, or a sentence that introduces the list, can contain the delimiter too. But a first cell of just `#` is
+	// the title of the row numbers.
+	const isProse = ({ cells, isCommented }: Row): boolean => isCommented || cells.at(-1)?.endsWith(':') === true;
+	const header = titledRow ?? above.findLast((row) => row.cells[0] === '#' || !isProse(row));
 	const rows = all.filter(({ number }) => number > (header?.number ?? 0));
 	const hasColumns = rows.some(({ cells, isCommented, isBroken }) => isBroken || (cells.length > 1 && !isCommented));
 	return header && hasColumns ? { header, rows } : undefined;
@@ -117,20 +118,15 @@ function minerColumn({ header, rows }: Table): number {
 	const columns = header.cells.map((title, index) => {
 		const cells = rows.map((row) => row.cells[index] ?? '');
 		const hasAddresses = cells.some((cell) => /^\W*[ft]0\d/i.test(cell));
-		return {
-			index,
-			title,
-			isNamed: isMinerTitle(title),
-			hasAddresses,
-			hasNumbers: cells.some((cell) => /^\d/.test(cell)),
-		};
+		const hasNumbers = cells.some((cell) => /^\d/.test(cell));
+		return { index, title, hasTitle: isMinerTitle(title), hasAddresses, hasNumbers };
 	});
-	const certain = columns.filter(({ isNamed, hasAddresses }) => isNamed && hasAddresses);
-	const possible = columns.filter(({ title, isNamed, hasAddresses, hasNumbers }) =>
-		isNamed ? hasNumbers : hasAddresses && !OTHER_ACTOR.test(title),
+	const certain = columns.filter(({ hasTitle, hasAddresses }) => hasTitle && hasAddresses);
+	const possible = columns.filter(({ title, hasTitle, hasAddresses, hasNumbers }) =>
+		hasTitle ? hasNumbers : hasAddresses && !OTHER_ACTOR.test(title),
 	);
-	const named = columns.filter(({ isNamed }) => isNamed);
-	const [found, other] = [certain, possible, named].find((some) => some.length > 0) ?? [];
+	const titled = columns.filter(({ hasTitle }) => hasTitle);
+	const [found, other] = [certain, possible, titled].find((some) => some.length > 0) ?? [];
 	if (found === undefined) throw refusal(header, 'no column holds the miners; give their column the title "Miner"');
 	if (other === undefined) return found.index;
 	throw refusal(

@@ -1,4 +1,4 @@
-/** Asks a running full node. Nothing here writes. */
+/** The questions that setup commands ask a full node directly: its network, its miners, and what a token permits. */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
@@ -46,9 +46,8 @@ export async function askFullNode(endpoints: readonly Endpoint[], miners: readon
 export async function readOnlyEndpoints(endpoints: readonly Endpoint[]): Promise<(Endpoint & { label: string })[]> {
 	const readOnly = await Promise.all(
 		endpoints.map(async (endpoint) => {
-			const granted = await permissionsOf(await open(endpoint, 'v1'), 'write', new AbortController().signal).catch(
-				expected,
-			);
+			const rpc = await open(endpoint, 'v1');
+			const granted = await permissionsOf(rpc, 'write', new AbortController().signal).catch(expected);
 			const canPush = granted instanceof Error ? isUnreachable(granted) : granted.includes('write');
 			return canPush ? [] : [{ ...endpoint, label: parseApiInfo(endpoint.url).label }];
 		}),
@@ -61,6 +60,7 @@ export async function askToken(endpoint: Endpoint): Promise<TokenFacts> {
 	const rpc = await open(endpoint, 'v1');
 	const { signal } = new AbortController();
 	const granted = await permissionsOf(rpc, 'sign', signal);
+	// This call sets `rpc.program`.
 	if (granted.includes('write'))
 		await rpc.call({ method: 'Version', params: [], read: programOf }, signal).catch(expected);
 	return { label: parseApiInfo(endpoint.url).label, program: rpc.program, granted };

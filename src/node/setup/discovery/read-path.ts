@@ -1,4 +1,9 @@
-/** Finds out what kind of repo or file a path is, and reads it. */
+/**
+ * Reads one path of `--from` or `roster miner import`. The operator does not say what it is, so we find out.
+ *
+ * A directory is a program's repo or a storage path. A file is a part of a repo, a storage.json, a program's TOML
+ * config, or else a list of miners. Each program's reader gets a turn, and the first that recognizes the path wins.
+ */
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';

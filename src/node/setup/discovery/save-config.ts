@@ -1,4 +1,9 @@
-/** Writes the config of a new home. */
+/**
+ * Writes the config of a new home. The draft has its tokens inside its URLs, and each moves into a file of its own.
+ *
+ * Example: `url = "TOKEN:http://host:1234/rpc/v1"` under [chain] becomes the plain URL and `token_file =
+ * "chain-token"`. The token of a second full node goes into `chain-token-2`.
+ */
 import { dirname, join } from 'node:path';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isTable, type Table } from '../../base/config/load/normalize.ts';
@@ -8,29 +13,33 @@ import { writeFileAtomic } from '../../base/home/files.ts';
 /** A hosted endpoint's URL or an external prover's environment can hold a secret. */
 const MODE = 0o600;
 
-/** Moves each token into a file of its own, which the node reloads when the token is replaced. */
+/** `layer` has the options as config.toml spells them. The node reloads a token file when its token is replaced. */
 export async function saveConfig(file: string, layer: Table): Promise<void> {
-	const { chain, storage, lotus_worker: worker, miner_software: records } = layer;
+	const { chain, storage, lotus_worker: worker, miner_software: software } = layer;
 	const tokens = new TokenFiles();
-	const ofFullNode = (entry: Table): Table => tokens.extract(entry, 'chain-token', 'v1');
-	const ofMiner = (given: unknown): unknown => {
-		if (Array.isArray(given)) return given.map((url: unknown) => ofMiner({ url }));
-		return isTable(given) ? tokens.extract(given, 'miner-token', 'v0') : given;
+	const moveChainToken = (entry: Table): Table => tokens.extract(entry, 'chain-token', 'v1');
+	const moveMinerTokens = (option: unknown): unknown => {
+		if (Array.isArray(option)) return option.map((url: unknown) => moveMinerTokens({ url }));
+		return isTable(option) ? tokens.extract(option, 'miner-token', 'v0') : option;
 	};
-	const ofRecord = (record: Table): Table => ({
+	const moveSoftwareTokens = (record: Table): Table => ({
 		...record,
 		api: tablesIn(record['api']).map((entry) => tokens.extract(entry, 'miner-read-token', 'v0')),
-		full_nodes: tablesIn(record['full_nodes']).map(ofFullNode),
+		full_nodes: tablesIn(record['full_nodes']).map(moveChainToken),
 	});
-	const [first, ...fallback] = (isTable(chain) ? [chain, ...tablesIn(chain['fallback'])] : []).map(ofFullNode);
+	const [first, ...fallback] = (isTable(chain) ? [chain, ...tablesIn(chain['fallback'])] : []).map(moveChainToken);
 	const text = configText({
 		...layer,
 		...(first && { chain: { ...first, ...(fallback.length > 0 && { fallback }) } }),
-		...(isTable(worker) && { lotus_worker: { ...worker, api_info: ofMiner(worker['api_info']) } }),
+		...(isTable(worker) && { lotus_worker: { ...worker, api_info: moveMinerTokens(worker['api_info']) } }),
 		...(isTable(storage) && {
-			storage: { ...storage, lotus_miner: ofMiner(storage['lotus_miner']), proxy: ofMiner(storage['proxy']) },
+			storage: {
+				...storage,
+				lotus_miner: moveMinerTokens(storage['lotus_miner']),
+				proxy: moveMinerTokens(storage['proxy']),
+			},
 		}),
-		miner_software: tablesIn(records).map(ofRecord),
+		miner_software: tablesIn(software).map(moveSoftwareTokens),
 	});
 	for (const [name, token] of tokens.byName) await writeFileAtomic(join(dirname(file), name), `${token}\n`, MODE);
 	await writeFileAtomic(file, text, MODE);

@@ -50,45 +50,46 @@ export async function addSources(
 ): Promise<void> {
 	const needsStorage = findings.get('storage') === undefined && (roles?.includes('storage') ?? true);
 	const needsMiners = findings.get('miners') === undefined && join === undefined;
-	const given = await addFleet(findings, from, { env, needsMiners });
+	const fromPaths = await addFleet(findings, from, { env, needsMiners });
 	const taken = findings.get('miners') ?? [];
-	const skipped = new Set(given.flatMap(({ miners = [] }) => miners).filter((miner) => !taken.includes(miner)));
+	const skipped = new Set(fromPaths.flatMap(({ miners = [] }) => miners).filter((miner) => !taken.includes(miner)));
 	if (!needsMiners && skipped.size > 0) {
 		findings.notes.push(
 			`Skipped ${minersText([...skipped].map(minerAddress))} of --from, because the miners come from ${findings.origin('miners')}. To add miners, run \`poster-node roster miner import\`.`,
 		);
 	}
 	if (needsStorage) findings.requireReadable(STORAGE_ADVICE);
+
 	// If --attach or a saved layer names the miner software, look only for that program.
-	const program = attach ?? given.find(({ layerSettings }) => layerSettings)?.software?.program;
-	const chosen = program && PROGRAMS[program].discovery;
-	const likely = chosen === undefined ? usualPrograms(processes) : [chosen];
+	const program = attach ?? fromPaths.find(({ layerSettings }) => layerSettings)?.software?.program;
+	const namedProgram = program && PROGRAMS[program].discovery;
+	const candidates = namedProgram === undefined ? usualPrograms(processes) : [namedProgram];
 	// If --from already describes a miner, skip the program's variables and default repos. They may be another miner's.
-	const isDescribed = from.length > 0 && (chosen?.isDescribedBy ?? namesMiner)(findings);
-	const searched = isDescribed ? [] : likely;
-	findings.add({
-		origin: 'FULLNODE_API_INFO',
-		fullNodes: findings.get('fullNodes') ?? endpointsFromEnv(env, 'FULLNODE_API_INFO'),
-	});
+	const isDescribed = from.length > 0 && (namedProgram?.isDescribedBy ?? namesMiner)(findings);
+	const searched = isDescribed ? [] : candidates;
+
+	const fullNodes = findings.get('fullNodes') ?? endpointsFromEnv(env, 'FULLNODE_API_INFO');
+	findings.add({ origin: 'FULLNODE_API_INFO', fullNodes });
 	findings.add(...searched.flatMap(({ readVariables }) => readVariables?.(env) ?? []));
-	findings.add({
-		origin: 'FIL_PROOFS_PARAMETER_CACHE',
-		params: fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', expandPath),
-	});
+	const params = fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', expandPath);
+	findings.add({ origin: 'FIL_PROOFS_PARAMETER_CACHE', params });
+
 	const daemonRepos = findings.get('fullNodes') === undefined ? FULL_NODES.map(({ repo }) => repo) : [];
-	for (const names of [...daemonRepos, ...searched.flatMap(({ repos }) => repos)]) {
-		const repo = repoPath(names, env, processes);
-		const read = async (): Promise<readonly Source[]> => (await readPath(repo, findings, env)).sources;
-		const sources = await (daemonRepos.includes(names)
-			? findings.optional(repo, read)
-			: findings.storageFile(repo, read));
+	for (const repo of [...daemonRepos, ...searched.flatMap(({ repos }) => repos)]) {
+		const path = repoPath(repo, env, processes);
+		const read = async (): Promise<readonly Source[]> => (await readPath(path, findings, env)).sources;
+		// An unreadable repo becomes a note. If it may list storage paths, it can also fail `requireReadable` later.
+		const sources = await (daemonRepos.includes(repo)
+			? findings.optional(path, read)
+			: findings.storageFile(path, read));
 		// A repo that no variable names may be out of date, so a running program overrules it.
-		const isSaved = !names.variables.some((name) => env[name]);
+		const isSaved = !repo.variables.some((name) => env[name]);
 		for (const source of sources ?? []) findings.add({ ...source, isSaved });
 	}
-	for (const discovery of likely) await discovery.readProcesses?.({ findings, env, processes });
+	for (const discovery of candidates) await discovery.readProcesses?.({ findings, env, processes });
 }
 
+/** True if a source names a miner or its API. A miner that only the names of sector files show does not count. */
 function namesMiner(findings: Findings): boolean {
 	const miners = findings.origin('miners') === SECTOR_FILES ? undefined : findings.get('miners');
 	return (miners ?? findings.get('minerApis')) !== undefined;

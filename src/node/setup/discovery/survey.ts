@@ -64,7 +64,7 @@ export async function surveyMachine(
 	const findings = new Findings();
 	// draft.ts applies the flags itself. The empty `section` and `prover` below only keep later sources from deciding
 	// them.
-	const given = await flagLayer(flags, [], env);
+	const fromFlags = await flagLayer(flags, [], env);
 	findings.add({
 		origin: COMMAND_LINE,
 		network,
@@ -73,10 +73,10 @@ export async function surveyMachine(
 		params,
 		fullNodes: flags.fullNode?.map((url) => ({ url })),
 		storage: paths && { section: {}, paths },
-		prover: 'prover' in given ? { slots: [], external: [] } : undefined,
+		prover: 'prover' in fromFlags ? { slots: [], external: [] } : undefined,
 	});
-	const { table: shared } = await withBases({ extends: given['extends'] }, file);
-	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
+	const { table: shared } = await withBases({ extends: fromFlags['extends'] }, file);
+	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(fromFlags['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
 	const processes = await minerProcesses(proc, PROCESS_NAMES);
 	await addSources(findings, flags, env, processes);
@@ -125,8 +125,8 @@ export async function surveyMiner(survey: Survey): Promise<void> {
 	findings.add({ origin: 'the miner software', workerLists });
 	findings.notes.push(...workerLists.flatMap(workersNote));
 	// One proxy serves the whole mesh, and each further one would list the whole index once a minute.
-	if (search.isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
-		await findRemoteStores(findings);
+	const choosesStorage = !('storage' in shared) && (flags.roles?.includes('storage') ?? true);
+	if (search.isFirstNode && choosesStorage) await findRemoteStores(findings);
 }
 
 /** A program in use whose miners and full nodes are only in its database, because --from names none of its layers. */
@@ -141,6 +141,7 @@ export function missingLayers(survey: Survey): { readonly name: string; readonly
 export async function surveyChain(survey: Survey): Promise<void> {
 	const { findings } = survey;
 	const named = findings.get('miners');
+	// If nothing names the miners, the paths are listed in full to find them all. Otherwise a sample is enough.
 	const read = named === undefined ? listSectorMiners : readSectorFiles;
 	const files = await findings.optional(SECTOR_FILES, () => read(findings.get('storage')?.paths ?? [], findings));
 	const miners = named ?? files?.miners ?? [];
@@ -152,8 +153,8 @@ export async function surveyChain(survey: Survey): Promise<void> {
 	}
 	const chain = await askChain(survey, miners);
 	// A repo or worker in --from knows only the sizes of its own miners. The chain knows those of all, so it wins.
-	if (chain?.sectorSizes?.length && survey.flags.from && !(survey.flags.sectorSize ?? survey.flags.confDir))
-		findings.drop('sectorSizes');
+	const hasChosenSizes = Boolean(survey.flags.sectorSize ?? survey.flags.confDir);
+	if (chain?.sectorSizes?.length && survey.flags.from && !hasChosenSizes) findings.drop('sectorSizes');
 	findings.add(...[chain, files].filter((source) => source !== undefined));
 }
 
@@ -164,15 +165,15 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 		tokenFile: flags.tokenFile ?? tokenFile,
 	}));
 	try {
-		return agreeing(await askFullNode(endpoints, miners), flags);
+		return requireMatchesFlags(await askFullNode(endpoints, miners), flags);
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
 		const isDown = ['chain-unreachable', 'chain-timeout'].includes(error.code);
 		// With --miner and --sender, or without the chain role, the command needs no full node. So the failure of one that
 		// we have merely discovered is only a note.
-		const isComplete = flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
-		const isUnasked = origin !== COMMAND_LINE && (isComplete || flags.roles?.includes('chain') === false);
-		if (isUnasked || (isDown && flags.network !== undefined)) {
+		const hasMinersAndSenders = flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
+		const isDispensable = origin !== COMMAND_LINE && (hasMinersAndSenders || flags.roles?.includes('chain') === false);
+		if (isDispensable || (isDown && flags.network !== undefined)) {
 			findings.notes.push(`Check the full node from ${origin} before you start: ${error.message}`);
 			return undefined;
 		}
@@ -191,7 +192,7 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 }
 
 /** Returns the full node's answer. Throws if it contradicts --network or --sector-size. */
-function agreeing(chain: Source, { network, sectorSize }: SurveyFlags): Source {
+function requireMatchesFlags(chain: Source, { network, sectorSize }: SurveyFlags): Source {
 	if (network !== undefined && (chain.network ?? network) !== network) {
 		throw new PosterError('chain-network', `the full node is on ${chain.network}, but --network is ${network}`, {
 			advice: 'Omit --network, or name another full node with --full-node.',

@@ -16,22 +16,20 @@ const READ_ONLY =
 
 /** `config` is the draft, whose URLs still contain the tokens. */
 export async function tokenNotes(config: Config): Promise<string[]> {
-	const records = config.minerSoftware ?? [];
-	const own = fullNodesOf(config);
-	const hrefs = own.map(({ url }) => parseApiInfo(url).href);
+	const software = config.minerSoftware ?? [];
+	const chainEndpoints = fullNodesOf(config);
+	const chainHrefs = chainEndpoints.map(({ url }) => parseApiInfo(url).href);
 	// The miner software's other full nodes. The node only checks their health, so a read token would do.
-	const probed = withToken(records.flatMap(({ fullNodes }) => fullNodes)).filter(
-		({ url }) => !hrefs.includes(parseApiInfo(url).href),
-	);
+	const softwareEndpoints = withToken(software.flatMap(({ fullNodes }) => fullNodes));
+	const probed = softwareEndpoints.filter(({ url }) => !chainHrefs.includes(parseApiInfo(url).href));
 	const notes = await Promise.all([
-		...own.map((endpoint) => fullNodeNote(endpoint, requiredPermission(config))),
+		...chainEndpoints.map((endpoint) => fullNodeNote(endpoint, requiredPermission(config))),
 		...probed.map((endpoint) => fullNodeNote(endpoint, 'read')),
 	]);
 	// An entry that names a token file comes from a shared config.
-	const hasReadToken = withToken(records.flatMap(({ api }) => api)).some(({ tokenFile }) => tokenFile === undefined);
-	return [...new Set(notes), minerPower(config), hasReadToken ? READ_ONLY : undefined].filter(
-		(note) => note !== undefined,
-	);
+	const hasReadToken = withToken(software.flatMap(({ api }) => api)).some(({ tokenFile }) => tokenFile === undefined);
+	const readTokenNote = hasReadToken ? READ_ONLY : undefined;
+	return [...new Set(notes), minerPower(config), readTokenNote].filter((note) => note !== undefined);
 }
 
 async function fullNodeNote(endpoint: Endpoint, needed: Permission): Promise<string | undefined> {

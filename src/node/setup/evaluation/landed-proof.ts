@@ -51,11 +51,12 @@ async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof
 	const head = await chain.head();
 	const info = await chain.provingDeadline(miner, head.key);
 	const { challengeWindow, periodDeadlines } = info;
-	for (let back = 0; back <= periodDeadlines; back++) {
-		const open = info.open - back * challengeWindow;
+	for (let deadlinesAgo = 0; deadlinesAgo <= periodDeadlines; deadlinesAgo++) {
+		const open = info.open - deadlinesAgo * challengeWindow;
 		const last = Math.min(open + challengeWindow - 1, head.height);
 		if (last <= 0) break;
-		const deadline = (info.index - back + periodDeadlines) % periodDeadlines;
+		const deadline = (info.index - deadlinesAgo + periodDeadlines) % periodDeadlines;
+		// The first tipset of that window in whose state the deadline has a proven partition.
 		const executed = await firstTipSet(chain, head, [Math.max(0, open), last], async ({ key }) =>
 			Boolean((await chain.deadlines(miner, key))[deadline]?.postSubmissions.size),
 		);

@@ -36,16 +36,16 @@ export async function proveOnePartition(
 	const workload = { ...parts, members: 1, proofTypes: [summary.proofType] };
 	const shortage = memoryShortage(workload, await parts.workers.usableMemory());
 	if (shortage !== undefined) return notRun(shortage.reason, MEMORY_ADVICE);
-	const broken = parts.core.view(() => false).alarms.find((alarm) => alarm.code === 'slot-out-of-service')?.facts;
-	if (broken !== undefined) return notRun(broken.reason, broken.advice ?? PROVER_ADVICE);
+	const slotFault = parts.core.view(() => false).alarms.find((alarm) => alarm.code === 'slot-out-of-service')?.facts;
+	if (slotFault !== undefined) return notRun(slotFault.reason, slotFault.advice ?? PROVER_ADVICE);
 	const { deadline } = read;
 	const computed = await compute(parts, summary, read);
 	if (computed === undefined) return TOO_SLOW;
-	const { row, made } = computed;
+	const { row, proofFacts } = computed;
 	const sectors = row.sectors - row.skipped.length;
 	const ms = row.stepMs.prove ?? 0;
-	const peakBytes = typeof made['peakRssMb'] === 'number' ? made['peakRssMb'] * MIB : null;
-	const device = String(made['device']);
+	const peakBytes = typeof proofFacts['peakRssMb'] === 'number' ? proofFacts['peakRssMb'] * MIB : null;
+	const device = String(proofFacts['device']);
 	const fullest = await fullestDeadline(parts, summary);
 	return {
 		status: 'passed',
@@ -69,21 +69,21 @@ export async function proveOnePartition(
 }
 
 /**
- * Proves the deadline's fullest partition as a dry run. `made` has the facts of the `proof-made` event. A node would
+ * Proves the deadline's fullest partition as a dry run. `proofFacts` come from the `proof-made` event. A node would
  * retry a failed proof until the run expires, but this rejects at the first failure. Undefined if the run expires.
  */
 async function compute(
 	{ clock, hub, runs, progress, signal }: EvaluationParts,
 	{ miner, minerId }: MinerSummary,
 	read: DeadlineRead,
-): Promise<{ row: ComputePartition; made: ControlEvent['facts'] } | undefined> {
-	let made: ControlEvent['facts'] = {};
+): Promise<{ row: ComputePartition; proofFacts: ControlEvent['facts'] } | undefined> {
+	let proofFacts: ControlEvent['facts'] = {};
 	let failure: string | undefined;
 	let percent = 0;
 	using stack = new DisposableStack();
 	stack.defer(
 		hub.subscribe((event) => {
-			if (event.type === 'proof-made') made = event.facts;
+			if (event.type === 'proof-made') proofFacts = event.facts;
 			failure ??= failureIn(event);
 		}),
 	);
@@ -95,7 +95,7 @@ async function compute(
 		const run = runs.state(id);
 		assert(run !== undefined, 'the node keeps its only run');
 		const [row] = run.partitions;
-		if (failure === undefined && row?.proof) return { row, made };
+		if (failure === undefined && row?.proof) return { row, proofFacts };
 		if (failure === undefined && run.error === EXPIRED) return undefined;
 		if (run.state !== 'running') failure ??= run.error ?? 'the partition has no sectors to prove any more';
 		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
@@ -133,9 +133,9 @@ async function fullestDeadline(
 	const summaries = [fresh instanceof PosterError ? summary : fresh];
 	const alone = { miners: [miner], summaries, modeOf: () => 'active' as const };
 	for (const endMs = clock.now() + ESTIMATE_MS; clock.now() < endMs; await clock.sleep(POLL_MS, signal)) {
-		const [fullest] = plan({ ...situation(), ...alone }, {})
-			.deadlines.filter((row): row is TimedDeadline => row.neededMs !== null && row.spareMs !== null)
-			.sort((a, b) => b.partitions - a.partitions || a.spareMs - b.spareMs);
+		const { deadlines } = plan({ ...situation(), ...alone }, {});
+		const timed = deadlines.filter((row): row is TimedDeadline => row.neededMs !== null && row.spareMs !== null);
+		const [fullest] = timed.sort((a, b) => b.partitions - a.partitions || a.spareMs - b.spareMs);
 		if (fullest !== undefined) return fullest;
 	}
 	return undefined;

@@ -53,20 +53,19 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	const summary = await health.refresh(miner);
 	const { deadlines } = stateOf(parts, miner);
 	const held = core.holdingsOf(core.self, miner);
-	const absent = deadlines.map(({ partitions }) =>
-		unionOf(partitions.map(healthyIn).map((due) => due.subtract(held?.intersect(due) ?? Bitfield.empty))),
-	);
+	const notHeld = (sectors: Bitfield): Bitfield => sectors.subtract(held?.intersect(sectors) ?? Bitfield.empty);
+	const absent = deadlines.map(({ partitions }) => unionOf(partitions.map(healthyIn).map(notHeld)));
 	// The files of a new sector may still be on their way to storage. The summary only counts such sectors, so a
 	// deadline's absent sectors are excused if there are no more of them than that.
 	const arriving = unionOf(absent.filter(({ size }, index) => size <= (summary.deadlines[index]?.arriving ?? 0)));
 	const missing = unionOf(absent).subtract(arriving);
 	const faulty = unionOf(deadlines.flatMap(({ partitions }) => partitions.map((sets) => sets.faulty)));
-	const named = (what: string, sectors: Bitfield): string[] =>
+	const detailLine = (what: string, sectors: Bitfield): string[] =>
 		sectors.size === 0 ? [] : [`${what}: ${firstRanges(sectors)}`];
 	const details = [
-		...named('Not found', missing),
-		...named('New, and not on these paths yet', arriving),
-		...named('Already faulty, and not counted', faulty),
+		...detailLine('Not found', missing),
+		...detailLine('New, and not on these paths yet', arriving),
+		...detailLine('Already faulty, and not counted', faulty),
 		...(scans.get(miner)?.problems ?? []).map(({ path, reason }) =>
 			reason.includes(path) ? reason : `${path}: ${reason}`,
 		),

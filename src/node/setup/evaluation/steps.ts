@@ -36,24 +36,25 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 
 	const obstacle = parts.config.storage === undefined ? NO_STORAGE : await awaitListing(parts, miners).catch(failed);
 	// The miners whose sectors are still to be read. One drops out if none of its sectors is found.
-	const stored = new Set(obstacle === undefined ? miners : []);
+	const toRead = new Set(obstacle === undefined ? miners : []);
 	if (obstacle !== undefined) {
 		report({ step: 'sectors', miner: null, ...obstacle });
 		report({ step: 'read', miner: null, ...NOT_READ });
 	}
 	// Miners share disks and a full node, so one runs at a time. The reads may have to wait, so they come late.
-	for (const miner of stored) {
+	for (const miner of toRead) {
 		const outcome = await findSectors(parts, miner).catch(failed);
 		report({ step: 'sectors', miner: minerAddress(miner), ...outcome });
-		if (outcome.status !== 'failed' || outcome.facts?.['found']) continue;
-		stored.delete(miner);
+		const foundNone = outcome.status === 'failed' && !outcome.facts?.['found'];
+		if (!foundNone) continue;
+		toRead.delete(miner);
 		report({ step: 'read', miner: minerAddress(miner), ...NOT_READ });
 	}
 	for (const miner of miners) await run('landed-proof', miner, landedProof(parts, miner));
 	const reads = new Map<ActorId, DeadlineRead>();
-	while (stored.size > 0) {
-		const miner = await awaitFreeDisks(parts, [...stored]);
-		stored.delete(miner);
+	while (toRead.size > 0) {
+		const miner = await awaitFreeDisks(parts, [...toRead]);
+		toRead.delete(miner);
 		const outcome = readSectors(parts, miner, (read) => reads.set(miner, read));
 		await run('read', miner, outcome);
 	}

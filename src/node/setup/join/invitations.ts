@@ -49,6 +49,7 @@ export async function createInvitation(
 	nowWallMs: number,
 ): Promise<Ticket> {
 	const guest = Ed25519Identity.generate();
+	// Only a trial, which throws now if the join would fail.
 	withPeer(roster, { ...member, id: guest.id, slots: 0 });
 	const key = await readCurrentKey(home, roster);
 	await revokeInvitation(home, member.name, nowWallMs);

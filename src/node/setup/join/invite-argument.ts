@@ -11,7 +11,8 @@ import { decodeTicket, isTicket, type Ticket } from './ticket.ts';
 export async function readInviteArgument(argument: string): Promise<Ticket | Invite> {
 	const given = unquote(argument);
 	// A ticket that has lost its prefix must not appear in a message as a file name.
-	if (/^(poster-invite\.[^/]{16}|[^/]{100})/.test(given) && !existsSync(given)) return decodeTicket(given);
+	const looksLikeTicket = /^(poster-invite\.[^/]{16}|[^/]{100})/.test(given);
+	if (looksLikeTicket && !existsSync(given)) return decodeTicket(given);
 	const file = parsePath(given);
 	// A redirected or mounted ticket is rarely private. Refusing it would only keep it usable for longer.
 	const text = unquote(decodeText((await readSmallFile(file, limits.inviteBytes)) ?? new Uint8Array()));

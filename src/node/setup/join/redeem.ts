@@ -1,4 +1,7 @@
-/** The new machine's side of a join. */
+/**
+ * The new machine's side of a join by invitation. It sends its id to the host, the member that created the ticket, and
+ * gets back a roster that lists it. The host's side is in admission.ts.
+ */
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -54,14 +57,10 @@ async function callHost(
 			if (!isPosterError(error, 'mesh-unreachable')) throw error;
 			requireUnexpired(ticket.expiresWallMs, clock.wallMs());
 			if (attempt >= limits.joinTries) {
-				throw new PosterError(
-					'invite-unreachable',
-					`the node that created the invitation does not answer\n  ${error.message}`,
-					{
-						advice:
-							'Start that node or open its port, and run this command again. If it has another address, join with `poster-node start --bootstrap HOST:PORT --invite INVITATION` and the same machine flags.',
-					},
-				);
+				const message = `the node that created the invitation does not answer\n  ${error.message}`;
+				const advice =
+					'Start that node or open its port, and run this command again. If it has another address, join with `poster-node start --bootstrap HOST:PORT --invite INVITATION` and the same machine flags.';
+				throw new PosterError('invite-unreachable', message, { advice });
 			}
 		}
 		await clock.sleep(limits.joinRetryMs, signal);

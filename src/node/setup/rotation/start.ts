@@ -95,11 +95,11 @@ export async function startRotation(node: RotationParts) {
 	const rotation = new Rotation(node, keyring);
 	queries.handle(MESH_KEYS, () => keyring.named());
 	// Separate tasks, so that a slow member or a full disk cannot delay the end of a grace period.
-	const isWaiting = (): boolean => rotation.isUnderWay();
-	tasks.onChange('mesh-key/apply', KEY_POLL_MS, () => rotation.apply(), isWaiting);
-	tasks.onChange('mesh-key/fetch', KEY_POLL_MS, (signal) => rotation.fetch(signal), isWaiting);
-	tasks.onChange('mesh-key/settle', KEY_POLL_MS, () => rotation.settle(), isWaiting);
-	tasks.onChange('mesh-key/catch-up', KEY_POLL_MS, (signal) => rotation.catchUp(signal), isWaiting);
+	const isUnderWay = (): boolean => rotation.isUnderWay();
+	tasks.onChange('mesh-key/apply', KEY_POLL_MS, () => rotation.apply(), isUnderWay);
+	tasks.onChange('mesh-key/fetch', KEY_POLL_MS, (signal) => rotation.fetch(signal), isUnderWay);
+	tasks.onChange('mesh-key/settle', KEY_POLL_MS, () => rotation.settle(), isUnderWay);
+	tasks.onChange('mesh-key/catch-up', KEY_POLL_MS, (signal) => rotation.catchUp(signal), isUnderWay);
 	keeper.onChange(() => {
 		void tasks.run('mesh-key/apply', () => rotation.apply());
 		void tasks.run('mesh-key/fetch', (signal) => rotation.fetch(signal));
@@ -115,7 +115,7 @@ class Rotation {
 	readonly #keyring: Keyring;
 	readonly #startedWallMs: number;
 	/** When each member that lacks the key is reported. */
-	#lateAt = new Map<string, number>();
+	#alarmAt = new Map<string, number>();
 	readonly #wasRestored: boolean;
 	#hadPeer = false;
 	#fetchOlderAt = 0;
@@ -143,7 +143,7 @@ class Rotation {
 
 	/** True while a member lacks the key or a grace period lasts. */
 	isUnderWay(): boolean {
-		return this.#lateAt.size > 0 || this.#keyring.missing().length > 0 || this.#keyring.accepted().length > 1;
+		return this.#alarmAt.size > 0 || this.#keyring.missing().length > 0 || this.#keyring.accepted().length > 1;
 	}
 
 	/** Gives the transport its keys, announces the current one and updates the alarm. */
@@ -154,12 +154,12 @@ class Rotation {
 		const { meshKey, members } = report;
 		if (meshKey !== null && this.#keyring.current() !== undefined) values.publish(HELD_KEY, '', { id: meshKey.id });
 		// The operator must hear of a member before even a short grace period ends.
-		const leftMs = (meshKey?.graceEndsMs ?? 0) - clock.wallMs();
-		const lateAt = clock.now() + (leftMs > 0 ? Math.min(KEY_LATE_MS, leftMs / 2) : KEY_LATE_MS);
+		const graceLeftMs = (meshKey?.graceEndsMs ?? 0) - clock.wallMs();
+		const alarmAt = clock.now() + (graceLeftMs > 0 ? Math.min(KEY_LATE_MS, graceLeftMs / 2) : KEY_LATE_MS);
 		const joining = this.#joiningNames();
 		const lacking = members.filter(({ hasKey, name }) => !hasKey && !joining.includes(name));
-		this.#lateAt = new Map(lacking.map(({ name }) => [name, Math.min(lateAt, this.#lateAt.get(name) ?? lateAt)]));
-		const isLate = (name: string): boolean => (this.#lateAt.get(name) ?? lateAt) <= clock.now();
+		this.#alarmAt = new Map(lacking.map(({ name }) => [name, Math.min(alarmAt, this.#alarmAt.get(name) ?? alarmAt)]));
+		const isLate = (name: string): boolean => (this.#alarmAt.get(name) ?? alarmAt) <= clock.now();
 		this.#hadPeer ||= mesh.peers().length > 0;
 		const past = { isRestored: this.#wasRestored && !this.#hadPeer, hadPeer: this.#hadPeer };
 		alarms.replace('mesh-key-missing', keyAlarms(report, clock.wallMs(), isLate, past));
@@ -175,19 +175,14 @@ class Rotation {
 		this.#fetchOlderAt = clock.now() + OLDER_KEY_POLL_MS;
 		const holders = this.#holders();
 		// Ask in random order, but first the members that have announced the key.
-		const turns = shuffled(random, peers).map((peer) => ({ peer, turn: -Number(holders.has(peer)) }));
-		const ask = async ({ peer }: { readonly peer: NodeId }): Promise<void> => {
+		const sources = shuffled(random, peers).toSorted((a, b) => Number(holders.has(b)) - Number(holders.has(a)));
+		const ask = async (peer: NodeId): Promise<void> => {
 			const keys = await queries.ask(peer, MESH_KEYS, null, { signal, timeoutMs: KEY_ANSWER_MS }).catch(expected);
 			if (keys instanceof Error) return;
 			await keyring.receive(keys, signal);
 			this.apply();
 		};
-		await Promise.all(
-			turns
-				.sort((a, b) => a.turn - b.turn)
-				.slice(0, KEY_SOURCES)
-				.map(ask),
-		);
+		await Promise.all(sources.slice(0, KEY_SOURCES).map(ask));
 	}
 
 	/**
@@ -219,8 +214,9 @@ class Rotation {
 		const { meshKey, peers } = roster();
 		if (meshKey === undefined) return;
 		const isShared = peers.length === 1 || [...this.#holders()].some((id) => id !== core.self);
-		const hasWaited = this.#startedWallMs <= meshKey.graceEndsMs && meshKey.graceEndsMs <= clock.wallMs();
-		if (!(isShared || hasWaited) || !(await this.#keyring.putInUse())) return;
+		const sawGraceEnd = this.#startedWallMs <= meshKey.graceEndsMs && meshKey.graceEndsMs <= clock.wallMs();
+		if (!isShared && !sawGraceEnd) return;
+		if (!(await this.#keyring.putInUse())) return;
 		log.info({ generation: meshKey.generation }, 'this node now uses the new mesh key');
 		this.apply();
 	}
@@ -232,6 +228,7 @@ class Rotation {
 		return core.members().flatMap((member) => (isJoining(member, profiles.get(member.id)) ? member.name : []));
 	}
 
+	/** The members that have announced the roster's current key. */
 	#holders(): ReadonlySet<NodeId> {
 		const { values, roster } = this.#node;
 		const id = roster().meshKey?.id;

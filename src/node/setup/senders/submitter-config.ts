@@ -19,7 +19,7 @@ import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { MAX_FEE } from '../discovery/draft.ts';
 
 /** Releases before 0.11 put this before the token file that a borrowed one replaced. */
-const REPLACED = '# before --borrow: ';
+const LEGACY_COMMENT_PREFIX = '# before --borrow: ';
 
 /** The directories in which the submitter looks for the key of any miner. */
 export function keyFolders({ submitter }: Config): readonly string[] {
@@ -62,9 +62,10 @@ export async function editConfig(
  */
 export function withoutTokenFile(text: string, path: string): string {
 	const rest = text.replace(`\ntoken_file = ${JSON.stringify(path)}`, '');
-	return rest === text ? text : rest.replace(new RegExp(`^(.*)${REPLACED}`, 's'), '$1');
+	return rest === text ? text : rest.replace(new RegExp(`^(.*)${LEGACY_COMMENT_PREFIX}`, 's'), '$1');
 }
 
+/** Turns `wallets = ["node", "keys"]` into `wallets = ["keys"]`. */
 export function withoutFullNodeWallet(text: string): string {
 	return text.replace(/^([ \t]*(?:submitter\.)?wallets\s*=\s*\[[^\]]*?)"node"(?:\s*, ?)?/m, '$1');
 }
@@ -74,32 +75,35 @@ export function withoutFullNodeWallet(text: string): string {
  * nothing, if the file is read-only or has a form that this edit does not cover.
  */
 export async function setTokenFile(file: string, index: number, path: string): Promise<boolean> {
-	const option = `token_file = ${JSON.stringify(relative(dirname(file), path))}`;
+	const tokenLine = `token_file = ${JSON.stringify(relative(dirname(file), path))}`;
 	const undo = await editConfig(
 		file,
-		(text) => (index === 0 ? withChainOption(text, option) : withFallbackOption(text, index - 1, option)),
+		(text) => (index === 0 ? withChainToken(text, tokenLine) : withFallbackToken(text, index - 1, tokenLine)),
 		(next) => fullNodesOf(next)[index]?.tokenFile === path,
 	).catch(expected);
 	return typeof undo === 'function';
 }
 
-function withChainOption(text: string, option: string): string {
+/** Puts the token file directly below [chain], and comments out the section's previous one. */
+function withChainToken(text: string, tokenLine: string): string {
+	// The header's line, and then every line up to the next header.
 	const section = /^([ \t]*\[chain\].*)((?:\r?\n(?![ \t]*\[).*)*)/m;
-	if (!section.test(text)) return `${text.trimEnd()}\n\n[chain]\n${option}\n`;
+	if (!section.test(text)) return `${text.trimEnd()}\n\n[chain]\n${tokenLine}\n`;
 	return text.replace(
 		section,
-		(_, head, body) => `${head}\n${option}${body.replace(/^[ \t]*token_file\s*=/m, '# $&')}`,
+		(_, head, body) => `${head}\n${tokenLine}${body.replace(/^[ \t]*token_file\s*=/m, '# $&')}`,
 	);
 }
 
-/** Covers the list of inline tables that `init` writes. */
-function withFallbackOption(text: string, index: number, option: string): string {
+/** Sets the token file in one table of `fallback = [{ url = "…" }, { url = "…" }]`, the form that `init` writes. */
+function withFallbackToken(text: string, index: number, tokenLine: string): string {
 	let position = 0;
 	const edit = (table: string): string =>
-		position++ === index ? table.replace(/(,\s*token_file\s*=[^,}]*)?\s*\}$/, () => `, ${option} }`) : table;
+		position++ === index ? table.replace(/(,\s*token_file\s*=[^,}]*)?\s*\}$/, () => `, ${tokenLine} }`) : table;
 	return text.replace(/^[ \t]*fallback\s*=\s*\[(\s*\{[^}]*\}\s*,?)+/m, (list) => list.replaceAll(/\{[^}]*\}/g, edit));
 }
 
+/** Puts the wallet first in submitter.wallets. It creates that option, or the whole section, if the file lacks it. */
 function withWallet(text: string, { submitter }: Config, wallet: string): string {
 	if (walletsOf(submitter).includes(wallet)) return text;
 	const list = /^[ \t]*(submitter\.)?wallets\s*=\s*\[/m;

@@ -4,6 +4,10 @@
  * A node that only watches needs just a read token. `roster miner senders` needs one that can write, and `--borrow` one
  * that can sign. The token in a full node's repo is an admin token, so we weaken it: the full node that issued it
  * creates one with only the needed permission (mint.ts).
+ *
+ * There are two ways to get a token. `findTokens` searches the repos, the variables and the running programs. Or the
+ * operator gives one with --token-file: `readGivenToken` reads it, `weakenGivenToken` exchanges it, and `fullNodesFor`
+ * says which of the node's full nodes it is for.
  */
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -34,7 +38,7 @@ export async function findTokens(
 	permission: Permission,
 	env: NodeJS.ProcessEnv,
 ): Promise<FoundToken[]> {
-	const found = (await endpointsInReach(env)).map(async (endpoint) => {
+	const found = (await localEndpoints(env)).map(async (endpoint) => {
 		const matching = [...new Set(urls)].filter((url) => isSameServer(url, endpoint.url));
 		const token = matching.length > 0 ? await weakestToken(endpoint, permission).catch(expected) : undefined;
 		return typeof token === 'string' ? matching.map((url) => ({ url, token })) : [];
@@ -69,8 +73,8 @@ export async function readGivenToken(file: string): Promise<GivenToken & { reado
 	const token = parseToken(text);
 	// `parseToken` strips everything else, so a remainder after the token is its address.
 	const address = text.includes(`${token}:`) || text.includes(':/') ? parseApiInfo(text).href : undefined;
-	const ofRepo = basename(file) === 'token' ? await localFullNodes({ LOTUS_PATH: resolve(dirname(file)) }) : [];
-	return { token, address, issuer: address ?? (await issuerAmong(ofRepo, token)) };
+	const repoEndpoints = basename(file) === 'token' ? await localFullNodes({ LOTUS_PATH: resolve(dirname(file)) }) : [];
+	return { token, address, issuer: address ?? (await issuerAmong(repoEndpoints, token)) };
 }
 
 /**
@@ -84,15 +88,15 @@ export async function weakenGivenToken(
 	options: { readonly env: NodeJS.ProcessEnv; readonly mustWeaken: boolean; readonly trusted?: string | undefined },
 ): Promise<GivenToken> {
 	if (!claimedPermissions(token)?.includes('admin')) return { token, address };
-	const own = issuer ?? (await issuerAmong(await endpointsInReach(options.env), token));
-	let why = 'the file does not name its full node';
-	for (const url of new Set([own, options.trusted].filter((one) => one !== undefined))) {
+	const issuerUrl = issuer ?? (await issuerAmong(await localEndpoints(options.env), token));
+	let failure = 'the file does not name its full node';
+	for (const url of new Set([issuerUrl, options.trusted].filter((one) => one !== undefined))) {
 		const weak = await mintToken(url, token, permission).catch(expected);
-		if (typeof weak === 'string') return { token: weak, address: url === own ? address : url };
-		why = weak.message;
+		if (typeof weak === 'string') return { token: weak, address: url === issuerUrl ? address : url };
+		failure = weak.message;
 	}
 	if (!options.mustWeaken) return { token, address };
-	throw new PosterError('chain-permission', `--token-file has an admin token, which cannot be exchanged: ${why}`, {
+	throw new PosterError('chain-permission', `--token-file has an admin token, which cannot be exchanged: ${failure}`, {
 		advice: `Nothing was changed. Write TOKEN:URL into the file, or the output of \`lotus auth create-token --perm ${permission}\`.`,
 	});
 }
@@ -106,6 +110,7 @@ export async function weakenAt(url: string, token: string, permission: Permissio
 	return typeof weak === 'string' ? weak : token;
 }
 
+/** The address of the endpoint that has this very token. */
 async function issuerAmong(endpoints: readonly Endpoint[], token: string): Promise<string | undefined> {
 	for (const endpoint of endpoints) {
 		if ((await tokenOf(endpoint).catch(expected)) === token) return parseApiInfo(endpoint.url).href;
@@ -113,6 +118,9 @@ async function issuerAmong(endpoints: readonly Endpoint[], token: string): Promi
 	return undefined;
 }
 
+/**
+ * The endpoint's token, or a weaker one in place of an admin token. Undefined if it has none, or one that is too weak.
+ */
 async function weakestToken(endpoint: Endpoint, permission: Permission): Promise<string | undefined> {
 	const token = await tokenOf(endpoint);
 	if (token === undefined) return undefined;
@@ -122,7 +130,7 @@ async function weakestToken(endpoint: Endpoint, permission: Permission): Promise
 }
 
 /** Under sudo, the shell's variables and home are gone. The running programs still name their repos and tokens. */
-async function endpointsInReach(env: NodeJS.ProcessEnv): Promise<Endpoint[]> {
+async function localEndpoints(env: NodeJS.ProcessEnv): Promise<Endpoint[]> {
 	const processes = await minerProcesses(procFolder(env), PROCESS_NAMES, undefined, { withDaemons: true });
 	const caller = callersFolder();
 	const lists = [

@@ -35,19 +35,19 @@ export async function withWeakTokens(
 	const { chain, storage, miner_software: records } = draft.layer;
 	const layer = { ...draft.layer };
 	const notes = [...draft.notes];
-	const weakening = new Weakening(notes);
+	const weakener = new TokenWeakener(notes);
 	if (isTable(chain)) {
 		const use = {
 			needed: requiredPermission(draft.config),
 			isChosen: (flags.tokenFile ?? flags.fullNode) !== undefined,
 			isForOtherUser,
 		};
-		const first = await weakening.apply(chain, use);
-		const fallback = await Promise.all(tablesIn(chain['fallback']).map((entry) => weakening.apply(entry, use)));
+		const first = await weakener.apply(chain, use);
+		const fallback = await Promise.all(tablesIn(chain['fallback']).map((entry) => weakener.apply(entry, use)));
 		layer['chain'] = fallback.length > 0 ? { ...first, fallback } : first;
 	}
 	if (records !== undefined)
-		layer['miner_software'] = await Promise.all(tablesIn(records).map((one) => weakening.applyToProbes(one)));
+		layer['miner_software'] = await Promise.all(tablesIn(records).map((one) => weakener.applyToProbes(one)));
 	if (isTable(storage) && storage['lotus_miner'] !== undefined) {
 		const { lotus_miner: _api, ...paths } = storage;
 		layer['storage'] = paths;
@@ -56,14 +56,14 @@ export async function withWeakTokens(
 	return { layer, notes: [...new Set(notes)], config: await resolveConfig(layer, file) };
 }
 
-interface Use {
+interface TokenUse {
 	readonly needed: Permission;
 	/** The operator passed the token with a flag. It then stays if there is no weaker one. */
 	readonly isChosen: boolean;
 	readonly isForOtherUser?: boolean;
 }
 
-class Weakening {
+class TokenWeakener {
 	readonly #notes: string[];
 	/** By address. The miner software often uses the mesh's full node, whose probe then takes the mesh's token. */
 	readonly #tokens = new Map<string, Promise<string | undefined>>();
@@ -73,7 +73,7 @@ class Weakening {
 	}
 
 	/** Returns the entry of a full node with the weakest token in its URL, or without a token. */
-	async apply(entry: Table, use: Use): Promise<Table> {
+	async apply(entry: Table, use: TokenUse): Promise<Table> {
 		const { url, token_file: tokenFile, ...rest } = entry;
 		// A shared config names this full node, and its token is the operator's choice.
 		if (typeof url !== 'string') return entry;
@@ -81,14 +81,12 @@ class Weakening {
 		if (found === undefined) return entry;
 		const { href, label } = parseApiInfo(url);
 		if (endsAtRestart(found)) {
-			if (use.isChosen && !use.isForOtherUser && tokenFile !== undefined) return entry;
-			throw new PosterError(
-				'chain-permission',
-				`the token for ${label} is Venus's own, and a copy ends at its next start`,
-				{
-					advice: `${weakTokenSource('venus', use.needed)} Otherwise run the node as Venus's user: repeat the command as that user, with --token-file ~/.venus/token.`,
-				},
-			);
+			// A copy would expire, so this token works only if the node keeps reading the original file.
+			const canFollowFile = use.isChosen && !use.isForOtherUser && tokenFile !== undefined;
+			if (canFollowFile) return entry;
+			const message = `the token for ${label} is Venus's own, and a copy ends at its next start`;
+			const advice = `${weakTokenSource('venus', use.needed)} Otherwise run the node as Venus's user: repeat the command as that user, with --token-file ~/.venus/token.`;
+			throw new PosterError('chain-permission', message, { advice });
 		}
 		if (!this.#tokens.has(href)) this.#tokens.set(href, this.#weakest(href, found, use));
 		const token = await this.#tokens.get(href);
@@ -116,24 +114,10 @@ class Weakening {
 	 * In order of preference: the token itself if it is no stronger than needed, none if the full node lets anyone read,
 	 * or a new one that the full node creates. Failing these, a token that can spend stays only if the operator chose it.
 	 */
-	async #weakest(href: string, token: string, { needed, isChosen, isForOtherUser }: Use): Promise<string | undefined> {
+	async #weakest(href: string, token: string, use: TokenUse): Promise<string | undefined> {
+		const { needed, isChosen } = use;
 		const facts = await askToken({ url: `${token}:${href}` }).catch(expected);
-		if (isPosterError(facts)) {
-			// The full node is down, or a hosted one that does not say what its tokens permit.
-			const mayBeWeak = isChosen && !claimedPermissions(token)?.includes('sign');
-			if (isForOtherUser && needed !== 'read' && claimedPermissions(token)?.includes('admin')) {
-				throw new PosterError(
-					'chain-permission',
-					`the admin token cannot be exchanged for a weaker one: ${facts.message}`,
-					{
-						advice: `Start the full node and repeat the command, or pass a ${needed} token with --token-file FILE.`,
-					},
-				);
-			}
-			if (mayBeWeak || needed !== 'read') return token;
-			this.#notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
-			return undefined;
-		}
+		if (isPosterError(facts)) return this.#judgeByClaims(href, token, use, facts);
 		if (!facts.granted.some((held) => isStronger(held, needed))) return token;
 		// Lotus lets anyone read (`api/permissioned.go`).
 		if (needed === 'read' && !isPosterError(await connectFullNode([{ url: href }]).catch(expected))) return undefined;
@@ -143,5 +127,26 @@ class Weakening {
 		throw new PosterError('chain-permission', `this node needs only a ${needed} token, and cannot create one`, {
 			advice: `${power} Repeat the command with --token-file FILE and the weakest token that you have. ${weakTokenSource(facts.program, needed)}`,
 		});
+	}
+
+	/**
+	 * The full node is down, or is a hosted one that does not say what its tokens permit. So only the permissions
+	 * that the token itself lists can decide whether it is kept.
+	 */
+	#judgeByClaims(href: string, token: string, use: TokenUse, cause: PosterError): string | undefined {
+		const claimed = claimedPermissions(token) ?? [];
+		if (use.needed === 'read') {
+			if (use.isChosen && !claimed.includes('sign')) return token;
+			this.#notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
+			return undefined;
+		}
+		if (!use.isForOtherUser || !claimed.includes('admin')) return token;
+		throw new PosterError(
+			'chain-permission',
+			`the admin token cannot be exchanged for a weaker one: ${cause.message}`,
+			{
+				advice: `Start the full node and repeat the command, or pass a ${use.needed} token with --token-file FILE.`,
+			},
+		);
 	}
 }
