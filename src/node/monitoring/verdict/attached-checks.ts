@@ -1,6 +1,9 @@
 /**
  * Checks the miner software's part of a miner's path: it must reach an adapter, see its sectors and be able to pay.
  *
+ * whole-path.ts adds these checks to those of the mesh's own parts. An adapter is the part of a node through which the
+ * software requests proofs. In a component's name, `caller` means that software.
+ *
  * Invariant: if the mesh cannot tell whether a fault will cost a proof, the check is unknown, and not failed.
  *
  * Example: the only adapter of f01000 is down. With Curio the check fails, because Curio requests every proof there.
@@ -22,15 +25,15 @@ export function adapterChecks(path: MinerPath): readonly Check[] {
 	const checks = path.attached().flatMap((software) => attachedCheck(software) ?? []);
 	// A member of release 0.6 raises only a warning if lotus-miner requests nothing. That miner must not be called
 	// safe.
-	const silent = path.incidents.find((incident) => incident.component === 'caller');
-	if (silent !== undefined && !isSubmitting(situation, path.miner))
-		checks.push(unknown('no-adapter', silent.detail, silent.fix));
+	const noRequests = path.incidents.find((incident) => incident.component === 'caller');
+	if (noRequests !== undefined && !isSubmitting(situation, path.miner))
+		checks.push(unknown('no-adapter', noRequests.detail, noRequests.fix));
 	// Members before release 0.6 do not list their adapters.
-	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
-	const faults = unlisted.flatMap((member) => path.faults('adapter', member));
+	const olderMembers = situation.members.filter(({ profile }) => profile?.adapters === undefined);
+	const faults = olderMembers.flatMap((member) => path.faults('adapter', member));
 	if (faults.length > 0) checks.push(failedBy(faults) as Check);
 	const lacksAdapter = provesOnRequest(path) && path.requesters().length === 0;
-	if (lacksAdapter) checks.push(noAdapterDoubt(path, unlisted[0]));
+	if (lacksAdapter) checks.push(noAdapterDoubt(path, olderMembers[0]));
 	return checks;
 }
 
@@ -42,6 +45,7 @@ function attachedCheck(software: AttachedSoftware): Check | undefined {
 	// A dead program that only asks for WinningPoSt costs no deadline. `deadSoftwareFaults` keeps its alarm critical.
 	if (check.state === 'failed' && isSilent && !needsWindow) return undefined;
 	if (check.state === 'passed' || !provesItself) return check;
+	// From here on, no adapter is known to work, but lotus-miner may fall back to its own prover.
 	if (!needsWindow) return undefined;
 	const { hasBuiltin, otherWorkers } = setup.window;
 	const reason =
@@ -68,11 +72,11 @@ function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
  */
 export function mountDoubt(path: MinerPath): Check | undefined {
 	const managers = path.attached().filter(({ program }) => program.suppliesVanilla === 'never');
-	const faultsOf = (holder: Member): Incident[] => managers.flatMap((manager) => path.cutFrom(manager, holder));
-	const cut = path.members('storage').filter((holder) => faultsOf(holder).length > 0);
-	const incidents = cut.flatMap(faultsOf);
+	const faultsOf = (holder: Member): Incident[] => managers.flatMap((one) => path.adapterLinkFaults(one, holder));
+	const unreachable = path.members('storage').filter((holder) => faultsOf(holder).length > 0);
+	const incidents = unreachable.flatMap(faultsOf);
 	const [first] = incidents;
-	if (first === undefined || path.sectorsLostWith(cut) === 0) return undefined;
+	if (first === undefined || path.sectorsLostWith(unreachable) === 0) return undefined;
 	const reason = `${headline(first)}. If this also breaks the mounts of ${managers[0]?.program.name}, it cannot prove their sectors.`;
 	return { ...unknown('state-unread', reason, first.fix), incidents };
 }

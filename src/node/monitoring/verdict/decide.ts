@@ -3,6 +3,12 @@
  * a doubt is a lack of evidence. With a threat the miner is at risk. Otherwise it is unknown if there is a doubt, and
  * safe if there is none.
  *
+ * judge.ts calls `decide` for each miner. It works in three steps:
+ *
+ * 1. `assess` checks the miner's path, which is every part that its proofs need, and finds the threats and doubts.
+ * 2. `decide` ranks the threats, and works out the power at stake, the time left and a possible rescue.
+ * 3. `conclusion` chooses the state and its text, and `severitiesOf` rates each incident for this miner.
+ *
  * Invariant: "safe" needs a fresh pass for every part that the miner depends on, and "at risk" always names an
  * incident. The mere absence of alarms proves nothing.
  *
@@ -45,7 +51,7 @@ import {
 import { canProveAlone, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
 
 /** What the snapshot does not show: the state of this node, and the result of the miner's plan. */
-export interface Standing {
+export interface DecisionContext {
 	/** False if the roster does not list this node. */
 	readonly inRoster: boolean;
 	/** False until this node has caught up with the other members. */
@@ -78,7 +84,7 @@ interface Assessment {
 	/** One check for each part that the miner needs. */
 	readonly checks: readonly (Check | undefined)[];
 	/** The combination of all those checks. */
-	readonly whole: Check;
+	readonly pathCheck: Check;
 	readonly byId: IncidentsById;
 	readonly threats: readonly Incident[];
 	/** The faults that may only hide sectors from the mesh. They count as a doubt, and not as threats. */
@@ -89,99 +95,99 @@ interface Assessment {
 	readonly isSplit: boolean;
 	/** A threat stops all the miner's proofs, whichever members work. */
 	readonly stopsAllProofs: boolean;
-	/** The faults that no other member is known to make up for. */
-	readonly uncovered: readonly Incident[];
 	/** All that may cost power: the threats, and the incidents behind the doubts. */
 	readonly dangers: readonly Incident[];
+	/** The faults that no other member is known to make up for: the dangers, and miner software that does not answer. */
+	readonly uncovered: readonly Incident[];
 }
 
 /** These doubts raise no `verdict-unknown`: the operator has chosen that state, or gets another alarm for it. */
 const EXPECTED_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
 
-export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
+export function decide(situation: Situation, miner: ActorId, context: DecisionContext): Decision {
 	const path = new MinerPath(situation, miner);
-	const { incidents, summary } = path;
-	const assessment = assess(path, standing);
-	const { whole, byId, threats, doubts, isSplit } = assessment;
+	const assessment = assess(path, context);
+	const { pathCheck, byId, threats, doubts, isSplit } = assessment;
+
 	// A late or missed deadline costs whole proofs, even if it is no threat, as when the operator has accepted the loss.
-	const candidates = incidents.filter((one) => threats.includes(one) || one.component === 'deadline');
-	const stopping = candidates.filter((one) => costsProofs(path, one, whole));
-	// During a split, our threats may not exist on the other side. Only a fault that the chain shows holds for both.
-	const mayBeLocal = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
-	const rescue = rescueOf(path, mayBeLocal ? [] : threats, stopping, standing.fitsWithReserve);
-	const epoch = estimatedEpoch(assessment, standing);
+	const candidates = path.incidents.filter((one) => threats.includes(one) || one.component === 'deadline');
+	const stopping = candidates.filter((one) => costsProofs(path, one, pathCheck));
+	// During a network split, the other side may be proving the miner. Our threats then do not count, unless the chain
+	// itself shows one of them.
+	const mayBeSafeElsewhere = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
+	const rescue = rescueOf(path, mayBeSafeElsewhere ? [] : threats, stopping, context.fitsWithReserve);
+	const epoch = estimatedEpoch(assessment, context);
 	const stakesOfIds = (ids: readonly string[]): Stakes =>
-		stakesOf(path, whole, epoch, withConsequences(assessment, ids), rescue !== undefined);
+		stakesOf(path, pathCheck, epoch, withConsequences(assessment, ids), rescue !== undefined);
 
 	// The verdict names one fault. It must be one that the operator can repair, such as a dead disk, and not a
 	// consequence, such as its unreadable sectors.
 	const roots = threats.filter((one) => rootCauseOf(one, byId) === one);
 	const leading = leadingFault(roots, stopping, ({ id }) => stakesOfIds([id]).epochsLeft);
-	const ordered = [...new Set(leading ? [leading, ...threats] : threats)];
-	const causes = mayBeLocal ? [] : ordered;
+	const rankedThreats = [...new Set(leading ? [leading, ...threats] : threats)];
+	const causes = mayBeSafeElsewhere ? [] : rankedThreats;
 
-	const evidence = evidenceOf(assessment, standing);
-	const concluded = conclusion(path, causes[0], evidence, standing);
+	const evidence = evidenceOf(assessment, context);
+	const concluded = conclusion(path, causes[0], evidence, context);
+	// If lotus-miner's own prover or the mesh's standby steps in, the reason gets a sentence about that.
 	const fallback = concluded.state === 'safe' ? undefined : fallbackOf(path, stopping);
+	const standbyCovers = isCoveredByStandby(assessment, evidence);
 	const verdict: Verdict = {
 		miner: path.address,
 		...concluded,
 		...(fallback && { fallback, reason: `${concluded.reason} ${FALLBACK_TEXTS[fallback]}` }),
-		...(isCoveredByStandby(assessment, evidence) && {
-			standbyCovers: true,
-			reason: `${concluded.reason} ${STANDBY_TEXT}`,
-		}),
+		...(standbyCovers && { standbyCovers, reason: `${concluded.reason} ${STANDBY_TEXT}` }),
 		// The time left is that of the fault which the verdict names. The power is that of all threats together.
-		...stakesOfIds(ordered.slice(0, 1).map(({ id }) => id)),
-		powerBytes: stakesOf(path, whole, epoch, threats, false).powerBytes,
+		...stakesOfIds(rankedThreats.slice(0, 1).map(({ id }) => id)),
+		powerBytes: stakesOf(path, pathCheck, epoch, threats, false).powerBytes,
 		...(rescue && { rescue }),
 		...senderRefusal(path),
-		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
+		evidenceAgeMs: pathCheck.state === 'passed' && doubts.length === 0 ? Math.round(pathCheck.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		...(path.isIndependent() && { independent: true }),
 		causes: causes.map(({ id }) => id),
-		warnings: incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
+		warnings: path.incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
 	};
 	return {
 		verdict,
 		severities: severitiesOf(assessment),
 		stopping: new Set(stopping.map(({ id }) => id)),
 		stakesOf: stakesOfIds,
-		hasStake: summary?.live !== 0,
+		hasStake: path.summary?.live !== 0,
 		missingEvidence: doubtToReport(assessment, verdict, evidence),
 	};
 }
 
-function assess(path: MinerPath, standing: Standing): Assessment {
-	const checks = wholePath(path, standing.fitsWithReserve);
-	const whole = allOf(...checks);
+function assess(path: MinerPath, context: DecisionContext): Assessment {
+	const checks = wholePath(path, context.fitsWithReserve);
+	const pathCheck = allOf(...checks);
 	const byId = new Map(path.incidents.map((incident) => [incident.id, incident]));
-	const { certain = [], hiding = [] } = Object.groupBy(findThreats(path, whole, byId), (one) =>
-		mayOnlyHideSectors(path, one, whole) ? 'hiding' : 'certain',
-	);
-	const handedBack = whole.state === 'passed' ? handBackDoubt(path) : undefined;
-	const doubts = doubtsIn([ownDoubt(standing), hiddenSectorsDoubt(hiding), ...checks, handedBack]);
+	const possibleThreats = findThreats(path, pathCheck, byId);
+	const hiding = possibleThreats.filter((one) => mayOnlyHideSectors(path, one, pathCheck));
+	const handedBack = pathCheck.state === 'passed' ? handBackDoubt(path) : undefined;
+	const doubts = doubtsIn([membershipDoubt(context), hiddenSectorsDoubt(hiding), ...checks, handedBack]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const threats = standing.inRoster ? certain : [];
+	const threats = context.inRoster ? possibleThreats.filter((one) => !hiding.includes(one)) : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const stopsAllProofs = threats.some((one) => stopsAll(path, one));
 	const dangers = [...new Set([...threats, ...doubts.flatMap((doubt) => doubt.incidents ?? [])])];
 	const uncovered = [...dangers, ...deadSoftwareFaults(path)];
-	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, stopsAllProofs, uncovered, dangers };
+	return { path, checks, pathCheck, byId, threats, hiding, doubts, isSplit, stopsAllProofs, uncovered, dangers };
 }
 
 /** A member's fault is critical if nothing covers it, and a warning if the path works without that member. */
 function severitiesOf({ path, checks, hiding, doubts, stopsAllProofs, uncovered }: Assessment): Decision['severities'] {
-	// While there are doubts, we usually cannot tell whether a fault is covered. Two causes of doubt must not turn a
-	// covered fault critical, though. A fault that stops all proofs also stops some rehearsals, whose evidence then
-	// gets old. And sectors that are hidden from this member may be visible to another.
+	// A fault is covered if another member does its work. While there are doubts, that member may not work either, so we
+	// cannot tell. Two kinds of doubt say nothing against it, and must not keep a covered fault critical:
+	// - A fault that stops all proofs also stops some rehearsals, whose evidence then gets old.
+	// - Sectors that are hidden from this member may be visible to another.
 	const isCoverKnown = stopsAllProofs || hiding.length > 0 || doubts.length === 0;
-	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
+	const blamedByChecks = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
 		// A chain node's connection matters for proofs only if an adapter uses it. A check then names its fault.
-		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';
+		if (incident.component === 'connection' && blamedByChecks.includes(incident)) return 'critical';
 		if (!isMemberFault(incident)) return incident.severity;
 		if (uncovered.includes(incident)) return 'critical';
 		return isCoverKnown ? 'warning' : null;
@@ -190,7 +196,7 @@ function severitiesOf({ path, checks, hiding, doubts, stopsAllProofs, uncovered 
 }
 
 /** Without a full node our epoch stops, but the chain goes on. The time left must then run down by the clock. */
-function estimatedEpoch({ path, uncovered }: Assessment, { stalledEpochs }: Standing): number {
+function estimatedEpoch({ path, uncovered }: Assessment, { stalledEpochs }: DecisionContext): number {
 	const { epoch } = path.situation;
 	const lacksChain = uncovered.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
 	return lacksChain && epoch >= 0 ? epoch + stalledEpochs : epoch;
@@ -205,12 +211,12 @@ function withConsequences({ dangers, byId }: Assessment, ids: readonly string[])
 }
 
 /** Decides between safe and unknown, for the case that no incident puts the miner at risk. */
-function evidenceOf({ path, whole, threats, doubts, isSplit }: Assessment, { planDoubt }: Standing): Evidence {
+function evidenceOf({ path, pathCheck, threats, doubts, isSplit }: Assessment, context: DecisionContext): Evidence {
 	if (isSplit) return splitDoubt(path, threats);
 	// The plan times the mesh's provers, so it does not matter for a miner that proves without them.
-	const doubt = doubts[0] ?? (path.isIndependent() ? undefined : planDoubt);
+	const doubt = doubts[0] ?? (path.isIndependent() ? undefined : context.planDoubt);
 	if (doubt !== undefined) return doubt;
-	return whole.state === 'failed' ? UNCONFIRMED : whole;
+	return pathCheck.state === 'failed' ? UNCONFIRMED : pathCheck;
 }
 
 /** True if the miner software is down or has left proofs to the mesh, and nothing endangers the mesh's own proofs. */
@@ -226,12 +232,12 @@ function isCoveredByStandby({ path, threats }: Assessment, evidence: Evidence): 
  * expired without an alarm. A rehearsal that the operator has turned off is not reported.
  */
 function doubtToReport(
-	{ whole, doubts, isSplit, stopsAllProofs }: Assessment,
+	{ pathCheck, doubts, isSplit, stopsAllProofs }: Assessment,
 	verdict: Verdict,
 	evidence: Evidence,
 ): Unknown | undefined {
 	// A few lost sectors make the verdict "at risk". That must not hide that the mesh knows nothing about the others.
-	const isRestUnknown = doubts.length > 0 && !stopsAllProofs && whole.state !== 'failed';
+	const isRestUnknown = doubts.length > 0 && !stopsAllProofs && pathCheck.state !== 'failed';
 	if (verdict.state !== 'unknown' && !isRestUnknown) return undefined;
 	const isExplained = isSplit || doubts.some((one) => one.incidents || EXPECTED_DOUBTS.includes(one.doubt));
 	if (isExplained) return undefined;
@@ -242,7 +248,7 @@ function conclusion(
 	path: MinerPath,
 	root: Incident | undefined,
 	evidence: Evidence,
-	{ planDoubt, fitsWithReserve }: Standing,
+	{ planDoubt, fitsWithReserve }: DecisionContext,
 ): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice' | 'awaitsRequest'> {
 	if (root !== undefined)
 		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, path.incidents)}.`, advice: root.fix };
@@ -260,7 +266,7 @@ function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknow
 }
 
 /** A node cannot judge any miner until it is a member and has caught up with the others. */
-function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
+function membershipDoubt({ inRoster, synced }: DecisionContext): Unknown | undefined {
 	if (!inRoster) {
 		const reason = 'The other members refuse this node. It is not in their roster, or they have banned it.';
 		const advice =

@@ -1,5 +1,7 @@
 /**
- * Finds the step of a deadline that a fault holds up. The forecast knows the last epoch of each step.
+ * How long a repair may take depends on which step of a deadline's work waits for it. A prover must be back in time to
+ * compute the proofs, but a submitter only in time to send them. This file finds that step for a fault, and
+ * time-left.ts then asks the forecast how late it can begin. planning/forecast.ts defines the steps.
  *
  * Invariant: a step that the miner software tries only once counts as `start`, because a later repair saves nothing.
  *
@@ -14,7 +16,7 @@ import type { Member } from '../observations/members/members.ts';
 import { dueSectors } from '../observations/sectors/due-sectors.ts';
 import { makesSoftwareSkip } from './miner-software.ts';
 import { isSubmitting } from './path/situation.ts';
-import { type Absence, NOTHING } from './planning/absence.ts';
+import { type Absence, NO_ABSENCE } from './planning/absence.ts';
 import type { Forecast, Step } from './planning/forecast.ts';
 import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
@@ -22,6 +24,7 @@ import type { Window } from './planning/windows.ts';
 
 const PROVING: readonly (Component | null)[] = ['params', 'slot', 'spool', 'capacity', 'plan'];
 const SENDING: readonly (Component | null)[] = ['submitter', 'signers', 'sender', 'message'];
+/** The miner software keeps running during these faults. In a component's name, `caller` means that software. */
 const NEEDS_NO_RESTART: readonly (Component | null)[] = ['caller-full-node', 'full-node', 'head', 'caller-sender'];
 
 /** For a fault that hides sectors. The step depends on how many of them a window has. */
@@ -31,8 +34,9 @@ export function readingStep(forecast: Forecast, path: PlannedPath, cause: Incide
 }
 
 /**
- * What is known to be off, for each member at fault. A silent member may only be cut off from the network. So its
- * machine counts only if the others probe the miner software, and get no answer either.
+ * If the miner software has stopped together with the disks, it skips no sectors, which leaves more time. This returns
+ * what is known to have stopped with each member at fault. A silent member may only be cut off from the network, so its
+ * machine counts as off only if the others probe the miner software, and get no answer either.
  */
 function knownAbsences(
 	{ situation, machineOf }: Forecast,
@@ -43,18 +47,19 @@ function knownAbsences(
 	if (probed.length === 0 || probed.some(({ isUp }) => isUp)) return [];
 	const names = membersAtFault(cause);
 	const members = situation.members.filter(({ name }) => names.includes(name));
-	return members.map((one) => (one.state === 'up' ? NOTHING : machineOf(one)));
+	return members.map((one) => (one.state === 'up' ? NO_ABSENCE : machineOf(one)));
 }
 
-/** The mesh holds a proof with skips, unless a working storage node has refused only a few sectors. */
+/**
+ * The mesh normally holds back a proof that skips sectors, in case they return. But if a working storage node has
+ * refused only a few, the proof is sent at the opening, and the repair must come before that.
+ */
 function isSentWithoutHold(path: PlannedPath, { component, error, node }: Incident, { summary }: Window): boolean {
 	if (component !== 'sectors') return false;
 	const isOffline = error === 'stream-not-connected' || path.faults('path').some((one) => one.node === node);
-	const few = Math.min(
-		limits.manySkips * summary.duePartitions,
-		(dueSectors(summary) * limits.manySkipsPermille) / 1000,
-	);
-	return !isOffline && summary.atRisk <= few;
+	const countLimit = limits.manySkips * summary.duePartitions;
+	const shareLimit = (dueSectors(summary) * limits.manySkipsPermille) / 1000;
+	return !isOffline && summary.atRisk <= Math.min(countLimit, shareLimit);
 }
 
 /** For a fault that stops whole proofs or their messages. */

@@ -21,14 +21,14 @@ import { isStorageFault } from './threats.ts';
  * - A storage node has a fault, and a chain node cannot reach a second one, which may have copies.
  * - The miner software reads the disks itself, and a storage node has lost only its worker or its role.
  */
-export function mayOnlyHideSectors(path: MinerPath, incident: Incident, whole: Check): boolean {
+export function mayOnlyHideSectors(path: MinerPath, incident: Incident, pathCheck: Check): boolean {
 	// The cause may be listed under another miner of the same node.
 	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
 	const isConsequence = incident !== root;
 	const concernsSectors = ['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '');
 	if (isConsequence && !concernsSectors) return false;
 	const { component, node } = root;
-	if (isChainNodeLinkFault(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
+	if (isChainNodeLinkFault(path, root, pathCheck) || mayHaveHiddenCopy(path, root)) return true;
 	// Miner software that reads the disks itself needs neither the storage node's worker nor its storage role.
 	const softwareReadsDisks = path.isReadBySoftware() || path.isIndependent();
 	if (!softwareReadsDisks || node === undefined) return false;
@@ -41,11 +41,11 @@ export function mayOnlyHideSectors(path: MinerPath, incident: Incident, whole: C
  * True if only a chain node's connection is broken. A chain node that also proves reports that as a prover's broken
  * link. Such a link counts here too, unless the miner's proofs depend on it.
  */
-function isChainNodeLinkFault(path: MinerPath, fault: Incident, whole: Check): boolean {
+function isChainNodeLinkFault(path: MinerPath, fault: Incident, pathCheck: Check): boolean {
 	if (fault.component !== 'link') return fault.component === 'connection';
-	const isOnlyReader =
+	const affectsEveryReader =
 		!path.isReadBySoftware() && path.members('prover').every(({ name }) => fault.nodes.includes(name));
-	const isNeeded = isOnlyReader || (whole.state === 'failed' && whole.incidents.includes(fault));
+	const isNeeded = affectsEveryReader || (pathCheck.state === 'failed' && pathCheck.incidents.includes(fault));
 	if (isNeeded) return false;
 	return path.incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id);
 }
@@ -54,10 +54,10 @@ function isChainNodeLinkFault(path: MinerPath, fault: Incident, whole: Check): b
  * A storage node has a fault while a chain node cannot reach a second one. That one may have copies of the sectors.
  */
 function mayHaveHiddenCopy(path: MinerPath, fault: Incident): boolean {
-	const hidesOther = ({ component, node }: Incident): boolean =>
+	const cutsOffOtherHolder = ({ component, node }: Incident): boolean =>
 		component === 'connection' &&
 		path.members('storage').some(({ name }) => name === node && !hostsOf(fault).includes(name));
-	return (fault.component === 'sectors' || isStorageFault(path, fault)) && path.incidents.some(hidesOther);
+	return (fault.component === 'sectors' || isStorageFault(path, fault)) && path.incidents.some(cutsOffOtherHolder);
 }
 
 export function hiddenSectorsDoubt(incidents: readonly Incident[]): Unknown | undefined {

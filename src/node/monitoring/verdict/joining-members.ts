@@ -8,6 +8,8 @@
  * Example: f01000 is in shadow mode, and gpu-1 is admitted as its first prover. There is no alarm. If the operator
  * switches to active mode before gpu-1 has started, its `member-down` pages.
  */
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Role } from '../../../domain/roster.ts';
 import { type Member, serves } from '../observations/members/members.ts';
 import { isSubmitting, type Situation } from './path/situation.ts';
 
@@ -26,9 +28,8 @@ export function withoutJoiningMembers(situation: Situation): Situation {
 function isNeeded(situation: Situation, member: Member): boolean {
 	const others = situation.members.filter(({ isJoining }) => !isJoining);
 	const roles = member.roles.filter((role) => role !== 'bootstrap');
-	return situation.miners
-		.filter((miner) => isSubmitting(situation, miner))
-		.some((miner) =>
-			roles.some((role) => serves(member, role, miner) && !others.some((other) => serves(other, role, miner))),
-		);
+	const isOnlyOne = (role: Role, miner: ActorId): boolean =>
+		serves(member, role, miner) && !others.some((other) => serves(other, role, miner));
+	const miners = situation.miners.filter((miner) => isSubmitting(situation, miner));
+	return miners.some((miner) => roles.some((role) => isOnlyOne(role, miner)));
 }

@@ -17,7 +17,7 @@ import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
 import { withGrace } from '../alarms/urgency.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
-import { type Decision, decide, type Standing } from './decide.ts';
+import { type Decision, type DecisionContext, decide } from './decide.ts';
 import { withoutJoiningMembers } from './joining-members.ts';
 import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
@@ -61,16 +61,16 @@ export class Judge {
 		this.#ports = ports;
 	}
 
-	judge(observed: Situation & Pick<Standing, 'inRoster' | 'synced'>, delays: Delays): Judgment {
+	judge(observed: Situation & Pick<DecisionContext, 'inRoster' | 'synced'>, delays: Delays): Judgment {
 		const { inRoster, synced, epoch, epochMs } = observed;
 		// A flapping fault stays listed while it is absent, but the verdicts describe the present.
-		const { paused = [], present = [] } = Object.groupBy(observed.incidents, (one) =>
-			one.isPaused ? 'paused' : 'present',
-		);
+		const paused = observed.incidents.filter(({ isPaused }) => isPaused);
+		const present = observed.incidents.filter(({ isPaused }) => !isPaused);
 		const situation = withoutJoiningMembers({ ...observed, incidents: present });
 		const now = this.#ports.clock.now();
 		const last = this.#last;
 		if (epoch !== this.#lastEpoch.epoch) this.#lastEpoch = { epoch, atMs: now };
+		// A misfit is a coming deadline that the mesh would not prove in time.
 		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
 		const planAlarms = this.#raise('plan-does-not-fit', misfits, situation);
 		const reported = [...withSharedMachines(situation, delays), ...planAlarms];
@@ -78,12 +78,12 @@ export class Judge {
 		// The verdicts need the incidents linked to their causes. But those links depend on which miners a fault
 		// endangers, which only a verdict can tell. So we link them with the previous ratings first, and again below with
 		// the new ones.
-		const before = new Map(last.incidents.map((incident) => [incident.id, incident]));
-		const unrated = reported.map((incident): Incident => {
-			const { endangers = [], stops } = before.get(incident.id) ?? {};
+		const previous = new Map(last.incidents.map((incident) => [incident.id, incident]));
+		const withOldRatings = reported.map((incident): Incident => {
+			const { endangers = [], stops } = previous.get(incident.id) ?? {};
 			return { ...incident, endangers, stops };
 		});
-		const linked = { ...situation, incidents: explain(unrated, delays) };
+		const linked = { ...situation, incidents: explain(withOldRatings, delays) };
 		const decisions = situation.miners.map((miner) =>
 			decide(linked, miner, {
 				inRoster,
@@ -93,12 +93,13 @@ export class Judge {
 				fitsWithReserve: this.#plan.fitsWithReserve(miner),
 			}),
 		);
-		const unknowns = this.#raise('verdict-unknown', this.#unknownTooLong(decisions, now, epochMs), situation);
+		const unknownAlarms = this.#raise('verdict-unknown', this.#unknownTooLong(decisions, now, epochMs), situation);
 
 		// A paused fault keeps the list of miners that it stopped. Otherwise each of its returns would look like new harm,
 		// which the last page or ack does not cover.
-		const stillPaused = paused.map((one): Incident => ({ ...one, stops: before.get(one.id)?.stops ?? [] }));
-		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns, ...stillPaused]);
+		const stillPaused = paused.map((one): Incident => ({ ...one, stops: previous.get(one.id)?.stops ?? [] }));
+		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknownAlarms, ...stillPaused]);
+		// Mark the incidents that may be only a restart, so that their notification waits.
 		const graced = rated.map((one) => withGrace(one, situation.wallMs, delays));
 		const incidents = explain(graced, delays);
 		const verdicts = decisions.map(({ verdict }) => withOpenAlarms(verdict, incidents));
@@ -133,15 +134,15 @@ export class Judge {
 	): ReadonlyMap<string, Facts<'verdict-unknown'>> {
 		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>
 			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
-		const before = this.#unknownSince;
+		const previous = this.#unknownSince;
 		this.#unknownSince = new Map();
 		const overdue = new Map<string, Facts<'verdict-unknown'>>();
 		for (const { verdict, missingEvidence } of decisions) {
 			if (missingEvidence === undefined) continue;
 			const { miner } = verdict;
 			const { doubt, reason, advice } = missingEvidence;
-			const sinceMs = before.get(miner)?.sinceMs ?? now;
-			const otherCauseSinceMs = doubt === 'proof-pending' ? undefined : (before.get(miner)?.otherCauseSinceMs ?? now);
+			const sinceMs = previous.get(miner)?.sinceMs ?? now;
+			const otherCauseSinceMs = doubt === 'proof-pending' ? undefined : (previous.get(miner)?.otherCauseSinceMs ?? now);
 			this.#unknownSince.set(miner, { sinceMs, otherCauseSinceMs });
 			if (hasLasted(otherCauseSinceMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS))
 				overdue.set(miner, { miner, reason, advice: advice ?? '' });

@@ -54,17 +54,17 @@ export class PlanWatch {
 		synced: boolean,
 		startMs: number,
 	): ReadonlyMap<string, Facts<'plan-does-not-fit'>> {
-		const misfits = this.#misfits(situation, now);
+		const misfits = this.#currentMisfits(situation, now);
 		const isSettled = synced && areMembersSettled(situation, startMs);
 		const delayMs = Math.max(PLAN_ALARM_MS, PLAN_ALARM_EPOCHS * situation.epochMs);
 		const sinceMs = new Map<string, number>();
 		const raised = new Map<string, Facts<'plan-does-not-fit'>>();
 		for (const [miner, deadlines] of misfits) {
-			const certain = deadlines.filter((deadline) => !isUntimed(deadline) && !lacksOnlySectors(deadline));
-			if (certain.length === 0) continue;
+			const alarming = deadlines.filter((deadline) => !isUntimed(deadline) && !lacksOnlySectors(deadline));
+			if (alarming.length === 0) continue;
 			const since = isSettled ? (this.#misfitSinceMs.get(miner) ?? now) : now;
 			sinceMs.set(miner, since);
-			if (this.#raised.has(miner) || now - since >= delayMs) raised.set(miner, factsOf(situation, miner, certain));
+			if (this.#raised.has(miner) || now - since >= delayMs) raised.set(miner, factsOf(situation, miner, alarming));
 		}
 		this.#misfitSinceMs = sinceMs;
 		this.#raised = raised;
@@ -87,7 +87,7 @@ export class PlanWatch {
 		return onReserve.has(minerAddress(miner)) && (misfits.get(minerAddress(miner)) ?? []).every(lacksOnlySectors);
 	}
 
-	#misfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
+	#currentMisfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
 		const { epoch, summaries } = situation;
 		const miners = situation.miners.filter((miner) => epoch >= 0 && summaries.some(({ minerId }) => minerId === miner));
 		const key = planKey(situation, miners);

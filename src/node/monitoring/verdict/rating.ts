@@ -20,19 +20,21 @@ export function rate(
 	decisions: readonly Decision[],
 	before: readonly Incident[],
 ): Incident[] {
-	const lastRatings = new Map(
-		before.flatMap(({ id, severity, raisedSeverity }) => (raisedSeverity ? [[id, severity]] : [])),
-	);
-	const causes = new Map(decisions.map(({ verdict }) => [verdict, new Set(verdict.causes)]));
+	// `raisedSeverity` is set only if a rating has changed the severity with which the alarm was raised.
+	const rerated = before.filter(({ raisedSeverity }) => raisedSeverity);
+	const lastRatings = new Map(rerated.map(({ id, severity }) => [id, severity]));
+	const causeIds = new Map(decisions.map(({ verdict }) => [verdict, new Set(verdict.causes)]));
 	return incidents.map((incident) => {
 		const { id, severity: raisedSeverity } = incident;
+		// There is one decision for each miner. It has a severity for each incident that concerns that miner.
 		const concerned = decisions.filter(({ severities }) => severities.has(id));
 		if (concerned.length === 0) return incident;
 		const severity = worstSeverity(id, concerned, lastRatings.get(id) ?? raisedSeverity);
 		const withSectors = concerned.filter(({ hasStake }) => hasStake);
+		// The incident endangers a miner unless that miner is safe, or is at risk only for other reasons.
 		const endangered = withSectors.filter(({ verdict, severities }) => {
 			if (verdict.state === 'unknown') return true;
-			if (causes.get(verdict)?.has(id)) return true;
+			if (causeIds.get(verdict)?.has(id)) return true;
 			return verdict.state === 'at-risk' && severities.get(id) !== 'warning';
 		});
 		const stops = withSectors.filter(({ stopping }) => stopping.has(id)).map(({ verdict }) => verdict.miner);
@@ -63,12 +65,12 @@ function worstSeverity(id: string, concerned: readonly Decision[], previous: Sev
  */
 export function withOpenAlarms(verdict: Verdict, incidents: readonly Incident[]): Verdict {
 	const critical = incidents.find(({ id, severity }) => severity === 'critical' && verdict.warnings.includes(id));
-	const own = incidents.filter(
+	const addedWarnings = incidents.filter(
 		(one) => (one.code === 'verdict-unknown' || one.isPaused) && overlap(minersOf(one), [verdict.miner]),
 	);
 	return {
 		...verdict,
 		...(verdict.state === 'safe' && critical && { despite: groupHeadline(critical, incidents) }),
-		warnings: [...verdict.warnings, ...own.map(({ id }) => id)],
+		warnings: [...verdict.warnings, ...addedWarnings.map(({ id }) => id)],
 	};
 }

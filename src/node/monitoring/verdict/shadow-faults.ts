@@ -14,17 +14,17 @@ import type { Incident } from '../alarms/incident.ts';
 import type { MinerPath } from './path/miner-path.ts';
 
 const PROVING: readonly (Component | null)[] = ['params', 'verifier', 'slot', 'spool', 'capacity'];
-const WATCHING: readonly Role[] = ['chain', 'storage'];
+const WATCHING_ROLES: readonly Role[] = ['chain', 'storage'];
 
 export function costsOnlyShadow(path: MinerPath, incident: Incident): boolean {
 	if (!path.isIndependent()) return false;
 	const { component, nodes } = incident;
-	const isAmong = (role: Role, names: readonly string[]): boolean =>
+	const anyHasRole = (role: Role, names: readonly string[]): boolean =>
 		path.members(role).some(({ name }) => names.includes(name));
-	if (brokenBy(incident) === 'member') return !WATCHING.some((role) => isAmong(role, hostsOf(incident)));
-	if (component === 'roles') return WATCHING.every((role) => path.members(role).length > 0);
+	if (brokenBy(incident) === 'member') return !WATCHING_ROLES.some((role) => anyHasRole(role, hostsOf(incident)));
+	if (component === 'roles') return WATCHING_ROLES.every((role) => path.members(role).length > 0);
 	// A chain node that also proves reports its broken connection as a link.
-	if (component === 'link') return !isAmong('chain', nodes);
+	if (component === 'link') return !anyHasRole('chain', nodes);
 	// A storage path that is too slow delays the miner software too.
 	if (component === 'plan') return incident.path === undefined;
 	return PROVING.includes(component);

@@ -23,23 +23,24 @@ const HOSTED: readonly Incident['component'][] = [
 	'winning-adapter',
 ];
 
+/** Returns all incidents. Those that a dead member's machine explains get `servedBy`. */
 export function withSharedMachines(situation: Situation, { togetherMs }: Delays): readonly Incident[] {
 	const incidents = withPathServers(situation);
 	const failures = HOSTED.flatMap((wanted) => incidents.filter(({ component }) => component === wanted));
-	const changed = new Map<Incident, Incident>();
-	for (const down of incidents.filter(({ code }) => code === 'member-down')) {
-		const member = situation.members.find(({ name }) => name === down.node);
+	const replacements = new Map<Incident, Incident>();
+	for (const outage of incidents.filter(({ code }) => code === 'member-down')) {
+		const member = situation.members.find(({ name }) => name === outage.node);
 		// A program that fails much earlier or later than the member did not stop with its machine.
-		const together = failures.filter((one) => Math.abs(one.sinceWallMs - down.sinceWallMs) <= togetherMs);
-		if (member === undefined || together.length === 0) continue;
+		const simultaneous = failures.filter((one) => Math.abs(one.sinceWallMs - outage.sinceWallMs) <= togetherMs);
+		if (member === undefined || simultaneous.length === 0) continue;
 		const machine = machineOf(situation, member);
-		const hosted = together.filter((one) => isLostWith(machine, one, situation));
-		for (const one of hosted) changed.set(one, { ...one, servedBy: member.name });
+		const hosted = simultaneous.filter((one) => isLostWith(machine, one, situation));
+		for (const one of hosted) replacements.set(one, { ...one, servedBy: member.name });
 		// A notification gives only the fix of its cause, and the programs may not start at boot.
 		const fixes = hosted.flatMap(({ code, fix }) => (code === 'miner-software-down' ? fix : []));
-		if (fixes.length > 0) changed.set(down, { ...down, fix: joinFixes(down.fix, ...new Set(fixes)) });
+		if (fixes.length > 0) replacements.set(outage, { ...outage, fix: joinFixes(outage.fix, ...new Set(fixes)) });
 	}
-	return incidents.map((one) => changed.get(one) ?? one);
+	return incidents.map((one) => replacements.get(one) ?? one);
 }
 
 function isLostWith(machine: Absence, incident: Incident, { miners }: Situation): boolean {
@@ -49,9 +50,10 @@ function isLostWith(machine: Absence, incident: Incident, { miners }: Situation)
 	return losses.some((loss) => (component === 'caller-full-node' ? loss.losesFullNode : loss.losesAllProvers));
 }
 
+/** Sets `servedBy` on each failed storage path that another member's machine exports. */
 function withPathServers({ incidents, members, summaries }: Situation): readonly Incident[] {
-	const has = (wanted: Incident['component']): boolean => incidents.some(({ component }) => component === wanted);
-	if (!has('member') || !has('path')) return incidents;
+	const hasFault = (wanted: Incident['component']): boolean => incidents.some(({ component }) => component === wanted);
+	if (!hasFault('member') || !hasFault('path')) return incidents;
 	const machines = new Machines(members);
 	const mounts = summaries.flatMap(({ paths }) => paths.filter(({ servedBy }) => servedBy !== undefined));
 	const servers = new Map(mounts.map(({ node, path, servedBy }) => [`${node}:${path}`, servedBy]));

@@ -1,6 +1,9 @@
 /**
  * Answers "who can sign a proof for this miner now?", for the rescue, `mode --borrow` and the forecast.
  *
+ * The mesh normally signs as the miner's sender, an address that is set aside for it. Without one, the operator can let
+ * it borrow one of the miner's own keys from the wallet of a full node.
+ *
  * Invariant: a sender that no member can send from counts as none. A key is borrowed only then, and only from a full
  * node that works.
  *
@@ -22,13 +25,13 @@ export interface Signer {
 }
 
 export function signersOf(path: MinerPath): readonly Signer[] {
-	const senders = withSender(path);
-	return senders.length > 0 ? senders : withBorrowedKey(path);
+	const senders = senderSigners(path);
+	return senders.length > 0 ? senders : borrowingSigners(path);
 }
 
 /** Empty if the miner has no sender, or one that works. */
 export function senderRefusal(path: MinerPath): Pick<Verdict, 'senderRefused'> {
-	if (!path.situation.hasSender(path.miner) || withSender(path).length > 0) return {};
+	if (!path.situation.hasSender(path.miner) || senderSigners(path).length > 0) return {};
 	const [fault] = [...path.faults('sender'), ...path.faults('submitter')];
 	// The profiles list a new sender only after a moment. `role-missing` waits for them, so it decides that no key exists.
 	const isKeyMissing = path.incidents.some(({ component }) => component === 'signers');
@@ -36,46 +39,44 @@ export function senderRefusal(path: MinerPath): Pick<Verdict, 'senderRefused'> {
 	return { senderRefused: fault?.detail ?? 'No submitter that works has its key.' };
 }
 
-function withSender(path: MinerPath): readonly Signer[] {
+function senderSigners(path: MinerPath): readonly Signer[] {
 	const { situation, miner } = path;
 	if (!situation.hasSender(miner) || path.faults('sender').length > 0) return [];
-	return workingMembers(path, 'submitter').map((member) => {
-		const lenders = situation.isBorrowed(miner) ? keyHolders(path, member) : [];
+	return usableMembers(path, 'submitter').map((member) => {
+		const lenders = situation.isBorrowed(miner) ? fullNodesWithKey(path, member) : [];
 		return { member, key: 'sender', fullNodes: lenders.length > 0 ? lenders : (member.profile?.fullNodes ?? []) };
 	});
 }
 
-function withBorrowedKey(path: MinerPath): readonly Signer[] {
+function borrowingSigners(path: MinerPath): readonly Signer[] {
 	// Among these faults, only a shortfall has an error code. The miner's keys lack funds, or the mesh's fee limit is too
 	// low, so a borrowed key could not pay either.
 	const isShortfall = ({ code, error }: Incident): boolean => code === 'sender-refused' && error !== undefined;
 	const cannotPay = [...path.faults('caller-sender'), ...path.faults('submitter')].some(isShortfall);
 	if (cannotPay || path.situation.isBorrowed(path.miner)) return [];
-	return workingMembers(path, 'chain').flatMap((member): Signer[] => {
-		const failing = path.incidents.filter(
-			(one) => one.code === 'full-node-unusable' && hostsOf(one).includes(member.name),
-		);
-		const fullNodes = keyHolders(path, member).filter((label) => !failing.some(({ subject }) => subject === label));
+	const fullNodeAlarms = path.incidents.filter(({ code }) => code === 'full-node-unusable');
+	return usableMembers(path, 'chain').flatMap((member): Signer[] => {
+		const failing = fullNodeAlarms.filter((one) => hostsOf(one).includes(member.name)).map(({ subject }) => subject);
+		const fullNodes = fullNodesWithKey(path, member).filter((label) => !failing.includes(label));
 		return fullNodes.length === 0 ? [] : [{ member, key: 'borrowed', fullNodes }];
 	});
 }
 
 /** A member counts until an alarm says otherwise, so a rehearsal that is still pending withholds no rescue. */
-function workingMembers(path: MinerPath, role: 'chain' | 'submitter'): readonly Member[] {
-	return path
-		.members(role)
-		.filter((member) => member.state === 'up' && path.parts(member, role).every(({ state }) => state !== 'failed'));
+function usableMembers(path: MinerPath, role: 'chain' | 'submitter'): readonly Member[] {
+	const running = path.members(role).filter(({ state }) => state === 'up');
+	return running.filter((member) => path.roleChecks(member, role).every(({ state }) => state !== 'failed'));
 }
 
 /** The member's full nodes that have a key of the miner, whether they work or not. */
-function keyHolders(path: MinerPath, member: Member): readonly string[] {
+function fullNodesWithKey(path: MinerPath, member: Member): readonly string[] {
 	const { situation, miner } = path;
 	// While the full node of the miner software is down, one that works is another, and probably lacks the keys.
 	const mayGuess = path.faults('caller-full-node').length === 0;
-	const means = situation.rescueMeansOf(member.id);
+	const rescueInfo = situation.rescueMeansOf(member.id);
 	// A member before release 0.11 borrows from its first full node.
-	if (means === undefined) return mayGuess ? (member.profile?.fullNodes?.slice(0, 1) ?? []) : [];
-	return means.fullNodes
+	if (rescueInfo === undefined) return mayGuess ? (member.profile?.fullNodes?.slice(0, 1) ?? []) : [];
+	return rescueInfo.fullNodes
 		.filter(({ miners, guessed }) => miners.includes(miner) || (mayGuess && guessed.includes(miner)))
 		.map(({ label }) => label);
 }

@@ -48,14 +48,14 @@ export function situations(
 	// The median time to fetch a partition's vanilla proofs. It is computed again after `untilMs`.
 	let gather = { ms: 0, untilMs: -Infinity };
 	// Each takes a search of the history, and every verdict asks for them. So they are kept until the epoch ends.
-	let margins = { epoch: -1, known: new Map<string, number | undefined>() };
+	let margins = { epoch: -1, cache: new Map<string, number | undefined>() };
 	const isMeshSlower = meshIsSlower({ core }, history);
 	return (incidents) => {
 		if (clock.now() >= gather.untilMs) {
 			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
 			gather = { ms: percentile(times, 50), untilMs: clock.now() + PLAN_GATHER_MS };
 		}
-		if (margins.epoch !== core.epoch()) margins = { epoch: core.epoch(), known: new Map() };
+		if (margins.epoch !== core.epoch()) margins = { epoch: core.epoch(), cache: new Map() };
 		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry)]));
 		// By kind, miner and close. It is filled on first use, because many snapshots never need it.
 		let storedProofs: Map<string, StoredResult[]> | undefined;
@@ -67,12 +67,12 @@ export function situations(
 			]),
 		);
 		const summaries = health.summaries();
-		const listed = members.list();
+		const memberList = members.list();
 		return {
 			epoch: core.epoch(),
 			epochMs: core.longEpochMs(),
 			wallMs: clock.wallMs(),
-			members: listed,
+			members: memberList,
 			incidents,
 			miners: minerIds(roster()),
 			modeOf: (miner) => modeOf.get(miner)?.mode ?? 'active',
@@ -85,7 +85,7 @@ export function situations(
 			rescueMeansOf: rescueMeansIn(values),
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
-			probedMachines: (miner) => probedMachines(values, listed, miner),
+			probedMachines: (miner) => probedMachines(values, memberList, miner),
 			skippedSectors: (miner) => outageOf(values, miner)?.count ?? 0,
 			hasSkipped: (miner) => skipsConcerning(values, members, miner).length > 0,
 			isMeshSlower,
@@ -101,14 +101,14 @@ export function situations(
 				// A request names no deadline, but it has that deadline's randomness.
 				const due = core.partitions().find(({ item }) => item.miner === miner && item.close === close)?.item;
 				const all = values.list(ANSWERED).flatMap(({ value }) => value);
-				const own = all.filter((one) => one.miner === miner && one.randomness === due?.randomness);
-				return new Set(own.map(({ sectorRoot }) => sectorRoot)).size;
+				const answers = all.filter((one) => one.miner === miner && one.randomness === due?.randomness);
+				return new Set(answers.map(({ sectorRoot }) => sectorRoot)).size;
 			},
 			usualMargin: (miner, deadline, pace) => {
 				const summary = summaries.find(({ minerId }) => minerId === miner);
 				const key = `${miner}/${deadline.index}/${pace}`;
-				if (summary && !margins.known.has(key)) margins.known.set(key, usualMargin(history, summary, deadline, pace));
-				return margins.known.get(key);
+				if (summary && !margins.cache.has(key)) margins.cache.set(key, usualMargin(history, summary, deadline, pace));
+				return margins.cache.get(key);
 			},
 			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};

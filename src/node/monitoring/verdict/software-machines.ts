@@ -1,5 +1,9 @@
 /**
- * Which machines a miner's software needs, and which of them the mesh cannot see.
+ * The miner software can run on many machines. Some make WindowPoSt, and some serve stores, which are its storage
+ * paths. The members probe them, and this file tells the forecast what follows if some of them stop:
+ *
+ * - `softwareWithout`: can the rest still prove, and how many sectors would it skip?
+ * - `canStartSafely`: after a full stop, can it start again without skipping any?
  *
  * Example: Curio proves on post-1 and post-2, and store-1 alone serves 300 sectors. Without post-1 it can do all its
  * work. Without store-1 it still proves, but skips 300 sectors.
@@ -51,11 +55,10 @@ export function softwareWithout(
 	miner: ActorId,
 	isLost: (machine: SoftwareMachine) => boolean,
 ): Remaining {
-	const machines = machinesOf(situation, miner).map((one) => ({
-		...one,
-		isUp: one.isUp && !isLost(one),
-		isLost: isLost(one),
-	}));
+	const afterLoss = (one: SoftwareMachine): SoftwareMachine & { readonly isLost: boolean } =>
+		isLost(one) ? { ...one, isUp: false, isLost: true } : { ...one, isLost: false };
+	const machines = machinesOf(situation, miner).map(afterLoss);
+
 	// One running machine of a group is enough. A group that loses no machine is no worse off than before.
 	const survives = (group: typeof machines): boolean =>
 		group.some((one) => one.isUp) || !group.some((one) => one.isLost);
@@ -65,16 +68,17 @@ export function softwareWithout(
 	const hasWorker = survives(workersByAddress) && survives(workersByHostName);
 	// Without a PoSt worker, the program's own prover takes over at once, and it reads no worker's stores.
 	const serving = machines.map((one) => (hasWorker || !one.workerFor ? one : { ...one, isUp: false, isLost: true }));
-	const unserved = unservedStores(serving);
-	const lostStores = new Set(serving.flatMap((one) => (one.isLost && one.stores) || [])).intersection(unserved);
+	const storesOfLostMachines = serving.filter((one) => one.isLost).flatMap(({ stores }) => stores ?? []);
+	const lostStores = new Set(storesOfLostMachines).intersection(unservedStores(serving));
+
 	const summary = summaryOf(situation, miner);
 	const counts = sectorsByStore(summary);
-	const listed = [...lostStores].reduce((sum, key) => sum + (counts.get(key) ?? 0), 0);
+	const listedSectors = [...lostStores].reduce((sum, key) => sum + (counts.get(key) ?? 0), 0);
 	// A store that no storage node lists may have any of the sectors that the mesh reads through a proxy, or not at all.
-	const unlisted = lostStores.isSubsetOf(counts) ? 0 : (summary?.onlyProxied ?? 0) + (summary?.atRisk ?? 0);
+	const unlistedSectors = lostStores.isSubsetOf(counts) ? 0 : (summary?.onlyProxied ?? 0) + (summary?.atRisk ?? 0);
 	return {
 		canProve: hasWorker && survives(machines.filter(({ proves, isWorker }) => proves && !isWorker)),
-		skippedSectors: listed + unlisted,
+		skippedSectors: listedSectors + unlistedSectors,
 		unknown: unwatchedParts(situation, miner),
 	};
 }
@@ -86,11 +90,11 @@ export function softwareWithout(
 export function canStartSafely(situation: Situation, miner: ActorId): boolean {
 	const machines = situation.probedMachines(miner);
 	const counts = sectorsByStore(summaryOf(situation, miner));
-	const needed = machines.flatMap(({ stores }) => stores ?? []).filter((key) => counts.get(key) !== 0);
-	const early = machines.filter(({ proves, workerFor }) => !proves && workerFor === undefined);
+	const neededStores = machines.flatMap(({ stores }) => stores ?? []).filter((key) => counts.get(key) !== 0);
+	const startedFirst = machines.filter(({ proves, workerFor }) => !proves && workerFor === undefined);
 	// A member that has never read a machine's stores says nothing about them.
 	const provers = machines.filter(({ proves, isWorker, stores }) => proves && !isWorker && stores !== null);
-	return provers.every((prover) => firstProver([prover, ...early], needed) !== undefined);
+	return provers.every((prover) => firstProver([prover, ...startedFirst], neededStores) !== undefined);
 }
 
 /** One sentence for each kind of machine whose failure would raise no alarm. */

@@ -16,24 +16,24 @@ import { isCoveredOutage, makesSoftwareSkip } from './miner-software.ts';
 import type { Check } from './path/checks.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { risksNoPower, stopsAll } from './threats.ts';
-import { epochsLeftFor, hidesSectors, holdersHitBy } from './time-left.ts';
+import { epochsLeftFor, hidesSectors, holdersHitByAny } from './time-left.ts';
 
 export type Stakes = Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'>;
 
-/** The most power and the least time of any of the faults. `whole` is the check of the miner's whole path. */
+/** The most power and the least time of any of the faults. `pathCheck` is the check of the miner's whole path. */
 export function stakesOf(
 	path: MinerPath,
-	whole: Check,
+	pathCheck: Check,
 	epoch: number,
 	faults: readonly Incident[],
 	hasRescue: boolean,
 ): Stakes {
 	const causes = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
 	if (causes.length === 0) return { powerBytes: null, epochsLeft: null, leftMs: null };
-	const lostSectors = sectorsBehindBrokenParts(path, whole, causes);
-	const trouble = { causes, stopsAll: lostSectors === Infinity, hasRescue };
+	const lostSectors = sectorsBehindBrokenParts(path, pathCheck, causes);
+	const impact = { causes, stopsAll: lostSectors === Infinity, hasRescue };
 	const knowsDeadlines = path.summary !== undefined && epoch >= 0;
-	const epochsLeft = knowsDeadlines ? epochsLeftFor(path, epoch, trouble) : null;
+	const epochsLeft = knowsDeadlines ? epochsLeftFor(path, epoch, impact) : null;
 	return {
 		powerBytes: powerOf(path, causes, lostSectors) || null,
 		epochsLeft,
@@ -45,12 +45,12 @@ export function stakesOf(
  * Infinity if the causes stop all proofs, as the loss of the sender or of the miner software does. But if the software
  * has lost only a machine that serves 300 sectors, it still proves, and the answer is 300.
  */
-function sectorsBehindBrokenParts(path: MinerPath, whole: Check, causes: readonly Incident[]): number {
+function sectorsBehindBrokenParts(path: MinerPath, pathCheck: Check, causes: readonly Incident[]): number {
 	const irreplaceable = causes.filter((one) => stopsAll(path, one));
 	if (!irreplaceable.every(makesSoftwareSkip)) return Infinity;
 	const skipped = irreplaceable.length > 0 ? path.situation.skippedSectors(path.miner) : 0;
-	const breaksPath = whole.state === 'failed' && causes.some((one) => whole.incidents.includes(one));
-	return Math.max(skipped, breaksPath ? whole.sectors : 0);
+	const breaksPath = pathCheck.state === 'failed' && causes.some((one) => pathCheck.incidents.includes(one));
+	return Math.max(skipped, breaksPath ? pathCheck.sectors : 0);
 }
 
 /**
@@ -60,25 +60,27 @@ function sectorsBehindBrokenParts(path: MinerPath, whole: Check, causes: readonl
 function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: number): number {
 	const { summary } = path;
 	// The figures of an incident that several miners share are not this miner's.
-	const own = causes.filter((cause) => minersOf(cause)?.length === 1);
-	const reportedBytes = Math.max(0, ...own.flatMap(({ powerBytes }) => powerBytes ?? []));
+	const exclusive = causes.filter((cause) => minersOf(cause)?.length === 1);
+	const reportedBytes = Math.max(0, ...exclusive.flatMap(({ powerBytes }) => powerBytes ?? []));
 	if (summary === undefined) return reportedBytes;
 	const { deadlines, sectorSize, atRisk, live } = summary;
+
 	// An incident that names a deadline and no power costs the whole deadline.
-	const namedDeadlines = own.flatMap(({ deadline, powerBytes }) => (powerBytes === undefined ? (deadline ?? []) : []));
+	const namedDeadlines = exclusive.filter((one) => one.powerBytes === undefined).flatMap((one) => one.deadline ?? []);
 	const named = deadlines.filter(({ index }) => namedDeadlines.includes(index));
 	const inNamedDeadlines = named.reduce((sum, deadline) => sum + dueSectors(deadline), 0);
-	const counts = own.flatMap(({ component, count = atRisk }) => (component === 'sectors' ? count : []));
-	const unreadable = counts.reduce((sum, count) => sum + count, 0);
+	const sectorAlarms = exclusive.filter(({ component }) => component === 'sectors');
+	const unreadable = sectorAlarms.reduce((sum, { count = atRisk }) => sum + count, 0);
+
 	let sectors = Math.max(reportedBytes / sectorSize, inNamedDeadlines, unreadable, lostSectors);
 	if (sectors === 0 && namedDeadlines.length === 0) {
 		// No cause gives a size. A storage fault then costs the sectors without another copy, and any other fault costs
 		// all.
-		const holders = [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];
-		sectors = causes.every((one) => hidesSectors(path, one)) ? atRisk + sectorsLostWith(summary, holders) : Infinity;
+		const areStorageFaults = causes.every((one) => hidesSectors(path, one));
+		sectors = areStorageFaults ? atRisk + sectorsLostWith(summary, holdersHitByAny(path, causes)) : Infinity;
 	}
 	// Only due sectors can still lose power. A past loss can be larger, because its sectors are no longer due.
-	const lostBytes = Math.max(0, ...own.filter(outlastsCause).flatMap(({ powerBytes }) => powerBytes ?? []));
-	const mostSectors = Math.max(dueSectors(summary), lostBytes / sectorSize);
+	const pastLossBytes = Math.max(0, ...exclusive.filter(outlastsCause).flatMap(({ powerBytes }) => powerBytes ?? []));
+	const mostSectors = Math.max(dueSectors(summary), pastLossBytes / sectorSize);
 	return Math.min(sectors, mostSectors, live) * sectorSize;
 }

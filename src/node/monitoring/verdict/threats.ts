@@ -1,6 +1,10 @@
 /**
  * Finds the threats to a miner, which are the incidents that can cost it power, and ranks them.
  *
+ * decide.ts calls `findThreats`, and then `leadingFault` for the one that the verdict names. The other functions
+ * classify one incident. In all of them, `path` has the parts that the miner's proofs need, and `pathCheck` is the
+ * combined check of those parts.
+ *
  * Invariant: a past loss, fee debt or a silenced fault never leads the verdict while there is a new fault with
  * another cause. Large miners always have some faulty sectors, and those must not hide today's problem.
  *
@@ -24,9 +28,9 @@ export type IncidentsById = ReadonlyMap<string, Incident>;
 const URGENCY = { broken: 4, other: 3, unreadableSectors: 2, silenced: 1, lasting: 0 } as const;
 
 /** The incidents that break the path, and the critical ones of the miner itself. Their causes come first. */
-export function findThreats(path: MinerPath, whole: Check, all: IncidentsById): readonly Incident[] {
+export function findThreats(path: MinerPath, pathCheck: Check, byId: IncidentsById): readonly Incident[] {
 	const critical = path.incidents.filter((incident) => isCriticalForMiner(path, incident));
-	const breaking = whole.state === 'failed' ? whole.incidents : [];
+	const breaking = pathCheck.state === 'failed' ? pathCheck.incidents : [];
 	const threats = [...breaking, ...critical]
 		.filter((one) => canHarm(path, one))
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
@@ -34,7 +38,7 @@ export function findThreats(path: MinerPath, whole: Check, all: IncidentsById): 
 	// may endanger nothing more.
 	const roots = threats
 		.filter((one) => !outlastsCause(one))
-		.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
+		.map((incident) => byId.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots.filter((root) => !costsOnlyShadow(path, root)), ...threats])];
 }
 
@@ -73,17 +77,17 @@ export function canHarm(path: MinerPath, incident: Incident): boolean {
 }
 
 /** True if the incident stops whole proofs. False if it costs only the unreadable sectors, or only blocks. */
-export function costsProofs(path: MinerPath, incident: Incident, whole: Check): boolean {
+export function costsProofs(path: MinerPath, incident: Incident, pathCheck: Check): boolean {
 	const { component, subject } = incident;
 	if (isMemberFault(incident)) {
-		if (whole.state !== 'failed') return false;
+		if (pathCheck.state !== 'failed') return false;
 		const costsOnlyBlocks = component === 'winning-adapter' || subject === WINNING;
 		if (costsOnlyBlocks) return false;
-		const stopsWholeProofs = component === 'link' || (whole.sectors === Infinity && !isStorageFault(path, incident));
-		return stopsWholeProofs && whole.incidents.includes(incident);
+		if (!pathCheck.incidents.includes(incident)) return false;
+		return component === 'link' || (pathCheck.sectors === Infinity && !isStorageFault(path, incident));
 	}
 	// A plan cannot fit while the path is broken. The broken part is then what stops the proofs.
-	if (component === 'plan') return whole.state !== 'failed';
+	if (component === 'plan') return pathCheck.state !== 'failed';
 	return stopsAll(path, incident) || component === 'message' || component === 'deadline';
 }
 
@@ -96,11 +100,11 @@ export function leadingFault(
 	stopping: readonly Incident[],
 	epochsLeftFor: (fault: Incident) => number | null,
 ): Incident | undefined {
-	const fresh = faults.filter((one) => urgencyOf(one) > URGENCY.silenced);
-	const stoppers = fresh.filter((one) => brokenBy(one) !== null && stopping.includes(one));
-	return (stoppers.length > 0 ? stoppers : fresh)
-		.map((fault) => ({ fault, left: epochsLeftFor(fault) ?? Number.MAX_VALUE }))
-		.sort((a, b) => a.left - b.left)[0]?.fault;
+	const pressing = faults.filter((one) => urgencyOf(one) > URGENCY.silenced);
+	const stoppers = pressing.filter((one) => brokenBy(one) !== null && stopping.includes(one));
+	const candidates = stoppers.length > 0 ? stoppers : pressing;
+	const timed = candidates.map((fault) => ({ fault, epochsLeft: epochsLeftFor(fault) ?? Number.MAX_VALUE }));
+	return timed.sort((a, b) => a.epochsLeft - b.epochsLeft)[0]?.fault;
 }
 
 function urgencyOf(incident: Incident): number {
@@ -112,8 +116,8 @@ function urgencyOf(incident: Incident): number {
 }
 
 /** The incident whose repair ends this one. A cause with the same code is only a similar fault elsewhere. */
-export function rootCauseOf(incident: Incident, all: IncidentsById): Incident {
-	const cause = all.get(incident.causedBy ?? '');
+export function rootCauseOf(incident: Incident, byId: IncidentsById): Incident {
+	const cause = byId.get(incident.causedBy ?? '');
 	return cause === undefined || cause.code === incident.code ? incident : cause;
 }
 

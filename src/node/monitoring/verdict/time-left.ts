@@ -2,6 +2,10 @@
  * Computes how long the operator has for a repair. It finds the deadlines that a fault affects and the step that it
  * holds up (held-up-step.ts), and asks the forecast for their last epoch.
  *
+ * stakes.ts calls `epochsLeftFor`. A fault can hide sectors (`lastToRead`) or stop whole proofs (`lastToProve`), and
+ * the page may advise a rescue (`lastToRescue`). Each gives a last epoch, and the earliest counts. A window is one
+ * occurrence of a deadline.
+ *
  * Invariant: the time holds for each action that the page advises, which is the repair and perhaps a rescue.
  *
  * Example: it is epoch 900, and a disk of a watched lotus-miner is gone. Its first sectors are challenged at 980. Lotus
@@ -17,15 +21,15 @@ import { provingStep, readingStep } from './held-up-step.ts';
 import { memoize } from './path/memoize.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import type { Situation } from './path/situation.ts';
-import { NOTHING } from './planning/absence.ts';
+import { NO_ABSENCE } from './planning/absence.ts';
 import { Forecast, RESUME_EPOCHS, type Step } from './planning/forecast.ts';
 import type { PlannedPath } from './planning/planned-path.ts';
 import { shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
 type Components = readonly (Component | null)[];
-const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
+const HIDING_SECTORS: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
 /** A fault of these hides all sectors of a storage node. */
-const OF_HOLDER: Components = ['member', 'reader', 'read', 'link', 'connection'];
+const HIDING_WHOLE_NODE: Components = ['member', 'reader', 'read', 'link', 'connection'];
 const WITHOUT_DEADLINE: Components = [null, 'block', 'debt'];
 /**
  * The next affected deadline does not always need the repair first. If it has 1 partition and the one after it has 20,
@@ -36,7 +40,7 @@ const DEADLINES_COMPARED = 2;
 /** All miners and incidents of a judgment share one forecast for each epoch that they count from. */
 const FORECASTS = new WeakMap<Situation, (epoch: number) => Forecast>();
 
-interface Trouble {
+interface Impact {
 	readonly causes: readonly Incident[];
 	/** They stop all the miner's proofs, and do not only hide sectors. */
 	readonly stopsAll: boolean;
@@ -48,14 +52,15 @@ interface Trouble {
  * Null if no deadline depends on a repair. If the causes have cost power and endanger no more, the time runs to the
  * next cutoff for declaring a recovery. The miner's deadlines must be known.
  */
-export function epochsLeftFor(path: MinerPath, epoch: number, trouble: Trouble): number | null {
-	const timed = trouble.causes.filter(({ component }) => !WITHOUT_DEADLINE.includes(component));
-	const causes = timed.filter((cause) => !outlastsCause(cause));
+export function epochsLeftFor(path: MinerPath, epoch: number, impact: Impact): number | null {
+	const affectingDeadlines = impact.causes.filter(({ component }) => !WITHOUT_DEADLINE.includes(component));
+	const causes = affectingDeadlines.filter((cause) => !outlastsCause(cause));
 	if (causes.length > 0) {
-		const last = lastEpochOf(forecastAt(path, epoch), path.miner, { ...trouble, causes });
+		const last = lastEpochOf(forecastAt(path, epoch), path.miner, { ...impact, causes });
 		if (last < Infinity) return Math.max(0, last - epoch);
 	}
-	const cutoff = timed.some(outlastsCause) ? recoveryCutoff(path.summary as MinerSummary, epoch) : Infinity;
+	if (!affectingDeadlines.some(outlastsCause)) return null;
+	const cutoff = recoveryCutoff(path.summary as MinerSummary, epoch);
 	return cutoff === Infinity ? null : Math.max(0, cutoff - epoch);
 }
 
@@ -64,7 +69,7 @@ export function isBeyondRescue(path: MinerPath): boolean {
 	const { epoch, epochMs } = path.situation;
 	const forecast = forecastAt(path, epoch);
 	const [next] = forecast.windowsOf(path.miner);
-	if (next === undefined || next.proofs === 0) return false;
+	if (next === undefined || next.missingProofs === 0) return false;
 	return (forecast.mesh.fitOf(next).endMs ?? 0) > (next.close - epoch) * epochMs;
 }
 
@@ -72,7 +77,7 @@ function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 	const create = (from: number): Forecast => {
 		const moved = { ...situation, epoch: from };
 		const due = windowsOf(moved).filter(({ partitions }) => partitions > 0);
-		return new Forecast(moved, NOTHING, due);
+		return new Forecast(moved, NO_ABSENCE, due);
 	};
 	const byEpoch = FORECASTS.get(situation) ?? memoize(create);
 	FORECASTS.set(situation, byEpoch);
@@ -80,9 +85,9 @@ function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 }
 
 /** The last epoch by which the broken parts must work again. Infinity if no coming deadline needs them. */
-function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, hasRescue }: Trouble): number {
+function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, hasRescue }: Impact): number {
 	const path = forecast.pathOf(miner);
-	const lacksSectors = sectorTest(path, causes);
+	const lacksSectors = lacksSectorsTest(path, causes);
 	// A cause can be in both lists, such as a dead member that stores sectors and has the only slot.
 	const hiding = causes.filter((cause) => hidesSectors(path, cause));
 	const stopping = causes.filter((cause) => !hiding.includes(cause) || (stopsAll && brokenBy(cause) !== null));
@@ -112,8 +117,8 @@ function lastToRead(
  * Example: an alarm names corrupt sectors in deadline 7, and the coming deadlines 5, 7 and 9 have sectors at risk. The
  * test holds for 7 and 9. For a dead storage node, it also holds wherever that node has the only copy of a sector.
  */
-function sectorTest(path: MinerPath, causes: readonly Incident[]): (window: Window) => boolean {
-	const holders = [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];
+function lacksSectorsTest(path: MinerPath, causes: readonly Incident[]): (window: Window) => boolean {
+	const holders = holdersHitByAny(path, causes);
 	// An alarm about sectors names the first deadline that it affects. Sectors at risk in earlier deadlines belong to
 	// other faults, and must not shorten this one's time.
 	const firstCloses = causes.flatMap(({ component, deadline = -1 }) =>
@@ -157,6 +162,7 @@ function namedDeadline(cause: Incident): number | undefined {
 	return minersOf(cause)?.length === 1 && brokenBy(cause) === null ? cause.deadline : undefined;
 }
 
+/** The earliest last epoch among the first windows that need the repair at all. */
 function soonest(forecast: Forecast, windows: readonly Window[], stepOf: (window: Window) => Step): number {
 	const lastEpochs = windows
 		.values()
@@ -173,12 +179,16 @@ function recoveryCutoff({ deadlines, provingPeriod }: MinerSummary, epoch: numbe
 
 /** True if the fault keeps some sectors from being read. */
 export function hidesSectors(path: MinerPath, cause: Incident): boolean {
-	return READING.includes(cause.component) || holdersHitBy(path, cause).length > 0;
+	return HIDING_SECTORS.includes(cause.component) || holdersHitBy(path, cause).length > 0;
+}
+
+export function holdersHitByAny(path: MinerPath, causes: readonly Incident[]): readonly string[] {
+	return [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];
 }
 
 /** The storage nodes whose sectors the fault hides, although the summary may not count them as at risk. */
-export function holdersHitBy(path: MinerPath, cause: Incident): readonly string[] {
+function holdersHitBy(path: MinerPath, cause: Incident): readonly string[] {
 	const isUncounted = cause.component === 'path' && path.summary?.atRisk === 0;
-	if (!isUncounted && !OF_HOLDER.includes(cause.component)) return [];
+	if (!isUncounted && !HIDING_WHOLE_NODE.includes(cause.component)) return [];
 	return hostsOf(cause).filter((host) => path.members('storage').some(({ name }) => name === host));
 }

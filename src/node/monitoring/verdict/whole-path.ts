@@ -1,6 +1,10 @@
 /**
- * Lists the checks that a miner must pass to be safe. An active miner needs its sectors, a chain node, a prover and a
- * submitter. In the other modes, the miner software does some of that work.
+ * Lists the checks that a miner must pass to be safe. Together they cover its path: every part that its proofs need.
+ * decide.ts combines them into the verdict. An active miner needs its sectors, a chain node, a prover and a submitter.
+ * In the other modes, the miner software does some of that work.
+ *
+ * A check has passed, has failed, or is unknown, which is called a doubt. `undefined` stands for a check that does not
+ * apply. `wholePath` chooses the checks, and each function named `…Check` makes one of them.
  *
  * Invariant: one working member is enough for a role, but a single prover must reach every sector, because a proof is
  * made on one machine.
@@ -36,22 +40,16 @@ import { isSubmitting, isUnfollowed } from './path/situation.ts';
 export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const { situation, miner } = path;
 	const isIndependent = path.isIndependent();
-	const needed: Checks = isIndependent
+	const meshChecks: Checks = isIndependent
 		? [storageCheck(path), path.attached().length > 0 ? winningCheck(path) : undefined]
 		: [anyProver(path, { countsReserves, countsSoftware: true }) ?? missingRole(path, 'prover'), winningCheck(path)];
-	const proving: Checks = [
-		...needed,
-		...adapterChecks(path),
-		mountDoubt(path),
-		paymentDoubt(path),
-		probeDoubt(path),
-		proxyDoubt(path),
-	];
+	const softwareDoubts = [mountDoubt(path), paymentDoubt(path), probeDoubt(path), proxyDoubt(path)];
+	const proving: Checks = [...meshChecks, ...adapterChecks(path), ...softwareDoubts];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
 		// Without a chain node the live sectors are unknown, so any storage node and any path may be needed.
-		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
-		return [...proving, ...[failedBy(path.faults('path')), ...nodes].map((check) => doubtIfMaybeCopied(path, check))];
+		const storageChecks = [failedBy(path.faults('path')), ...storage.flatMap((one) => path.roleChecks(one, 'storage'))];
+		return [...proving, ...storageChecks.map((check) => doubtIfMaybeCopied(path, check))];
 	}
 	const chain = roleCheck(path, 'chain');
 	const provesWithoutChainNode = isIndependent || !path.needsChain();
@@ -70,19 +68,21 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 
 /** Passes if one member has all that the role needs. */
 function roleCheck(path: MinerPath, role: Role): Check {
-	return anyOf(path.members(role).map((member) => allOf(...path.parts(member, role)))) ?? missingRole(path, role);
+	return anyOf(path.members(role).map((member) => allOf(...path.roleChecks(member, role)))) ?? missingRole(path, role);
 }
 
 /** Passes if the storage nodes that work can check every sector. */
 function storageCheck(path: MinerPath): Check {
 	const nodes = path.members('storage').map((member) => ({
 		member,
-		check: allOf(...path.parts(member, 'storage'), failedBy(path.faults('read', member))),
+		check: allOf(...path.roleChecks(member, 'storage'), failedBy(path.faults('read', member))),
 	}));
-	const lost = path.sectorsLostWith(nodes.flatMap(({ member, check }) => (check.state === 'passed' ? [] : member)));
+	const unusable = nodes.filter(({ check }) => check.state !== 'passed');
+	const lostSectors = path.sectorsLostWith(unusable.map(({ member }) => member));
 	const [first = missingRole(path, 'storage'), ...rest] = nodes.map(({ check }) => check);
-	const check = lost === 0 ? (anyOf([first, ...rest]) as Check) : allOf(first, ...rest);
-	return check.state === 'failed' ? { ...check, sectors: lost } : check;
+	// If every sector has a copy on a node that works, the other nodes do not matter.
+	const check = lostSectors === 0 ? (anyOf([first, ...rest]) as Check) : allOf(first, ...rest);
+	return check.state === 'failed' ? { ...check, sectors: lostSectors } : check;
 }
 
 /**
@@ -116,8 +116,8 @@ export function mayBeProvenElsewhere(path: MinerPath): boolean {
 	const needsOnlyProver = provesOnRequest(path) || !path.needsChain();
 	const roles: Role[] = needsOnlyProver ? ['prover'] : ['prover', 'chain', 'storage'];
 	if (isSubmitting(path.situation, path.miner)) roles.push('submitter');
-	const isCalled = path.attached().every(({ adapters }) => adapters.some(({ member }) => isDown(member)));
-	return isCalled && roles.every((role) => path.members(role).some(isDown));
+	const hasAdapterThere = path.attached().every(({ adapters }) => adapters.some(({ member }) => isDown(member)));
+	return hasAdapterThere && roles.every((role) => path.members(role).some(isDown));
 }
 
 /**
@@ -147,7 +147,7 @@ function sectorsCheck(path: MinerPath): Check {
 		return unknown('state-unread', `No storage node has reported the sectors of ${path.address} yet.`);
 	const evidence = fromSummary(path, path.situation.epoch);
 	if (evidence.state === 'passed' || evidence.doubt !== 'unconfirmed') return evidence;
-	const presences = path.members('storage').map((member) => path.presence(member));
+	const presences = path.members('storage').map((member) => path.presenceCheck(member));
 	return presences.find(({ state }) => state === 'unknown') ?? evidence;
 }
 
@@ -159,36 +159,39 @@ interface ProverOptions {
 
 /** Passes if one prover works and reaches every sector. Undefined if the miner has no prover. */
 function anyProver(path: MinerPath, { countsReserves, countsSoftware }: ProverOptions): Check | undefined {
-	const provers = path.members('prover').map((member) => ({ member, own: proverCheck(path, member, countsReserves) }));
+	const provers = path
+		.members('prover')
+		.map((member) => ({ member, local: proverCheck(path, member, countsReserves) }));
 	const ageOf = (check: Check): number => (check.state === 'passed' ? check.ageMs : Number.MAX_VALUE);
 	const checks: Check[] = [];
 	// Checking every link of every prover is slow in a large mesh. So we start with the freshest evidence, and stop at
 	// the first prover that passes.
-	for (const { member, own } of provers.sort((a, b) => ageOf(a.own) - ageOf(b.own))) {
+	for (const { member, local } of provers.sort((a, b) => ageOf(a.local) - ageOf(b.local))) {
 		// A prover for other miners never rehearses for this one. Waiting for that would hide the faults of the others.
-		const isUntested = own.state === 'unknown' && own.doubt === 'rehearsal-pending';
+		const isUntested = local.state === 'unknown' && local.doubt === 'rehearsal-pending';
 		if (isUntested && hasOnlyOtherSlots(member, path.miner, path.summary?.proofType)) continue;
-		const check =
-			member.state === 'up' ? allOf(own, doubtIfMaybeCopied(path, linksCheck(path, member, countsSoftware))) : own;
+		const isUp = member.state === 'up';
+		const check = isUp ? allOf(local, doubtIfMaybeCopied(path, linksCheck(path, member, countsSoftware))) : local;
 		if (check.state === 'passed') return check;
 		checks.push(check);
 	}
+	// No prover has passed. If each one was left out above, none has a slot for this miner.
 	if (checks.length > 0 || provers.length === 0) return anyOf(checks);
 	return unknown('role-missing', `No prover has a slot for ${path.address} and its sector size.`, SLOT_FIX);
 }
 
 /** Passes if the member works and has one slot that proves for the miner. Its links are checked separately. */
 function proverCheck(path: MinerPath, member: Member, countsReserves: boolean): Check {
-	const own = allOf(...path.parts(member, 'prover'));
-	if (member.state !== 'up') return own;
+	const local = allOf(...path.roleChecks(member, 'prover'));
+	if (member.state !== 'up') return local;
 	const { slots = [], reserves = [] } = member.profile ?? {};
 	const inService = [...slots, ...reserves].filter(({ miners }) => miners?.includes(path.miner) ?? true);
 	const isCounted = (name: string): boolean =>
 		name !== WINNING && (countsReserves || !reserves.some((reserve) => reserve.name === name));
 	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
-	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
+	const slot = anyOf([...names].filter(isCounted).map((name) => path.slotCheck(member, name)));
 	// If the member does not rehearse, a slot that is out of service is not in `names`. Only its alarm shows it.
-	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''));
+	return allOf(local, slot ?? failedBy(path.faults('slot', member)) ?? path.slotCheck(member, ''));
 }
 
 /**
@@ -200,19 +203,21 @@ function linksCheck(path: MinerPath, prover: Member, countsSoftware: boolean): C
 		const reason = `The chain node does not tell this member who holds the sectors of ${path.address}.`;
 		return unknown('earlier-release', reason, 'Ask a member that works for the miner, or upgrade the chain nodes.');
 	}
-	const links = path.links(prover, countsSoftware).map(({ holder, check }) => {
-		const [serving] = path.parts(holder, 'storage');
-		return { holder, check: serving.state === 'passed' ? check : serving };
+	// A link is of use only if the storage node at its end works.
+	const links = path.linkChecks(prover, countsSoftware).map(({ holder, check }) => {
+		const [holderCheck] = path.roleChecks(holder, 'storage');
+		return { holder, check: holderCheck.state === 'passed' ? check : holderCheck };
 	});
-	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
+	const unusable = links.filter(({ check }) => check.state !== 'passed');
+	const lostSectors = path.sectorsLostWith(unusable.map(({ holder }) => holder));
 	const working = links.filter(({ check }) => check.state === 'passed');
-	const areWorkingEnough = lost === 0 && working.length > 0;
+	const areWorkingEnough = lostSectors === 0 && working.length > 0;
 	const [first, ...rest] = (areWorkingEnough ? working : links).map(({ check }) => check);
-	const all = first && allOf(first, ...rest);
-	if (all?.state !== 'failed') return all;
+	const combined = first && allOf(first, ...rest);
+	if (combined?.state !== 'failed') return combined;
 	// The sectors may have had a second copy on other storage that has failed too, so those faults share the blame.
-	const others = path.members('storage').flatMap((member) => path.parts(member, 'storage'));
-	return { ...allOf(all, ...others, failedBy(path.faults('path'))), sectors: lost } as Check;
+	const storageChecks = path.members('storage').flatMap((member) => path.roleChecks(member, 'storage'));
+	return { ...allOf(combined, ...storageChecks, failedBy(path.faults('path'))), sectors: lostSectors } as Check;
 }
 
 /**
@@ -223,6 +228,7 @@ function winningCheck(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
 	const dependentSoftware = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
 	const check = (member: Member): Check =>
-		failedBy(dependentSoftware.flatMap((software) => path.cutFrom(software, member))) ?? path.slot(member, WINNING);
-	return anyOf(members.map((member) => (member.state === 'up' ? check(member) : path.presence(member))));
+		failedBy(dependentSoftware.flatMap((software) => path.adapterLinkFaults(software, member))) ??
+		path.slotCheck(member, WINNING);
+	return anyOf(members.map((member) => (member.state === 'up' ? check(member) : path.presenceCheck(member))));
 }

@@ -2,6 +2,9 @@
  * Finds the software that requests a miner's proofs through the mesh's adapters. Each entry is for one kind of proof,
  * so a program that requests both WindowPoSt and WinningPoSt appears twice.
  *
+ * Such a program is called attached. An `Offer` is one adapter on one member, as its profile lists it. `findAttached`
+ * groups the offers by the program that they serve, and `describeAttached` checks each group.
+ *
  * Invariant: an adapter counts as a spare only if the program may use it. Curio calls one configured address, so once
  * an adapter has had a request, those that have had none do not count.
  *
@@ -49,7 +52,7 @@ interface Path {
 	readonly situation: Situation;
 	readonly miner: ActorId;
 	faults(component: Component, member: Member): readonly Incident[];
-	presence(member: Member): Check;
+	presenceCheck(member: Member): Check;
 }
 
 type ProofKind = 'window' | 'winning';
@@ -69,9 +72,9 @@ function describeAttached(path: Path, kind: ProofKind, name: string, offers: rea
 	const programKind = offers[0]?.caller as ProgramKind;
 	const program = PROGRAMS[programKind];
 	const setup = path.situation.setupOf(programKind, path.miner);
-	const used = offers.filter(({ lastRequestWallMs }) => !program.callsOneAddress || lastRequestWallMs !== null);
-	const counted = used.length > 0 ? used : offers;
-	const adapters = counted.map((offer) => ({ member: offer.member, check: adapterCheck(path, offer) }));
+	const called = offers.filter(({ lastRequestWallMs }) => !program.callsOneAddress || lastRequestWallMs !== null);
+	const usable = called.length > 0 ? called : offers;
+	const adapters = usable.map((offer) => ({ member: offer.member, check: adapterCheck(path, offer) }));
 	const verifierFaults = adapters.flatMap(({ member, check }) =>
 		check.state === 'passed' ? path.faults('verifier', member) : [],
 	);
@@ -86,7 +89,7 @@ function describeAttached(path: Path, kind: ProofKind, name: string, offers: rea
 		provesItself: program.choosesWorker && !isSilent && !lacksFallback(setup, kind),
 		hasLeft: offers.every(({ member, connecting }) => member.state === 'up' && connecting === true),
 		isSilent,
-		isUntested: used.length === 0,
+		isUntested: called.length === 0,
 		needsWindow: kind === 'window',
 		adapters,
 		verifierFaults,
@@ -96,5 +99,5 @@ function describeAttached(path: Path, kind: ProofKind, name: string, offers: rea
 function adapterCheck(path: Path, { member, name }: Offer): Check {
 	const ofMember = [...path.faults('adapter', member), ...path.faults('winning-adapter', member)];
 	const faults = ofMember.filter(({ subject }) => subject === name);
-	return allOf(path.presence(member), member.state === 'up' ? failedBy(faults) : undefined);
+	return allOf(path.presenceCheck(member), member.state === 'up' ? failedBy(faults) : undefined);
 }

@@ -29,14 +29,12 @@ export function failedBy(incidents: readonly Incident[], sectors: number = Infin
 
 /** Every part is needed. A pass has the age of the oldest evidence. */
 export function allOf(...checks: Checks): Check {
-	const { passes, doubts, incidents, sectors } = byState(checks);
-	return failedBy(incidents, Math.max(...sectors)) ?? doubts[0] ?? passes.at(-1) ?? checks[0];
+	return jointFailure(checks, Math.max) ?? doubtsIn(checks)[0] ?? passesIn(checks).at(-1) ?? checks[0];
 }
 
 /** One part is enough. Of several doubts it keeps the one that is closest to passing. Undefined without a part. */
 export function anyOf(checks: readonly Check[]): Check | undefined {
-	const { passes, doubts, incidents, sectors } = byState(checks);
-	return passes[0] ?? doubts.at(-1) ?? failedBy(incidents, Math.min(...sectors));
+	return passesIn(checks)[0] ?? doubtsIn(checks).at(-1) ?? jointFailure(checks, Math.min);
 }
 
 /** In the order of `DOUBTS`. */
@@ -46,17 +44,15 @@ export function doubtsIn(checks: readonly (Check | undefined)[]): Unknown[] {
 		.sort((a, b) => DOUBTS.indexOf(a.doubt) - DOUBTS.indexOf(b.doubt));
 }
 
-function byState(checks: readonly (Check | undefined)[]): {
-	passes: Passed[];
-	doubts: Unknown[];
-	incidents: Incident[];
-	sectors: number[];
-} {
+/** The freshest comes first. */
+function passesIn(checks: readonly (Check | undefined)[]): Passed[] {
+	return checks.filter((check) => check?.state === 'passed').sort((a, b) => a.ageMs - b.ageMs);
+}
+
+/** Merges the failed checks, if there are any. `pick` chooses among their numbers of lost sectors. */
+function jointFailure(checks: readonly (Check | undefined)[], pick: typeof Math.max): Failed | undefined {
 	const failed = checks.filter((check) => check?.state === 'failed');
-	return {
-		passes: checks.filter((check) => check?.state === 'passed').sort((a, b) => a.ageMs - b.ageMs),
-		doubts: doubtsIn(checks),
-		incidents: failed.length === 0 ? [] : [...new Set(failed.flatMap(({ incidents }) => incidents))],
-		sectors: failed.map(({ sectors }) => sectors),
-	};
+	if (failed.length === 0) return undefined;
+	const incidents = new Set(failed.flatMap((check) => check.incidents));
+	return failedBy([...incidents], pick(...failed.map(({ sectors }) => sectors)));
 }

@@ -68,15 +68,15 @@ export function fromHeartbeat({ name, state }: Member): Evidence {
 	return unknown('member-absent', `${name} is ${what}. An alarm follows unless it returns shortly.`);
 }
 
+/** What this file needs of a `MinerPath`. */
+interface MinerState {
+	readonly address: string;
+	readonly summary: MinerSummary | undefined;
+	readonly incidents: readonly Incident[];
+}
+
 /** Passes if every sector that is due has a usable copy, or else has its alarm. The verdict weighs those alarms. */
-export function fromSummary(
-	{
-		address,
-		summary,
-		incidents,
-	}: { readonly address: string; readonly summary: MinerSummary | undefined; readonly incidents: readonly Incident[] },
-	epoch: number,
-): Evidence {
+export function fromSummary({ address, summary, incidents }: MinerState, epoch: number): Evidence {
 	if (summary === undefined || epoch < 0 || epoch - summary.epoch > VERDICT_STALE_EPOCHS) {
 		const reason = `No chain node has reported the current state of ${address}.`;
 		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
@@ -118,12 +118,10 @@ export function fromRehearsal({ name, clockOffsetMs }: Member, outcome: Required
 /** Undefined if the member rehearses all that the role needs. */
 export function unrehearsed({ name, self, profile }: Member, role: Role): Unknown | undefined {
 	if (profile === null && self) return unknown('rehearsal-pending', `${name} has just started.`);
-	if (profile === null)
-		return unknown(
-			'earlier-release',
-			`${name} has just joined, or runs release 0.1.`,
-			`If this lasts, upgrade ${name}.`,
-		);
+	if (profile === null) {
+		const reason = `${name} has just joined, or runs release 0.1.`;
+		return unknown('earlier-release', reason, `If this lasts, upgrade ${name}.`);
+	}
 	const { rehearsal } = profile;
 	if (rehearsal === undefined)
 		return unknown('earlier-release', `${name} runs a release that does not rehearse.`, `Upgrade ${name}.`);

@@ -1,6 +1,8 @@
 /**
- * Says which full nodes and which machines of the miner software are lost with a member's machine, or with one server.
- * `sectorsLostWithMachine` does the same for the sectors.
+ * A member often shares its machine with a full node or with the miner software. Both are called servers here. To
+ * forecast an outage, planning/absence.ts must know which servers stop with a member's machine (`lostWithMachine`), or
+ * with an address (`lostWithServer`). This file works that out from the addresses that each member publishes in its
+ * profile. `sectorsLostWithMachine` does the same for the sectors.
  *
  * Invariant: a server counts as lost only if a profile shows where it runs. What no profile shows is in `unknown`.
  *
@@ -48,7 +50,7 @@ interface SoftwareServers {
 	readonly machines: readonly Server[];
 	readonly fullNodes: readonly Server[];
 	/** The machines come from adapters' sections. Each is then a program of its own, and any may be the miner's. */
-	readonly isImplied: boolean;
+	readonly areFromAdapters: boolean;
 }
 
 export function lostWithMachine(situation: Situation, member: Member): Loss {
@@ -63,17 +65,19 @@ export function lostWithServer(situation: Situation, server: string, viewer?: Me
 	const { members } = situation;
 	const machines = new Machines(members);
 	// Two addresses are of the same machine if they lead to the same member, or else if they share an alias.
-	const identify = (address: string, namedBy: string): readonly string[] => {
+	const identitiesOf = (address: string, namedBy: string): readonly string[] => {
 		const names = machines.membersAt(address, namedBy);
 		return names.length > 0 ? names : machines.aliasesOf(address, namedBy);
 	};
 	const { host, port } = splitAddress(server);
 	// The operator may have taken the host name from another member's config.
-	const self = viewer ?? members.find((member) => member.self);
-	const resolver = [self, ...members].find((member) => member?.profile?.machine?.resolved[host]) ?? self;
-	const lost = identify(server, resolver?.name ?? '');
-	const includes: Loss['includes'] = (address, { name }) =>
-		(port === '' || splitAddress(address).port === port) && identify(address, name).some((one) => lost.includes(one));
+	const asker = viewer ?? members.find((member) => member.self);
+	const resolver = [asker, ...members].find((member) => member?.profile?.machine?.resolved[host]) ?? asker;
+	const lostIdentities = identitiesOf(server, resolver?.name ?? '');
+	const includes: Loss['includes'] = (address, { name }) => {
+		const matchesPort = port === '' || splitAddress(address).port === port;
+		return matchesPort && identitiesOf(address, name).some((one) => lostIdentities.includes(one));
+	};
 	return { ...lossOf(situation, includes), unknown: [...olderMembersText(situation), ...softwareText(situation)] };
 }
 
@@ -84,22 +88,26 @@ function lossOf(situation: Situation, includes: Loss['includes']): Omit<Loss, 'u
 		includes,
 		withoutFullNode: situation.members.filter((member) => areAllLost(serversOf(member, member.profile?.fullNodes))),
 		software: (miner) => {
-			const { machines, fullNodes, isImplied } = softwareServers(situation, miner);
+			const { machines, fullNodes, areFromAdapters } = softwareServers(situation, miner);
 			return {
 				machines: [...new Set(machines.filter(isLost).map(({ address }) => address))],
 				losesAllMachines: areAllLost(machines),
-				mayLoseAllMachines: isImplied ? machines.some(isLost) : areAllLost(machines),
+				mayLoseAllMachines: areFromAdapters ? machines.some(isLost) : areAllLost(machines),
 				losesFullNode: areAllLost(fullNodes),
 			};
 		},
 	};
 }
 
-function serversOf(namedBy: Member, addresses: readonly string[] = []): readonly Server[] {
+export function serversOf(namedBy: Member, addresses: readonly string[] = []): readonly Server[] {
 	return addresses.map((address) => ({ address, namedBy }));
 }
 
-/** An adapter's section names no miners, so its servers count only if no entry of [[miner_software]] names any. */
+/**
+ * Finds the servers of a miner's software. A config can name them in two places. An entry of [[miner_software]] says
+ * which miners they prove. An adapter's section does not, so its record has `miners: null`, and its machines count only
+ * if no entry names any.
+ */
 function softwareServers({ members, setupOf }: Situation, miner: ActorId): SoftwareServers {
 	const { kind } = findSoftware(members, setupOf, miner);
 	const records = members.flatMap((member) =>
@@ -107,15 +115,20 @@ function softwareServers({ members, setupOf }: Situation, miner: ActorId): Softw
 			.filter(({ program, miners }) => program === kind && (miners?.includes(miner) ?? isAssigned(member, miner)))
 			.map((record) => ({ ...record, member })),
 	);
-	const written = records.filter(({ miners, machines }) => miners !== null && machines.length > 0);
+	const explicit = records.filter(({ miners, machines }) => miners !== null && machines.length > 0);
 	return {
-		isImplied: written.length === 0,
-		machines: (written.length > 0 ? written : records).flatMap(({ member, machines }) => serversOf(member, machines)),
+		areFromAdapters: explicit.length === 0,
+		machines: (explicit.length > 0 ? explicit : records).flatMap(({ member, machines }) => serversOf(member, machines)),
 		fullNodes: records.flatMap(({ member, fullNodes }) => serversOf(member, fullNodes)),
 	};
 }
 
-/** A member matters if it is the one that is lost, or if it may use the disks or the full node of another. */
+/**
+ * This function and the next two write the sentences of `Loss.unknown`.
+ *
+ * A member before release 0.11 does not describe its machine. That matters if it is the lost member, or if it may use
+ * the disks or the full node of another.
+ */
 function olderMembersText({ members }: Situation, lost?: Member): string[] {
 	const matters = (member: Member): boolean =>
 		member === lost ||
@@ -127,7 +140,7 @@ function olderMembersText({ members }: Situation, lost?: Member): string[] {
 	];
 }
 
-/** The deadlines of an active miner do not depend on its miner software. */
+/** Names the miners whose software has no known address. Active miners are left out, because they do not need it. */
 function softwareText(situation: Situation): string[] {
 	const miners = situation.miners.filter((miner) => {
 		if (situation.modeOf(miner) === 'active') return false;
@@ -140,7 +153,9 @@ function softwareText(situation: Situation): string[] {
 	];
 }
 
-/** A storage node would list the sectors on its own disks. */
+/**
+ * Sectors that the mesh reads through the miner software may be on this member's disks. A storage node would list them.
+ */
 function proxyText({ summaries }: Situation, member: Member): string[] {
 	const count = summaries.reduce((sum, { onlyProxied = 0 }) => sum + onlyProxied, 0);
 	if (count === 0 || effectiveRoles(member).includes('storage')) return [];

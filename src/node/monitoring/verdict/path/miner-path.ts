@@ -3,10 +3,17 @@
  * submitters. This file gives the state of each part. The verdict and the plans both read it, so they cannot
  * disagree.
  *
+ * Each state is a `Check` (checks.ts), made from two inputs: the open incidents, and the outcomes of the rehearsal, in
+ * which each member keeps testing the steps of its roles. The class answers three kinds of question:
+ *
+ *     Who works for the miner, and what is broken?     `members`, `faults`
+ *     Does this part work?                             `presenceCheck`, `roleChecks`, `slotCheck`, `linkChecks`
+ *     How does the miner software use the mesh?        `attached`, `requesters`, `isIndependent`, `needsChain`
+ *
  * Invariant: a part fails only through an incident that concerns this miner, and passes only on fresh evidence.
  * Anything else is unknown.
  *
- * Example: the spool of prover-1 fills up, and its `spool` step fails. `parts(prover1, 'prover')` now contains the
+ * Example: the spool of prover-1 fills up, and its `spool` step fails. `roleChecks(prover1, 'prover')` now contains the
  * doubt `unconfirmed`. Once `spool-unusable` is raised, it is a failure that names this incident.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -48,8 +55,8 @@ export class MinerPath {
 	readonly #stalledWallMs: number;
 
 	// The caches. Each is filled on first use.
-	readonly #parts = memoize((role: Role) => memoize((member: Member) => this.#partsOf(member, role)));
-	readonly #members = new Map<Role, readonly Member[]>();
+	readonly #roleChecks = memoize((role: Role) => memoize((member: Member) => this.#checkRole(member, role)));
+	readonly #members = memoize((role: Role) => this.situation.members.filter((one) => this.#hasRole(one, role)));
 	/** The members that serve the miner's sectors. */
 	#holders: readonly Member[] | undefined;
 	#attached: readonly AttachedSoftware[] | undefined;
@@ -64,19 +71,18 @@ export class MinerPath {
 		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, worksForMiner));
 		this.#faults = Map.groupBy(this.incidents, brokenBy);
 		this.#linkFaults = this.incidents.filter(({ component }) => component === 'link' || component === 'connection');
-		this.#stalledWallMs = Math.max(
-			...this.#linkFaults.flatMap((one) => (one.error === 'stream-timeout' ? one.sinceWallMs : [])),
-		);
+		const stalls = this.#linkFaults.filter(({ error }) => error === 'stream-timeout');
+		this.#stalledWallMs = Math.max(...stalls.map(({ sinceWallMs }) => sinceWallMs));
 		this.#roleFaults = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
 	}
 
 	/** The members that have the role, whether they run or not. */
 	members(role: Role): readonly Member[] {
-		const hasRole = (member: Member): boolean =>
-			serves(member, role, this.miner) && (role !== 'prover' || member.slots > 0);
-		const members = this.#members.get(role) ?? this.situation.members.filter(hasRole);
-		this.#members.set(role, members);
-		return members;
+		return this.#members(role);
+	}
+
+	#hasRole(member: Member, role: Role): boolean {
+		return serves(member, role, this.miner) && (role !== 'prover' || member.slots > 0);
 	}
 
 	/** The incidents that break a component of this kind. */
@@ -86,44 +92,41 @@ export class MinerPath {
 	}
 
 	/** Passes if the member is up, and does not keep crashing. */
-	presence(member: Member): Check {
+	presenceCheck(member: Member): Check {
 		// A member that keeps crashing is up at times, but its `member-down` stays open.
 		const faults = this.faults('member', member).filter(({ code }) => member.state !== 'up' || code === 'member-down');
 		return failedBy(faults) ?? fromHeartbeat(member);
 	}
 
 	/** All that the member needs for the role, apart from a prover's slots and links. */
-	parts(member: Member, role: Role): readonly [Check, ...Check[]] {
-		return this.#parts(role)(member);
+	roleChecks(member: Member, role: Role): readonly [Check, ...Check[]] {
+		return this.#roleChecks(role)(member);
 	}
 
-	#partsOf(member: Member, role: Role): readonly [Check, ...Check[]] {
-		const presence = this.presence(member);
+	#checkRole(member: Member, role: Role): readonly [Check, ...Check[]] {
+		const presence = this.presenceCheck(member);
 		if (presence.state !== 'passed') return [presence];
-		const stopping = this.#roleFaults.filter(
-			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
-		);
-		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromSoftware(member) : [])]);
-		if (broken !== undefined) return [broken];
+		const memberFaults = this.#roleFaults.filter((one) => hostsOf(one).includes(member.name));
+		const stopping = memberFaults.filter((one) => stoppedRoles(one)?.includes(role));
+		const brokenLinks = role === 'prover' ? this.#requestLinkFaults(member) : [];
+		const failure = failedBy([...stopping, ...brokenLinks]);
+		if (failure !== undefined) return [failure];
 		const isRehearsedRole = role === 'prover' || role === 'submitter';
 		if (!isRehearsedRole) return [presence];
-		return [
-			unrehearsed(member, role) ?? presence,
-			...this.#requiredSteps(member, role).map((step) => this.#stepCheck(member, step)),
-		];
+		const stepChecks = this.#requiredSteps(member, role).map((step) => this.#stepCheck(member, step));
+		return [unrehearsed(member, role) ?? presence, ...stepChecks];
 	}
 
 	/** A slot can fail in real work after it has passed its rehearsal, so an alarm overrules a pass. */
-	slot(member: Member, name: string): Check {
+	slotCheck(member: Member, name: string): Check {
 		const outcomes = this.#outcomes(member, 'proof').filter(({ target }) => target === name);
 		// A slot may fail for only one sector size, but `slot-fails` names none. If the slot's rehearsal has passed for
 		// this miner and failed for another, the alarm does not count here.
 		const failsFor = (miner: ActorId): boolean =>
 			this.situation.outcomes(member.id, miner).some((one) => one.target === name && one.passed === false);
-		const isExempt = (): boolean => outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
-		const faults = this.faults('slot', member).filter(
-			({ code, subject }) => subject === name && !(code === 'slot-fails' && isExempt()),
-		);
+		const failsOnlyOthers = (): boolean => outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
+		const slotFaults = this.faults('slot', member).filter(({ subject }) => subject === name);
+		const faults = slotFaults.filter(({ code }) => code !== 'slot-fails' || !failsOnlyOthers());
 		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
 		const checks = outcomes.map((outcome) => this.#proofCheck(member, outcome));
 		return failedBy(faults) ?? anyOf(checks) ?? untested;
@@ -132,9 +135,10 @@ export class MinerPath {
 	/** A hang often lies in the driver or the machine, so the member's other slots must prove again before they count. */
 	#proofCheck(member: Member, outcome: Outcome): Check {
 		const ranWallMs = outcome.wallMs - (member.clockOffsetMs ?? 0);
-		const isLater = ({ error, sinceWallMs }: Incident): boolean => error === 'prover-hung' && sinceWallMs > ranWallMs;
-		const incidents = this.faults('slot', member).filter(isLater);
+		const hangs = this.faults('slot', member).filter(({ error }) => error === 'prover-hung');
+		const incidents = hangs.filter(({ sinceWallMs }) => sinceWallMs > ranWallMs);
 		if (incidents.length === 0) return this.#stepCheck(member, outcome);
+		// A slot has hung since this outcome, so check the step as if it had never run.
 		const pending = this.#stepCheck(member, { step: outcome.step, target: outcome.target });
 		return pending.state === 'unknown' ? { ...pending, incidents } : pending;
 	}
@@ -148,20 +152,27 @@ export class MinerPath {
 	 * Checks the prover's link to each storage node that has sectors of the miner. Without a summary, that means every
 	 * storage node. With `countsSoftware`, miner software that supplies the vanilla proofs replaces a broken link.
 	 */
-	links(prover: Member, countsSoftware = true): readonly { readonly holder: Member; readonly check: Check }[] {
+	linkChecks(prover: Member, countsSoftware = true): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = new Map(this.#outcomes(prover, 'storage').map((outcome) => [outcome.target, outcome]));
 		this.#holders ??= this.#findHolders();
 		return this.#holders.map((holder) => {
-			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.get(holder.id) ?? {};
-			// A tunnel between sites that drops large packets may also hold back this prover's alarm. So after any link has
-			// stalled, a link between sites must pass again before it counts.
-			const isOutdated = prover.site !== holder.site && wallMs - (prover.clockOffsetMs ?? 0) < this.#stalledWallMs;
-			const result = passed && isOutdated ? null : passed;
-			const outcome = { step: 'storage', target: holder.name, passed: result, wallMs, validMs };
-			const cut = failedBy(this.#fetchFaults(prover, holder));
-			const supply = cut && countsSoftware ? this.#supplyCheck(prover) : undefined;
-			return { holder, check: supply ?? cut ?? this.#stepCheck(prover, outcome) };
+			const failure = failedBy(this.#fetchFaults(prover, holder));
+			if (failure === undefined) return { holder, check: this.#fetchCheck(prover, holder, outcomes.get(holder.id)) };
+			const replacement = countsSoftware ? this.#supplyCheck(prover) : undefined;
+			return { holder, check: replacement ?? failure };
 		});
+	}
+
+	/**
+	 * Checks the prover's last rehearsed fetch from a storage node. A tunnel between sites that drops large packets may
+	 * also hold back this prover's alarm. So after any link has stalled, a link between sites must pass again.
+	 */
+	#fetchCheck(prover: Member, holder: Member, outcome: Outcome | undefined): Check {
+		const { passed = null, wallMs = 0, validMs = 0 } = outcome ?? {};
+		const ranBeforeStall = wallMs - (prover.clockOffsetMs ?? 0) < this.#stalledWallMs;
+		const mustPassAgain = passed && prover.site !== holder.site && ranBeforeStall;
+		const step = { step: 'storage', target: holder.name, passed: mustPassAgain ? null : passed, wallMs, validMs };
+		return this.#stepCheck(prover, step);
 	}
 
 	/** The number of sectors that may have no copy without these members. Without a summary, that may be all of them. */
@@ -171,7 +182,7 @@ export class MinerPath {
 		return sectorsLostWith(this.summary, names);
 	}
 
-	/** Only the programs on which the miner depends. A mesh that submits needs none for its deadlines. */
+	/** The programs that request the miner's proofs through an adapter. If the mesh sends, only WinningPoSt counts. */
 	attached(): readonly AttachedSoftware[] {
 		this.#attached ??= findAttached(this);
 		return this.#attached;
@@ -219,11 +230,11 @@ export class MinerPath {
 
 	/** True if the miner software supplies the vanilla proofs that the storage nodes cannot. */
 	isReadBySoftware(): boolean {
-		return this.#suppliers('always', 'on-demand').length > 0;
+		return this.#vanillaSuppliers('always', 'on-demand').length > 0;
 	}
 
 	/** The faults that separate every adapter of the miner software from the member. */
-	cutFrom({ adapters }: AttachedSoftware, member: Member): readonly Incident[] {
+	adapterLinkFaults({ adapters }: AttachedSoftware, member: Member): readonly Incident[] {
 		const faults = adapters.map((adapter) => this.#faultsBetween(adapter.member, member));
 		return faults.every((some) => some.length > 0) ? faults.flat() : [];
 	}
@@ -245,29 +256,29 @@ export class MinerPath {
 	}
 
 	/**
-	 * The link faults that keep requests from reaching this prover, however well it reaches the sectors. Curio's vanilla
-	 * proofs must travel from the adapter to the prover. lotus-miner is offered only the provers that its adapter
-	 * reaches. And an adapter that reaches no prover withdraws from its program.
+	 * A prover may reach every sector and still get no request, because its link to an adapter is broken. Returns the
+	 * faults of such links. They matter in three cases:
+	 * - Curio sends its vanilla proofs, which must travel from the adapter to the prover.
+	 * - lotus-miner is offered only the provers that its adapter reaches.
+	 * - The adapter reaches no prover, and has withdrawn from its program.
 	 */
-	#cutFromSoftware(prover: Member): readonly Incident[] {
+	#requestLinkFaults(prover: Member): readonly Incident[] {
 		if (this.#linkFaults.length === 0) return [];
 		const hasWithdrawn = this.faults('capacity').length > 0;
-		const direct = this.requesters().filter(({ program }) => program.choosesWorker || hasWithdrawn);
-		return [
-			...this.#suppliers('always').flatMap((one) => this.#faultsBetween(prover, one)),
-			...direct.flatMap((software) => this.cutFrom(software, prover)),
-		];
+		const needingLink = this.requesters().filter(({ program }) => program.choosesWorker || hasWithdrawn);
+		const supplyFaults = this.#vanillaSuppliers('always').flatMap((supplier) => this.#faultsBetween(prover, supplier));
+		return [...supplyFaults, ...needingLink.flatMap((software) => this.adapterLinkFaults(software, prover))];
 	}
 
 	/** Passes if the prover can get vanilla proofs from an adapter: Curio sends them, and Lotus reads them on demand. */
 	#supplyCheck(prover: Member): Check | undefined {
-		const suppliers = this.#suppliers('always', 'on-demand');
+		const suppliers = this.#vanillaSuppliers('always', 'on-demand');
 		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#faultsBetween(prover, one).length === 0);
-		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;
+		return isReached ? anyOf(suppliers.map((one) => this.presenceCheck(one))) : undefined;
 	}
 
 	/** The running members whose adapter gets vanilla proofs from the miner software in one of these ways. */
-	#suppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
+	#vanillaSuppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
 		const attached = this.requesters().filter(({ program }) => when.includes(program.suppliesVanilla));
 		return attached.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
@@ -293,10 +304,11 @@ export class MinerPath {
 	 * reads. Any other step belongs to its other rehearsal alarms, and to those about its parameters.
 	 */
 	#stepCheck(member: Member, outcome: RequiredStep): Check {
-		const isOfStep = (incident: Incident): boolean =>
-			incident.nodes.includes(member.name) &&
-			(incident.code === 'rehearsal-failed' || incident.component === 'params') &&
-			(incident.component === 'read') === (outcome.step === 'storage');
+		const isOfStep = ({ nodes, code, component }: Incident): boolean => {
+			const isFromRehearsal = code === 'rehearsal-failed' || component === 'params';
+			const matchesStep = outcome.step === 'storage' ? component === 'read' : component !== 'read';
+			return nodes.includes(member.name) && isFromRehearsal && matchesStep;
+		};
 		const alarms = outcome.passed === false ? this.incidents.filter(isOfStep) : [];
 		return failedBy(alarms) ?? fromRehearsal(member, outcome, this.situation.wallMs);
 	}

@@ -1,5 +1,7 @@
 /**
- * Describes what a forecast takes away: a member's machine, only its node, the miner software or a full node.
+ * `maintenance` and `plan --lose` ask what would happen if something were switched off. An `Absence` lists all that
+ * stops with it, so that the forecast can leave those parts out. This file builds one for a member's machine, for one
+ * server, for all miner software and for all full nodes.
  *
  * Example: lotus-miner and its full node run beside the member main. Without main's machine, both are gone too, and so
  * is the chain role of each member that uses only that full node. Without main's node, they keep running.
@@ -46,7 +48,8 @@ export const NO_LOSS: SoftwareLoss = {
 	unknown: [],
 };
 
-export const NOTHING: Absence = {
+/** The mesh as it is. The other absences start from this one. */
+export const NO_ABSENCE: Absence = {
 	member: undefined,
 	hasDisks: false,
 	withoutFullNode: [],
@@ -56,18 +59,21 @@ export const NOTHING: Absence = {
 };
 
 export function allSoftware(situation: Situation): Absence {
-	return { ...NOTHING, software: memoize((miner: ActorId) => wholeLoss(situation, miner)) };
+	return { ...NO_ABSENCE, software: memoize((miner: ActorId) => totalLoss(situation, miner)) };
 }
 
-/** A program that cannot start safely would skip sectors on its return. So it needs the time that they need. */
-function wholeLoss(situation: Situation, miner: ActorId): SoftwareLoss {
+/**
+ * All machines of the program stop. While it is off, it skips nothing. But some programs begin to prove before all
+ * their storage is back (`canStartSafely`). Such a program is treated as if it kept running without that storage.
+ */
+function totalLoss(situation: Situation, miner: ActorId): SoftwareLoss {
 	const loss = { ...NO_LOSS, isStopped: true, losesProver: true, losesAllProvers: true };
 	if (canStartSafely(situation, miner)) return loss;
 	return { ...loss, isStopped: false, skippedSectors: softwareWithout(situation, miner, () => true).skippedSectors };
 }
 
 export function allFullNodes({ members }: Situation): Absence {
-	return { ...NOTHING, withoutFullNode: members, software: () => ({ ...NO_LOSS, losesFullNode: true }) };
+	return { ...NO_ABSENCE, withoutFullNode: members, software: () => ({ ...NO_LOSS, losesFullNode: true }) };
 }
 
 export function machineOf(situation: Situation, member: Member): Absence {
@@ -79,22 +85,23 @@ export function serverAt(situation: Situation, address: string, namedBy?: Member
 	return absenceOf(situation, lostWithServer(situation, address, namedBy));
 }
 
+/** `loss` says which servers stop. This adds what that means for the proofs of each miner's software. */
 function absenceOf(situation: Situation, loss: Loss): Absence {
 	const isLost = ({ address, namedBy }: Server): boolean => loss.includes(address, namedBy);
 	const software = memoize((miner: ActorId): SoftwareLoss => {
 		const { losesAllMachines: isStopped, mayLoseAllMachines, losesFullNode, machines } = loss.software(miner);
-		if (isStopped && !canStartSafely(situation, miner)) return { ...wholeLoss(situation, miner), losesFullNode };
+		if (isStopped && !canStartSafely(situation, miner)) return { ...totalLoss(situation, miner), losesFullNode };
 		// The configs say only which machines are lost. If a member has probed those, we also know what each one does.
-		const configured = { ...NO_LOSS, isStopped, losesAllProvers: mayLoseAllMachines, losesFullNode };
-		const probed = machinesOf(situation, miner).filter(isLost);
+		const fromConfigs = { ...NO_LOSS, isStopped, losesAllProvers: mayLoseAllMachines, losesFullNode };
+		const lostAndProbed = machinesOf(situation, miner).filter(isLost);
 		// Without a probe, we assume that every lost machine proves.
-		if (probed.length === 0) return { ...configured, losesProver: machines.length > 0 };
+		if (lostAndProbed.length === 0) return { ...fromConfigs, losesProver: machines.length > 0 };
 		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
 		const losesAllProvers = mayLoseAllMachines || !canProve;
-		const losesProver = losesAllProvers || probed.some(({ proves }) => proves);
-		return { ...configured, losesProver, losesAllProvers, skippedSectors, unknown };
+		const losesProver = losesAllProvers || lostAndProbed.some(({ proves }) => proves);
+		return { ...fromConfigs, losesProver, losesAllProvers, skippedSectors, unknown };
 	});
-	return { ...NOTHING, ...loss, software };
+	return { ...NO_ABSENCE, ...loss, software };
 }
 
 export function findMember({ members }: Situation, wanted: string): Member {

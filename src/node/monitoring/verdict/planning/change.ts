@@ -17,9 +17,9 @@ import { minersText } from '../../../../text/lists.ts';
 import { queryMiner } from '../../../base/control/routes.ts';
 import { headline } from '../../alarms/incident.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
-import { NOTHING } from './absence.ts';
+import { NO_ABSENCE } from './absence.ts';
 import { Forecast } from './forecast.ts';
-import { inTurns, type Outlook, outlooksOf } from './outlook.ts';
+import { collectInBatches, outlooksOf, type WindowOutlook } from './outlook.ts';
 import { whyNot } from './problems.ts';
 import { type Window, windowsOf } from './windows.ts';
 
@@ -52,32 +52,34 @@ export async function changeWarnings(
 	const { epoch, epochMs } = situation;
 	if (epoch < 0) return [];
 	const windows = windowsOf(situation).filter(({ partitions }) => partitions > 0);
-	const risksIn = (one: Situation): Promise<readonly Risk[]> => {
-		const forecast = new Forecast(one, NOTHING, windows);
-		return inTurns(
-			clock,
-			outlooksOf(forecast).map((outlook) => riskOf(forecast, outlook)),
-		);
+	// Each result has one entry for each of the `windows`, in their order.
+	const risksIn = (snapshot: Situation): Promise<readonly Risk[]> => {
+		const forecast = new Forecast(snapshot, NO_ABSENCE, windows);
+		const risks = outlooksOf(forecast).map((outlook) => riskOf(forecast, outlook));
+		return collectInBatches(clock, risks);
 	};
 	const before = await risksIn(situation);
-	const after = await risksIn(changed(situation, change));
-	const added = after.flatMap((risk, i) => {
+	const after = await risksIn(applyChange(situation, change));
+	const endangered = after.flatMap((risk, i) => {
 		const reason = addedRisk(before[i] as Risk, risk);
 		return reason === undefined ? [] : { ...(windows[i] as Window), reason };
 	});
-	const [first] = added;
+	const [first] = endangered;
 	if (first === undefined) return [];
-	const deadlines = countOf(new Set(added.map(({ summary }) => summary)).size, 'deadline');
-	const miners = minersText([...new Set(added.map(({ miner }) => minerAddress(miner)))]);
+	const deadlines = countOf(new Set(endangered.map(({ summary }) => summary)).size, 'deadline');
+	const miners = minersText([...new Set(endangered.map(({ miner }) => minerAddress(miner)))]);
 	const which = `Deadline ${first.summary.index} of ${minerAddress(first.miner)}`;
 	const closesIn = coarseDuration((first.close - epoch) * epochMs);
 	return [`this puts ${deadlines} of ${miners} at risk. ${which} closes in ${closesIn}: ${first.reason}.`];
 }
 
-/** One entry for each side that the mode relies on: why it would fail the deadline, or undefined if it would not. */
+/**
+ * Two sides can land a deadline's proofs. Active mode relies on the mesh, watch and shadow mode on the miner software,
+ * and standby on both. A risk has one entry for each such side: why it would fail, or undefined if it would work.
+ */
 type Risk = ReadonlyMap<'mesh' | 'software', string | undefined>;
 
-function riskOf({ situation, pathOf }: Forecast, outlook: Outlook): Risk {
+function riskOf({ situation, pathOf }: Forecast, outlook: WindowOutlook): Risk {
 	const { miner, summary } = outlook.window;
 	const path = pathOf(miner);
 	// Sectors that nobody can read today must not hide what the change costs.
@@ -98,14 +100,16 @@ function riskOf({ situation, pathOf }: Forecast, outlook: Outlook): Risk {
 
 /** The change matters if it breaks a side that worked, or gives up the last side that works. */
 function addedRisk(before: Risk, after: Risk): string | undefined {
-	const working = [...before].flatMap(([side, reason]) => (reason === undefined ? side : []));
-	const broken = working.flatMap((side) => after.get(side) ?? []).at(0);
+	const workedBefore = [...before.keys()].filter((side) => before.get(side) === undefined);
+	if (workedBefore.length === 0) return undefined;
+	const [newFailure] = workedBefore.flatMap((side) => after.get(side) ?? []);
+	if (newFailure !== undefined) return newFailure;
+	// For example, the operator leaves standby for watch mode while the miner software is down.
 	const reasons = [...after.values()];
-	const losesLastSide = working.length > 0 && !reasons.includes(undefined);
-	return broken ?? (losesLastSide ? reasons[0] : undefined);
+	return reasons.every((reason) => reason !== undefined) ? reasons[0] : undefined;
 }
 
-function changed(situation: Situation, { removed, changed: grants, modes }: Change): Situation {
+function applyChange(situation: Situation, { removed, changed: grants, modes }: Change): Situation {
 	const members = situation.members
 		.filter(({ id }) => !removed.includes(id))
 		.map((member) => {

@@ -1,6 +1,7 @@
 /**
- * The one forecast: without some parts, what is the last epoch at which each deadline can still be saved?
- * docs/development/forecast.md has the rules and worked examples.
+ * Some parts of the mesh are broken, or the operator wants to switch them off. By which epoch must they be back, so
+ * that a deadline can still be proven? That is the deadline's "last epoch". The time left in a page, `plan` and
+ * `maintenance` all use this forecast. docs/development/forecast.md has the rules and worked examples.
  *
  * A missing part holds up one step of a deadline, and this file times the steps. outlook.ts finds what a deadline lacks.
  * needs.ts finds the steps that an absent part holds up, and ../time-left.ts those that a fault does.
@@ -17,7 +18,7 @@ import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { memoize } from '../path/memoize.ts';
 import type { Situation } from '../path/situation.ts';
-import { type Absence, machineOf, NOTHING } from './absence.ts';
+import { type Absence, machineOf, NO_ABSENCE } from './absence.ts';
 import { MeshTime } from './mesh-time.ts';
 import { PlannedPath } from './planned-path.ts';
 import { ReadSchedule } from './reading.ts';
@@ -27,6 +28,7 @@ import { closingBetween, type Window, windowsOf } from './windows.ts';
 /** A part that returns needs this long to start, and to be found by the members. The current epoch may be almost over. */
 export const RESUME_EPOCHS = 2;
 
+/** The part of a deadline's work that waits. Each comment says what happens while the missing part is away. */
 export type Step =
 	/** Finished proofs wait for their message. */
 	| 'sending'
@@ -57,11 +59,11 @@ export class Forecast {
 	readonly windowsOf = memoize((miner: ActorId) => this.windows.filter((window) => window.miner === miner));
 	readonly machineOf = memoize((member: Member): Absence => machineOf(this.situation, member));
 	/** A judgment asks these two for each incident of each miner. */
-	readonly #starts = memoize((step: Step) => memoize((window: Window) => this.#latestStart(window, step)));
-	readonly #queued = memoize((step: Step) => memoize((window: Window) => this.#lastBehindOthers(window, step)));
+	readonly #cachedStart = memoize((step: Step) => memoize((window: Window) => this.#latestStart(window, step)));
+	readonly #inQueue = memoize((step: Step) => memoize((window: Window) => this.#lastBehindOthers(window, step)));
 	readonly #reads: ReadSchedule;
 
-	constructor(situation: Situation, absence = NOTHING, windows = windowsOf(situation)) {
+	constructor(situation: Situation, absence = NO_ABSENCE, windows = windowsOf(situation)) {
 		this.situation = situation;
 		this.absence = absence;
 		this.windows = windows;
@@ -72,7 +74,7 @@ export class Forecast {
 
 	/** The last epoch by which the part that holds up the step must be back. Infinity if the window can do without it. */
 	lastEpoch(window: Window, step: Step): number {
-		return window.partitions === 0 ? Infinity : this.#starts(step)(window) - RESUME_EPOCHS;
+		return window.partitions === 0 ? Infinity : this.#cachedStart(step)(window) - RESUME_EPOCHS;
 	}
 
 	/**
@@ -80,7 +82,7 @@ export class Forecast {
 	 * repair their deadlines get the slots first if they close sooner.
 	 */
 	lastEpochInQueue(window: Window, step: Step): number {
-		return this.#queued(step)(window);
+		return this.#inQueue(step)(window);
 	}
 
 	/** Sentences about what the mesh does not know of the absent parts. */
@@ -89,41 +91,45 @@ export class Forecast {
 		return [...new Set([...absence.unknown, ...situation.miners.flatMap((miner) => absence.software(miner).unknown)])];
 	}
 
+	/** Takes the earliest last epoch among this window and those that would use the same provers before it. */
 	#lastBehindOthers(window: Window, step: Step): number {
 		const last = this.lastEpoch(window, step);
 		if (step !== 'proving' && step !== 'slots' && step !== 'reading') return last;
 		const path = this.pathOf(window.miner);
-		const isAhead = ({ miner, summary, proofs }: Window): boolean => {
-			const isHeldUp = step === 'reading' ? summary.atRisk > 0 : proofs > 0;
+		const competesForSlots = ({ miner, summary, missingProofs }: Window): boolean => {
+			const isHeldUp = step === 'reading' ? summary.atRisk > 0 : missingProofs > 0;
 			if (!isHeldUp) return false;
 			const needsSlots = this.pathOf(miner).usesSlots() || !path.usesSlots();
 			return needsSlots && path.members('prover').some((prover) => isAssigned(prover, miner));
 		};
-		const ahead = closingBetween(this.windows, last + limits.marginEpochs, window.close).filter(isAhead);
-		return Math.min(last, ...ahead.map((other) => this.lastEpoch(other, step)));
+		const competing = closingBetween(this.windows, last + limits.marginEpochs, window.close).filter(competesForSlots);
+		return Math.min(last, ...competing.map((other) => this.lastEpoch(other, step)));
 	}
 
+	/** The last epoch in which the step can begin. `lastEpoch` subtracts the time that a part needs to resume. */
 	#latestStart(window: Window, step: Step): number {
 		const { miner, challenge, open, close } = window;
-		const margin = close - limits.marginEpochs;
-		// Work that does not fit at all gains nothing from a part that is back before its start.
-		const start = challenge + this.pathOf(miner).requestEpochs();
-		const isAttached = this.pathOf(miner).requesters().length > 0;
+		const marginEpoch = close - limits.marginEpochs;
+		// No proof can begin before this epoch. Even if the work does not fit, it is no use to have a part back sooner.
+		const earliest = challenge + this.pathOf(miner).requestEpochs();
+		const requestsProofs = this.pathOf(miner).requesters().length > 0;
 		switch (step) {
 			case 'sending':
-				return margin;
-			case 'proving':
-				// A proof with skips answers no request, so it is made again.
-				return Math.max(start, Math.min(margin, this.mesh.latestStart(window, isAttached ? 'incomplete' : 'unproven')));
+				return marginEpoch;
+			case 'proving': {
+				// A proof with skips answers no request of the miner software, so it must be made again.
+				const waiting = requestsProofs ? 'incomplete' : 'unproven';
+				return Math.max(earliest, Math.min(marginEpoch, this.mesh.latestStart(window, waiting)));
+			}
 			case 'slots':
-				return Math.max(start, this.mesh.latestStart(window, 'late'));
+				return Math.max(earliest, this.mesh.latestStart(window, 'late'));
 			case 'reading':
-				return Math.max(start, this.#latestRead(window, margin));
+				return Math.max(earliest, this.#latestRead(window, marginEpoch));
 			case 'early-reading':
-				return Math.max(start, this.#latestRead(window, open));
+				return Math.max(earliest, this.#latestRead(window, open));
 			case 'software':
 			case 'running-software':
-				return isAttached
+				return requestsProofs
 					? this.#latestStart(window, 'proving')
 					: this.software.latestStart(window, { restarts: step === 'software' });
 			case 'start':
@@ -134,7 +140,7 @@ export class Forecast {
 	/** When the sectors must be readable, for their proofs to be ready at `end`. */
 	#latestRead(window: Window, end: number): number {
 		const { miner, summary, close } = window;
-		const proofs = this.mesh.count(window, 'incomplete');
+		const proofs = this.mesh.countWaiting(window, 'incomplete');
 		if (proofs === 0) return Infinity;
 		const provingEpochs = close - limits.marginEpochs - this.mesh.latestStart(window, 'incomplete');
 		const scale = proofs / Math.max(1, summary.duePartitions);

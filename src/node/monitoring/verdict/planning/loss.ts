@@ -8,7 +8,7 @@
  */
 import { PosterError } from '../../../../domain/errors.ts';
 import type { Situation } from '../path/situation.ts';
-import { type Absence, findMember, machineOf, NOTHING } from './absence.ts';
+import { type Absence, findMember, machineOf, NO_ABSENCE } from './absence.ts';
 
 export interface PlannedLoss {
 	/** `member` or `member/slot`. */
@@ -39,5 +39,5 @@ export function lossOf(situation: Situation, wanted: string): PlannedLoss {
 	const isKept = ({ name }: { readonly name?: string | undefined }): boolean => name !== lost;
 	const rest = { ...profile, slots: profile.slots.filter(isKept), reserves: profile.reserves?.filter(isKept) };
 	const members = situation.members.map((member) => (member === owner ? { ...owner, profile: rest } : member));
-	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, absence: NOTHING };
+	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, absence: NO_ABSENCE };
 }

@@ -1,6 +1,10 @@
 /**
- * Answers `maintenance`: when can a machine, the miner software or a full node be down? It forecasts the deadlines
- * without that part, and picks a gap between those that need it.
+ * Answers `maintenance`: when can a machine, the miner software or a full node be down? It takes four steps:
+ *
+ * 1. subject.ts finds all that stops together with that part.
+ * 2. `findNeeds` forecasts the deadlines with and without it, and finds when each one needs it.
+ * 3. gaps.ts lists the times between those needs. The first that is long enough is the answer.
+ * 4. `notesOf` and `muteCodesOf` add what else the operator must know, and which alarms to mute.
  *
  * Invariant: an interval begins now only on facts, such as a finished or landed proof. A later start is an estimate.
  *
@@ -20,14 +24,14 @@ import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/
 import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { canStartSafely, machinesOf } from '../software-machines.ts';
-import { type Absence, NOTHING } from './absence.ts';
+import { type Absence, NO_ABSENCE } from './absence.ts';
 import { Forecast, RESUME_EPOCHS } from './forecast.ts';
 import { type Gap, gapsBetween } from './gaps.ts';
 import { isCausedByAbsence, type Need, needsOf } from './needs.ts';
-import { attachedProblems, inTurns, type Outlook, outlooksOf } from './outlook.ts';
+import { collectInBatches, outlooksOf, unfollowedProblems, type WindowOutlook } from './outlook.ts';
 import { type PlannedPath, seriousAlarms } from './planned-path.ts';
 import type { Problem } from './problems.ts';
-import { type Subject, type SubjectRequest, subjectOf } from './subject.ts';
+import { findTarget, type Target, type TargetRequest } from './subject.ts';
 import { requireDeadlines, type Window, windowsOf } from './windows.ts';
 
 export interface Interval {
@@ -42,7 +46,7 @@ export interface Interval {
 export interface MaintenanceReport {
 	/** The member's name. For another part, its address or `all`. */
 	readonly node: string;
-	readonly part: Subject['part'];
+	readonly part: Target['part'];
 	readonly minutes: number;
 	/** The first interval that is long enough. */
 	readonly interval: Interval | null;
@@ -78,31 +82,34 @@ const PERIODS = 2;
 export async function maintenance(
 	clock: Pick<Clock, 'nextTurn'>,
 	situation: Situation,
-	request: SubjectRequest & { readonly minutes: number },
+	request: TargetRequest & { readonly minutes: number },
 ): Promise<MaintenanceReport> {
 	const { epoch, epochMs, summaries } = situation;
 	const { minutes } = request;
-	const { part, name, absence, miners } = subjectOf(situation, request);
-	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
-	requireDeadlines(situation, onRequest);
+	const { part, name, absence, miners } = findTarget(situation, request);
+	const unfollowed = situation.miners.filter((miner) => isUnfollowed(situation, miner));
+	requireDeadlines(situation, unfollowed);
 	const windows = windowsOf(situation, PERIODS)
 		.map((window) => withRecovery(window, epoch))
 		.filter(({ partitions }) => partitions > 0);
 	const forecast = new Forecast(situation, absence, windows);
 	const needs = await findNeeds(clock, forecast, miners);
-	const attached = onRequest
+	// The mesh does not know the deadlines of a miner that no chain node follows. If such a miner needs the part, it may
+	// do so at any time.
+	const alwaysNeeding = unfollowed
 		.filter((miner) => miners.includes(miner))
 		.map(forecast.pathOf)
-		.map((path) => ({ path, problems: attachedProblems(path).filter((one) => isCausedByAbsence(path, one)) }))
+		.map((path) => ({ path, problems: unfollowedProblems(path).filter((one) => isCausedByAbsence(path, one)) }))
 		.filter(({ problems }) => problems.length > 0);
 
-	// A need that lies ahead comes back every day, also after the periods that we have looked at.
-	const recurs = needs.some(({ window }) => window.challenge > epoch);
-	// If a miner with unknown deadlines needs the part, no time is safe.
-	const gaps = attached.length > 0 ? [] : gapsBetween(epoch, needs).filter(({ end }) => end < Infinity || !recurs);
+	// The gap after the last need has no end. That is false if a need lies ahead, because it comes back every day.
+	const isNeededDaily = needs.some(({ window }) => window.challenge > epoch);
+	const isRealGap = ({ end }: Gap): boolean => end < Infinity || !isNeededDaily;
+	const gaps = alwaysNeeding.length > 0 ? [] : gapsBetween(epoch, needs).filter(isRealGap);
 	const lengthMs = ({ start, end }: Gap): number => (end - start) * epochMs;
 	const first = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS);
 	const longest = first === undefined ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a))[0] : undefined;
+	const problems = [...needs.map((need) => need.problem), ...alwaysNeeding.flatMap((one) => one.problems)];
 	return {
 		node: name,
 		part,
@@ -111,10 +118,10 @@ export async function maintenance(
 		longest: intervalOf(situation, longest),
 		down: situation.members.flatMap((other) => (other === absence.member || other.state === 'up' ? [] : other.name)),
 		alarms: seriousAlarms(situation.incidents),
-		problems: [...new Set([...needs.map(({ problem }) => problem), ...attached.flatMap(({ problems }) => problems)])],
+		problems: [...new Set(problems)],
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectorsOf(summary, absence), 0),
 		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + recoverableSectors(summary), 0),
-		attached: attached.map(({ path }) => path.address),
+		attached: alwaysNeeding.map(({ path }) => path.address),
 		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
 		muteCodes: muteCodesOf(forecast, miners),
 		muteMs: minutes * MINUTE_MS + RESUME_EPOCHS * epochMs,
@@ -127,11 +134,11 @@ async function findNeeds(
 	miners: readonly ActorId[],
 ): Promise<readonly Need[]> {
 	const { situation, windows } = forecast;
-	const usual = await inTurns(clock, outlooksOf(new Forecast(situation, NOTHING, windows)));
-	const byWindow = outlooksOf(forecast).map((without, i) =>
-		miners.includes(without.window.miner) ? needsOf(forecast, without, usual[i] as Outlook) : [],
+	const withPart = await collectInBatches(clock, outlooksOf(new Forecast(situation, NO_ABSENCE, windows)));
+	const byWindow = outlooksOf(forecast).map((withoutPart, i) =>
+		miners.includes(withoutPart.window.miner) ? needsOf(forecast, withoutPart, withPart[i] as WindowOutlook) : [],
 	);
-	return (await inTurns(clock, byWindow)).flat().map((need) => {
+	return (await collectInBatches(clock, byWindow)).flat().map((need) => {
 		const lastEpoch = Math.min(need.lastEpoch, recoveryEpoch(need.window, situation.epoch));
 		return { ...need, lastEpoch };
 	});
@@ -155,8 +162,8 @@ function soleSectorsOf(summary: MinerSummary, { member, hasDisks }: Absence): nu
 function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need | undefined): readonly string[] {
 	const notes = [...forecast.unknowns()];
 	const paths = miners.map(forecast.pathOf);
-	const blockless = paths.filter(losesBlocks).map(({ address }) => address);
-	if (blockless.length > 0) notes.push(`${minersText(blockless)} may lose a block that is won during the downtime.`);
+	const affected = paths.filter(losesBlocks).map(({ address }) => address);
+	if (affected.length > 0) notes.push(`${minersText(affected)} may lose a block that is won during the downtime.`);
 	if (paths.some(needsRestartOrder))
 		notes.push(
 			'Stop the machines that make WindowPoSt first, and start them last. They skip the sectors of a machine that is down.',
@@ -209,13 +216,14 @@ function losesBlocks(path: PlannedPath): boolean {
 	if (summary !== undefined && soleSectorsOf(summary, absence) > 0) return false;
 	const { losesProver, losesFullNode, skippedSectors } = absence.software(miner);
 	if (losesProver || losesFullNode || skippedSectors > 0) return true;
-	const isOnlyOne = (members: readonly Member[]): boolean =>
+	const losesLastOf = (members: readonly Member[]): boolean =>
 		members.some((one) => one === absence.member) &&
 		members.every((one) => one === absence.member || one.state !== 'up');
+	// Software that can get its WinningPoSt only from the mesh needs one prover for that, and one adapter.
 	const dependent = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
 	if (dependent.length === 0) return false;
 	const provers = situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
-	return isOnlyOne(provers) || dependent.some(({ adapters }) => isOnlyOne(adapters.map(({ member }) => member)));
+	return losesLastOf(provers) || dependent.some(({ adapters }) => losesLastOf(adapters.map(({ member }) => member)));
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
@@ -231,13 +239,15 @@ function recoverableSectors(summary: DeadlineSummary | MinerSummary): number {
  * the last epoch before that work, or Infinity if the window has none ahead.
  */
 function recoveryEpoch({ summary, open, close }: Window, epoch: number): number {
+	// The summary may describe an earlier occurrence of this deadline, so its cutoff is shifted to this one.
 	const faultCutoff = summary.faultCutoff + close - summary.close;
-	return recoverableSectors(summary) === 0 || faultCutoff <= epoch ? Infinity : faultCutoff - (close - open) - 1;
+	if (recoverableSectors(summary) === 0 || faultCutoff <= epoch) return Infinity;
+	return faultCutoff - (close - open) - 1;
 }
 
 /** Recovered sectors must be proven, so their deadline may get more partitions. */
 function withRecovery(window: Window, epoch: number): Window {
 	if (recoveryEpoch(window, epoch) === Infinity) return window;
 	const partitions = Math.min(window.summary.partitions, window.partitions + recoverableSectors(window.summary));
-	return { ...window, partitions, proofs: partitions };
+	return { ...window, partitions, missingProofs: partitions };
 }

@@ -1,6 +1,10 @@
 /**
- * Asks the core when the mesh's proofs end, and when they must start at the latest. For the second answer, it runs the
- * same computation backwards in time: the latest deadline first, from its safety margin towards its challenge.
+ * Times the mesh's proofs for the forecast. The core's `fitProofs` places proofs into slots, and this file uses it to
+ * answer two questions about a window, which is one occurrence of a deadline:
+ *
+ * - `fitOf`: when do its proofs end with the slots that work? It places all windows forwards in time, from now.
+ * - `latestStart`: how late can they start, once a missing part is back? It places the windows backwards in time, from
+ *   the safety margin of the last one towards the present.
  *
  * Invariant: all miners are placed together, because they compete for the same slots.
  *
@@ -42,13 +46,13 @@ export class MeshTime {
 	readonly #pathOf: (miner: ActorId) => PlannedPath;
 	readonly #slots: readonly ForecastSlot[];
 	readonly #statesOf = memoize((miner: ActorId) => slotStates(this.#slots, this.#pathOf(miner)));
-	readonly #returnedSlots = memoize((waiting: Waiting) =>
+	readonly #cachedSlotsAfterReturn = memoize((waiting: Waiting) =>
 		memoize((miner: ActorId) => this.#slotsAfterReturn(miner, waiting)),
 	);
 	/** Fills `#fits`, only as far as the questions need. */
 	#forwards: Iterator<readonly [WindowDemand, Fit]> | undefined;
 	readonly #fits = new Map<Window, Fit>();
-	readonly #stretches = new Map<string, ReadonlyMap<Window, number>>();
+	readonly #startsByStretch = new Map<string, ReadonlyMap<Window, number>>();
 
 	/** `windows` must be ordered by close. */
 	constructor(situation: Situation, windows: readonly Window[], pathOf: (miner: ActorId) => PlannedPath) {
@@ -78,9 +82,9 @@ export class MeshTime {
 		return this.#fits.get(window) as Fit;
 	}
 
-	count(window: Window, waiting: Waiting): number {
-		if (waiting === 'incomplete') return window.proofs + window.partialProofs;
-		if (waiting === 'unproven') return window.proofs;
+	countWaiting(window: Window, waiting: Waiting): number {
+		if (waiting === 'incomplete') return window.missingProofs + window.partialProofs;
+		if (waiting === 'unproven') return window.missingProofs;
 		const { endMs, lateProofs } = this.fitOf(window);
 		const fitsWithReserve = endMs !== null && endMs <= this.limitMs(window);
 		return fitsWithReserve ? 0 : lateProofs;
@@ -88,19 +92,19 @@ export class MeshTime {
 
 	/** The last epoch in which the waiting proofs can start. Infinity if none waits, or no missing slot could help. */
 	latestStart(window: Window, waiting: Waiting): number {
-		if (this.count(window, waiting) === 0) return Infinity;
+		if (this.countWaiting(window, waiting) === 0) return Infinity;
 		const from = Math.floor(window.close / STRETCH_EPOCHS) * STRETCH_EPOCHS;
 		// A miner that the mesh only watches takes no slot from the others. Its own proofs matter only for a rescue, and
 		// then the other watched miners may need one too.
 		const isRescue = !this.#pathOf(window.miner).usesSlots();
 		const key = [from, waiting, isRescue].join();
-		let starts = this.#stretches.get(key);
+		let starts = this.#startsByStretch.get(key);
 		if (starts === undefined) {
-			const near = closingBetween(this.#windows, from, from + 2 * STRETCH_EPOCHS).filter(
+			const nearby = closingBetween(this.#windows, from, from + 2 * STRETCH_EPOCHS).filter(
 				({ miner }) => isRescue || this.#pathOf(miner).usesSlots(),
 			);
-			starts = this.#placeBackwards(near, waiting);
-			this.#stretches.set(key, starts);
+			starts = this.#placeBackwards(nearby, waiting);
+			this.#startsByStretch.set(key, starts);
 		}
 		return starts.get(window) ?? Infinity;
 	}
@@ -109,7 +113,7 @@ export class MeshTime {
 		const demands = this.#windows.map((window) => ({
 			window,
 			kind: window.miner,
-			proofs: window.proofs,
+			proofs: window.missingProofs,
 			startMs: this.startMs(window),
 			closeMs: this.#msUntil(window.close),
 		}));
@@ -125,18 +129,24 @@ export class MeshTime {
 		return fitProofs(demands, slots, this.#situation.epochMs);
 	}
 
+	/**
+	 * Returns each window's latest start, as an epoch. `fitProofs` can only place work as early as possible, so this
+	 * mirrors time by negating it. A window from minute 10 to 40 becomes one from -40 to -10. If its proofs then end at
+	 * -25, they must really start by minute 25.
+	 */
 	#placeBackwards(windows: readonly Window[], waiting: Waiting): ReadonlyMap<Window, number> {
 		const { epoch, epochMs, gatherMs } = this.#situation;
 		const untimedMs = UNTIMED_EPOCHS * epochMs;
-		// Every time is negated. The core ends its work a safety margin before `closeMs`, which is then the window's start.
+		// `fitProofs` subtracts the safety margin from `closeMs`. The mirrored window needs none there, so it is added
+		// first.
 		const demands = windows.toReversed().map((window) => ({
 			window,
 			kind: window.miner,
-			proofs: this.count(window, waiting),
+			proofs: this.countWaiting(window, waiting),
 			startMs: -this.limitMs(window),
 			closeMs: -this.startMs(window) + limits.marginEpochs * epochMs,
 		}));
-		const slotsOf = this.#returnedSlots(waiting);
+		const slotsOf = this.#cachedSlotsAfterReturn(waiting);
 		const slots = this.#slots.map(
 			(slot): Slot<WindowDemand> => ({
 				isReserve: slot.isReserve,
@@ -150,7 +160,9 @@ export class MeshTime {
 		const starts = new Map<Window, number>();
 		for (const [{ window, proofs, startMs }, { endMs }] of fitProofs(demands, slots, epochMs)) {
 			if (waiting === 'late' && endMs === null) continue;
-			const latestMs = -(endMs ?? startMs + proofs * untimedMs) - gatherMs;
+			// If no slot can take the proofs, assume that one untimed slot makes them one after another.
+			const mirroredEndMs = endMs ?? startMs + proofs * untimedMs;
+			const latestMs = -mirroredEndMs - gatherMs;
 			starts.set(window, epoch + Math.floor(latestMs / epochMs));
 		}
 		return starts;
@@ -161,9 +173,9 @@ export class MeshTime {
 		const all = [...this.#statesOf(miner)];
 		const inState = (...wanted: readonly Availability[]): readonly ForecastSlot[] =>
 			all.filter(([, state]) => wanted.includes(state)).map(([slot]) => slot);
-		const whole = waiting === 'late' ? inState('absent') : inState('absent', 'working');
-		const timed = whole.filter((slot) => typeof this.#timeOf(slot, miner) === 'number');
-		return new Set(timed.length > 0 ? timed : [...whole, ...inState('broken')]);
+		const intact = waiting === 'late' ? inState('absent') : inState('absent', 'working');
+		const timed = intact.filter((slot) => typeof this.#timeOf(slot, miner) === 'number');
+		return new Set(timed.length > 0 ? timed : [...intact, ...inState('broken')]);
 	}
 
 	#timeOf(slot: ForecastSlot, miner: ActorId): ReturnType<ForecastSlot['timeOf']> {

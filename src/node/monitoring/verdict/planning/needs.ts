@@ -1,6 +1,10 @@
 /**
- * Finds when a deadline needs an absent part. The part can either stay until the deadline is done with it, or leave
- * earlier and be back by the last epoch.
+ * `maintenance` asks when a part, such as a prover, can be away. This file answers that for one deadline, and gaps.ts
+ * combines the answers. The part can either stay until the deadline is done with it (`doneEpoch`), or leave earlier and
+ * be back in time (`lastEpoch`).
+ *
+ * `needsOf` takes the problems that the deadline has without the part (outlook.ts). `stepOf` finds the step of the work
+ * that each problem holds up, and the forecast knows how late that step can begin.
  *
  * Example: the only prover needs 10 epochs for a deadline that is challenged at 980 and closes at 1060. If it leaves
  * before 990, it must be back by 1040. From 990 on, this deadline does not need it.
@@ -12,7 +16,7 @@ import { hasSoftwareOutage } from '../miner-software.ts';
 import { isSubmitting } from '../path/situation.ts';
 import type { Absence } from './absence.ts';
 import type { Forecast, Step } from './forecast.ts';
-import { type Outlook, skippedSectors } from './outlook.ts';
+import { skippedSectors, type WindowOutlook } from './outlook.ts';
 import type { PlannedPath } from './planned-path.ts';
 import { PROBLEMS, type Problem } from './problems.ts';
 import type { Window } from './windows.ts';
@@ -28,17 +32,19 @@ export interface Need {
 	readonly busyEpoch: number;
 }
 
-/** `without` is the window's outlook in this forecast, and `usual` its outlook if nothing is taken away. */
-export function needsOf(forecast: Forecast, without: Outlook, usual: Outlook): readonly Need[] {
-	const { window } = without;
+/** `withoutPart` is the window's outlook in this forecast, and `withPart` its outlook if nothing is taken away. */
+export function needsOf(forecast: Forecast, withoutPart: WindowOutlook, withPart: WindowOutlook): readonly Need[] {
+	const { window } = withoutPart;
 	const path = forecast.pathOf(window.miner);
+	// Only our process restarts. Miner software that proves by itself does not notice that.
 	if (path.absence.isRestart && !path.needsMeshProofs()) return [];
-	const isCaused = (problem: Problem): boolean =>
-		problem === 'sectors-lost' ? without.absentSectors > 0 : isCausedByAbsence(path, problem);
-	// In standby mode, it is enough if the mesh is whole again in time.
-	const isCovered = (problem: Problem): boolean => PROBLEMS[problem].role === null && usual.isCovered;
-	return without.problems
-		.filter((problem) => isCaused(problem) && !isCovered(problem))
+	const isDueToAbsence = (problem: Problem): boolean =>
+		problem === 'sectors-lost' ? withoutPart.absentSectors > 0 : isCausedByAbsence(path, problem);
+	// A problem without a role is one of the miner software. In standby mode the mesh can send in its place, so it is
+	// enough if the mesh's own parts are back in time.
+	const isCovered = (problem: Problem): boolean => PROBLEMS[problem].role === null && withPart.landsWithoutSoftware;
+	return withoutPart.problems
+		.filter((problem) => isDueToAbsence(problem) && !isCovered(problem))
 		.map((problem): Need => {
 			const step = stepOf(path, problem);
 			// Without a full node, a program sees no new deadline. But one that it has begun fails, and it may give that up.
@@ -48,7 +54,7 @@ export function needsOf(forecast: Forecast, without: Outlook, usual: Outlook): r
 				problem,
 				step,
 				lastEpoch: forecast.lastEpoch(window, step),
-				doneEpoch: doneEpoch(forecast, usual, step),
+				doneEpoch: doneEpoch(forecast, withPart, step),
 				busyEpoch: givesUp ? forecast.lastEpoch(window, 'start') : Infinity,
 			};
 		})
@@ -86,15 +92,18 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 	}
 }
 
-/** A program that falls back to its own prover keeps the deadline, and we cannot time that prover. */
+/**
+ * If the mesh has no prover when lotus-miner starts on a deadline, lotus-miner uses its own, and does not ask again. We
+ * cannot time that prover, so the mesh's slots must be back by that start.
+ */
 export function stepWithoutSlots(path: PlannedPath): Step {
 	return path.requesters().some(({ provesItself }) => provesItself) ? 'start' : 'slots';
 }
 
+/** The same holds for the adapter. Curio also gives the deadline up if its adapter does not answer. */
 export function stepWithoutAdapter(path: PlannedPath): Step {
-	const triesOnce = path
-		.requesters()
-		.some(({ provesItself, program }) => provesItself || program.givesUpOn.includes('call'));
+	const requesters = path.requesters();
+	const triesOnce = requesters.some(({ provesItself, program }) => provesItself || program.givesUpOn.includes('call'));
 	return triesOnce ? 'start' : 'proving';
 }
 
@@ -109,23 +118,25 @@ export function stepWithoutSectors({ situation, miner }: PlannedPath, absences: 
 	return isSubmitting(situation, miner) ? 'reading' : 'software';
 }
 
-function doneEpoch(forecast: Forecast, { window, endMs }: Outlook, step: Step): number {
+/** When the deadline no longer needs the part, if all goes as usual. */
+function doneEpoch(forecast: Forecast, { window, endMs }: WindowOutlook, step: Step): number {
 	const { situation } = forecast;
 	const { epoch, epochMs } = situation;
-	const meshEnd = endMs === null ? window.close : epoch + Math.ceil(endMs / epochMs);
-	// A mesh that sends keeps its finished proofs. Of the miner software's, we know only when they have landed.
+	const meshEndEpoch = endMs === null ? window.close : epoch + Math.ceil(endMs / epochMs);
+	// If the mesh sends the proofs, it needs no prover and no disk once it has made them. In any other case, the part
+	// must stay until the message has landed.
 	const endsWithProofs = isSubmitting(situation, window.miner) && (step === 'slots' || step === 'reading');
-	const done = endsWithProofs ? meshEnd : sendEpoch(forecast, window, meshEnd) + LANDING_EPOCHS;
+	const done = endsWithProofs ? meshEndEpoch : sendEpoch(forecast, window, meshEndEpoch) + LANDING_EPOCHS;
 	return Math.max(epoch + 1, Math.min(window.close, done));
 }
 
 /** When the window's last message is expected to be sent. */
-function sendEpoch({ situation, software, pathOf }: Forecast, window: Window, meshEnd: number): number {
+function sendEpoch({ situation, software, pathOf }: Forecast, window: Window, meshEndEpoch: number): number {
 	const path = pathOf(window.miner);
 	const mode = situation.modeOf(window.miner);
 	const standbyEpochs = situation.standbyEpochs(window.miner);
 	if (standbyEpochs !== undefined && hasSoftwareOutage(path))
-		return Math.max(meshEnd, standbySendEpoch(window, standbyEpochs, 'usual'));
+		return Math.max(meshEndEpoch, standbySendEpoch(window, standbyEpochs, 'usual'));
 	const sendsMeshProofs = mode === 'active' || path.requesters().length > 0;
-	return Math.max(window.open + limits.submitDelayEpochs, sendsMeshProofs ? meshEnd : software.end(window));
+	return Math.max(window.open + limits.submitDelayEpochs, sendsMeshProofs ? meshEndEpoch : software.end(window));
 }

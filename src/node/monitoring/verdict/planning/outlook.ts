@@ -1,5 +1,13 @@
 /**
- * Finds what would go wrong in each deadline if the broken and absent parts never came back.
+ * Finds what would go wrong in each coming deadline if the parts that are broken now, and those that the forecast takes
+ * away, never came back. `plan` prints the result. `maintenance` and the warning before a change compare two results.
+ *
+ * `outlooksOf` asks four questions about each window, which is one occurrence of a deadline:
+ *
+ *     Are its sectors read and proven in time?                           `timingOf`
+ *     Does each sector still have a copy?                                `missingSectors`
+ *     Are a chain node, a submitter and an adapter there, if needed?     `shortageOf`
+ *     If the mesh cannot do it alone, does the miner software work?      `softwareProblems`
  *
  * Example: a deadline has 36 minutes from its challenge to the safety margin. Its one proof takes 5 minutes. If its
  * sectors are read after 20 minutes, 11 are to spare. If reading takes 33, it has the problem `slow-storage`.
@@ -25,8 +33,8 @@ import type { Misfit, Problem } from './problems.ts';
 import { type Reading, ReadSchedule } from './reading.ts';
 import type { Window } from './windows.ts';
 
-/** `window` and `proving` are references, because copying thousands of them is slow. */
-export interface Outlook extends Misfit {
+/** The prediction for one window. It refers to `window` and `proving`, because copying thousands of them is slow. */
+export interface WindowOutlook extends Misfit {
 	readonly window: Window;
 	readonly proving: Fit;
 	/** When the mesh's last proof ends, from now. It includes the wait for slow storage. Null without a slot. */
@@ -36,43 +44,43 @@ export interface Outlook extends Misfit {
 	/** Those of `lostSectors` that may be lost because of the absence. */
 	readonly absentSectors: number;
 	/** The mesh would land the proofs without the miner software. */
-	readonly isCovered: boolean;
+	readonly landsWithoutSoftware: boolean;
 }
 
-/** What is the same for all windows of a miner. */
+/** What a miner lacks in all its windows alike. */
 interface Shortage {
 	/** The names of the storage nodes that have its sectors but cannot serve them. */
-	readonly holders: readonly string[];
+	readonly lostHolders: readonly string[];
 	/** The chain node, submitter or adapter that it needs and lacks. */
-	readonly services: readonly Problem[];
+	readonly roleProblems: readonly Problem[];
 	/** Its mode lets the mesh send, and its sender works. */
-	readonly sends: boolean;
+	readonly canSend: boolean;
 }
 
 /** A request yields to the event loop after this many windows. Each miner has 48 in a day. */
 const WINDOWS_PER_TURN = 16;
 
 /** The results are ordered by close, and computed as the iterator advances. */
-export function* outlooksOf(forecast: Forecast): Generator<Outlook, void> {
+export function* outlooksOf(forecast: Forecast): Generator<WindowOutlook, void> {
 	const { situation, absence, pathOf } = forecast;
 	const present = situation.members.filter((member) => member.state === 'up' && member !== absence.member);
 	const reads = new ReadSchedule(present.map(({ name }) => name));
-	const shortages = memoize((miner: ActorId) => shortageOf(pathOf(miner)));
+	const shortageOfMiner = memoize((miner: ActorId) => shortageOf(pathOf(miner)));
 	for (const window of forecast.windows) {
 		const path = pathOf(window.miner);
-		const { holders, services, sends } = shortages(window.miner);
+		const { lostHolders, roleProblems, canSend } = shortageOfMiner(window.miner);
 		const { proving, endMs, spareMs, slowStorage, problems } = timingOf(forecast, reads, window);
-		const { lostSectors, absentSectors } = missingSectors(path, window, holders);
+		const { lostSectors, absentSectors } = missingSectors(path, window, lostHolders);
 		if (lostSectors > 0) problems.push('sectors-lost');
-		if (window.partitions > 0) problems.push(...services);
-		const isCovered = sends && problems.length === 0;
-		if (window.partitions > 0 && !isCovered) problems.push(...softwareProblems(path));
-		yield { window, proving, endMs, spareMs, slowStorage, lostSectors, absentSectors, isCovered, problems };
+		if (window.partitions > 0) problems.push(...roleProblems);
+		const landsWithoutSoftware = canSend && problems.length === 0;
+		if (window.partitions > 0 && !landsWithoutSoftware) problems.push(...softwareProblems(path));
+		yield { window, proving, endMs, spareMs, slowStorage, lostSectors, absentSectors, landsWithoutSoftware, problems };
 	}
 }
 
 /** Collects one result for each window, without blocking the node for a whole fleet's. */
-export async function inTurns<T>(clock: Pick<Clock, 'nextTurn'>, results: Iterable<T>): Promise<readonly T[]> {
+export async function collectInBatches<T>(clock: Pick<Clock, 'nextTurn'>, results: Iterable<T>): Promise<T[]> {
 	const all: T[] = [];
 	for (const one of results) {
 		if (all.length % WINDOWS_PER_TURN === 0) await clock.nextTurn();
@@ -82,42 +90,45 @@ export async function inTurns<T>(clock: Pick<Clock, 'nextTurn'>, results: Iterab
 }
 
 /** What goes wrong for a miner that no chain node follows. Any of its storage nodes may hold a sector's only copy. */
-export function attachedProblems(path: PlannedPath): readonly Problem[] {
+export function unfollowedProblems(path: PlannedPath): readonly Problem[] {
 	const problems: Problem[] = [];
-	const lacksStorage = path.members('storage').some((member) => !path.can(member, 'storage'));
+	const lacksStorage = path.members('storage').some((member) => !path.canPerform(member, 'storage'));
 	if (path.bestSlot() === 'none') problems.push('no-prover');
 	if (lacksStorage || skippedSectors(path) > 0) problems.push('sectors-lost');
 	if (path.lacksAdapter()) problems.push('no-adapter');
 	return [...problems, ...softwareProblems(path)];
 }
 
-/** Combines the times for proving and for reading. */
+/**
+ * The slots and the disks are timed separately, and the later result counts. All times are in milliseconds from now,
+ * and `limitMs` is the start of the safety margin.
+ */
 function timingOf(
 	{ situation, mesh, pathOf }: Forecast,
 	reads: ReadSchedule,
 	window: Window,
-): Pick<Outlook, 'proving' | 'endMs' | 'spareMs' | 'slowStorage'> & { readonly problems: Problem[] } {
-	const { miner, proofs, summary, close } = window;
+): Pick<WindowOutlook, 'proving' | 'endMs' | 'spareMs' | 'slowStorage'> & { readonly problems: Problem[] } {
+	const { miner, missingProofs, summary, close } = window;
 	const proving = mesh.fitOf(window);
 	const startMs = mesh.startMs(window);
 	const limitMs = mesh.limitMs(window);
 	const reading = reads.place(pathOf(miner).summary as MinerSummary, {
 		summary,
-		scale: proofs / Math.max(1, summary.duePartitions),
+		scale: missingProofs / Math.max(1, summary.duePartitions),
 		startMs: Math.max(0, startMs - situation.gatherMs),
 		closeMs: (close - situation.epoch) * situation.epochMs,
 	});
 	// The last proof starts when the last sector has been read.
-	const readEndMs = reading === undefined ? 0 : reading.endMs + proving.proofMs;
-	const endMs = proving.endMs === null ? null : Math.max(proving.endMs, readEndMs);
-	const spareMs = endMs === null || proofs === 0 ? null : limitMs - endMs;
-	const isProvingLate = proofs > 0 && (proving.endMs ?? 0) > limitMs;
-	const isReadingLast = reading !== undefined && readEndMs > Math.max(limitMs, proving.endMs ?? 0);
+	const endAfterReadMs = reading === undefined ? 0 : reading.endMs + proving.proofMs;
+	const endMs = proving.endMs === null ? null : Math.max(proving.endMs, endAfterReadMs);
+	const spareMs = endMs === null || missingProofs === 0 ? null : limitMs - endMs;
+	const isProvingLate = missingProofs > 0 && (proving.endMs ?? 0) > limitMs;
+	const isDelayedByReading = reading !== undefined && endAfterReadMs > Math.max(limitMs, proving.endMs ?? 0);
 	// If one proof alone takes too long, any read looks late, but faster storage would not help. The storage is then
 	// blamed only if the reading itself exceeds the limit.
 	const fitsOneProof = Math.max(0, startMs) + proving.proofMs <= limitMs;
 	const isProofTooLong = isProvingLate && !fitsOneProof;
-	const isReadingLate = isReadingLast && (!isProofTooLong || reading.endMs > limitMs);
+	const isReadingLate = isDelayedByReading && (!isProofTooLong || reading.endMs > limitMs);
 	const problems: Problem[] = [];
 	if (endMs === null) problems.push('no-prover');
 	if (isProvingLate) problems.push('too-slow');
@@ -130,32 +141,35 @@ function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] 
 }
 
 function shortageOf(path: PlannedPath): Shortage {
-	const { situation, miner } = path;
 	const holders = new Set(holdersOf(path.summary as MinerSummary));
-	for (const member of path.members('storage'))
-		if (holders.has(member.name) && path.can(member, 'storage')) holders.delete(member.name);
-	const services: Problem[] = [];
-	if (path.needsChain() && path.inRole('chain').length === 0) services.push('no-chain');
-	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) services.push('no-submitter');
-	if (path.lacksAdapter()) services.push('no-adapter');
-	const sends = isSubmitting(situation, miner) && signersOf(path).some(({ key }) => key === 'sender');
-	return { holders: [...holders], services, sends };
+	const serving = path.members('storage').filter((one) => holders.has(one.name) && path.canPerform(one, 'storage'));
+	const lostHolders = [...holders.difference(new Set(serving.map(({ name }) => name)))];
+	const roleProblems: Problem[] = [];
+	if (path.needsChain() && path.workingMembers('chain').length === 0) roleProblems.push('no-chain');
+	const mustSend = isSubmitting(path.situation, path.miner);
+	if (mustSend && path.workingMembers('submitter').length === 0) roleProblems.push('no-submitter');
+	if (path.lacksAdapter()) roleProblems.push('no-adapter');
+	const canSend = mustSend && signersOf(path).some(({ key }) => key === 'sender');
+	return { lostHolders, roleProblems, canSend };
 }
 
+/** Counts the window's sectors without a copy, and how many of those the absence is to blame for. */
 function missingSectors(
 	path: PlannedPath,
 	{ summary, partitions }: Window,
-	holders: readonly string[],
-): Pick<Outlook, 'lostSectors' | 'absentSectors'> {
+	lostHolders: readonly string[],
+): Pick<WindowOutlook, 'lostSectors' | 'absentSectors'> {
 	if (partitions === 0) return { lostSectors: 0, absentSectors: 0 };
 	const { member } = path.absence;
 	const indirect = indirectlyLostSectors(path, summary);
-	const lostSectors = Math.min(summary.live, summary.atRisk + sectorsLostWith(summary, holders) + indirect);
+	const lostSectors = Math.min(summary.live, summary.atRisk + sectorsLostWith(summary, lostHolders) + indirect);
 	if (member === undefined || !path.members('storage').includes(member))
 		return { lostSectors, absentSectors: indirect };
-	// The summary does not say whose sectors are missing already, or which nodes share a sector.
+	// The absent member is a storage node. If it is down already, the summary does not say which of the missing sectors
+	// are its own, so they all count.
 	if (member.state === 'down') return { lostSectors, absentSectors: lostSectors };
-	const shared = holders.length > 1 ? sharedSectors(summary) : 0;
+	// Nor does it say which nodes share a sector. If a second node is lost too, any shared sector may have no copy left.
+	const shared = lostHolders.length > 1 ? sharedSectors(summary) : 0;
 	return { lostSectors, absentSectors: soleSectors(summary, member.name) + shared + indirect };
 }
 
@@ -167,15 +181,20 @@ function missingSectors(
  */
 function indirectlyLostSectors(path: PlannedPath, summary: DeadlineSummary): number {
 	const { situation, miner, absence } = path;
-	const { member, hasDisks } = absence;
-	const mounted =
-		member && hasDisks ? sectorsLostWithMachine(summary, member.name) - soleSectors(summary, member.name) : 0;
+	// The member whose disks are absent, if any.
+	const owner = absence.hasDisks ? absence.member : undefined;
+	// 1. Other storage nodes mount the absent disks.
+	const mounted = owner ? sectorsLostWithMachine(summary, owner.name) - soleSectors(summary, owner.name) : 0;
+
+	// 2. The mesh reads some sectors only through the miner software, which loses a machine.
 	const loss = absence.software(miner);
 	const losesProxy = isSubmitting(situation, miner) && (loss.losesProver || loss.skippedSectors > 0);
 	const proxied = losesProxy ? (summary.onlyProxied ?? 0) : 0;
-	// The sectors on the member's own disks are counted already. We do not know in which deadlines the others are.
-	const counted = member && hasDisks ? sectorsLostWithMachine(path.summary as MinerSummary, member.name) : 0;
-	const skipped = Math.min(dueSectors(summary), skippedSectors(path) - counted);
+
+	// 3. The miner software skips sectors. Those on the absent disks are counted already. We do not know in which
+	// deadlines the others are, so each deadline may have them all.
+	const onAbsentDisks = owner ? sectorsLostWithMachine(path.summary as MinerSummary, owner.name) : 0;
+	const skipped = Math.min(dueSectors(summary), skippedSectors(path) - onAbsentDisks);
 	return Math.max(mounted + proxied, skipped);
 }
 

@@ -8,14 +8,14 @@
  * it fits. With `--lose prover-2` it takes 40 minutes, and has the problem `too-slow`.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { PosterError } from '../../../../domain/errors.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { Forecast } from './forecast.ts';
 import { lossOf } from './loss.ts';
-import { attachedProblems, outlooksOf } from './outlook.ts';
+import { outlooksOf, unfollowedProblems, type WindowOutlook } from './outlook.ts';
 import { seriousAlarms } from './planned-path.ts';
 import { type Misfit, type Problem, tightestFirst } from './problems.ts';
+import { unknownMiner } from './subject.ts';
 import { requireDeadlines, type Window, windowsOf } from './windows.ts';
 
 export interface PlanRequest {
@@ -71,59 +71,53 @@ export interface PlanReport {
 export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
 	const loss = lose === undefined ? undefined : lossOf(current, lose);
 	const situation = loss?.situation ?? current;
-	const { epoch, epochMs, members } = situation;
+	const { epoch, members } = situation;
 	// Growth cannot be planned without the deadlines, so with `--add` every miner must have them.
-	const onRequest = addBytes === undefined ? situation.miners.filter((id) => isUnfollowed(situation, id)) : [];
-	requireDeadlines(situation, onRequest);
+	const unfollowed = addBytes === undefined ? situation.miners.filter((id) => isUnfollowed(situation, id)) : [];
+	requireDeadlines(situation, unfollowed);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
 	const remaining = windows.map((window) => withoutAnswered(situation, window));
 	const forecast = new Forecast(situation, loss?.absence, remaining);
 	const coming = [...outlooksOf(forecast)].filter(({ window }) => window.challenge > epoch);
-	const deadlines = coming.map(
-		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems: all }): PlannedDeadline => {
-			const isOnlyWatched = forecast.pathOf(window.miner).isOnlyWatched();
-			const problems = isOnlyWatched ? all.filter((problem) => problem !== 'no-prover') : all;
-			const { open, close, partitions } = window;
-			return {
-				miner: minerAddress(window.miner),
-				deadline: window.summary.index,
-				open,
-				close,
-				openInMs: (open - epoch) * epochMs,
-				partitions,
-				slots: proving.slots,
-				untimedSlots: proving.untimedSlots,
-				reservePartitions: proving.reserveProofs,
-				neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
-				spareMs,
-				lostSectors,
-				slowStorage,
-				fits: problems.length === 0,
-				problems,
-			};
-		},
-	);
+	const deadlines = coming.map((outlook) => plannedDeadline(forecast, outlook));
 	const [tightest = null] = tightestFirst(deadlines);
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
-	const attached = onRequest.map(forecast.pathOf).map((path) => ({
+	const attached = unfollowed.map(forecast.pathOf).map((path) => ({
 		miner: path.address,
-		problems: attachedProblems(path),
+		problems: unfollowedProblems(path),
 		...(path.bestSlot() === 'reserve' && { reserveOnly: true as const }),
 	}));
 	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
+	const notes = forecast.unknowns();
+	return { epoch, fits, lose: loss?.name ?? null, add, down, alarms, tightest, deadlines, attached, notes };
+}
+
+/** One row of the report. */
+function plannedDeadline({ situation, pathOf }: Forecast, outlook: WindowOutlook): PlannedDeadline {
+	const { epoch, epochMs } = situation;
+	const { proving, endMs } = outlook;
+	const { miner, summary, challenge, open, close, partitions } = outlook.window;
+	// A miner that the mesh only watches needs none of its provers.
+	const isOnlyWatched = pathOf(miner).isOnlyWatched();
+	const problems = isOnlyWatched ? outlook.problems.filter((problem) => problem !== 'no-prover') : outlook.problems;
 	return {
-		epoch,
-		fits,
-		lose: loss?.name ?? null,
-		add,
-		down,
-		alarms,
-		tightest,
-		deadlines,
-		attached,
-		notes: forecast.unknowns(),
+		miner: minerAddress(miner),
+		deadline: summary.index,
+		open,
+		close,
+		openInMs: (open - epoch) * epochMs,
+		partitions,
+		slots: proving.slots,
+		untimedSlots: proving.untimedSlots,
+		reservePartitions: proving.reserveProofs,
+		neededMs: endMs === null || partitions === 0 ? null : endMs - (challenge - epoch) * epochMs,
+		spareMs: outlook.spareMs,
+		lostSectors: outlook.lostSectors,
+		slowStorage: outlook.slowStorage,
+		fits: problems.length === 0,
+		problems,
 	};
 }
 
@@ -132,10 +126,10 @@ export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest)
  * delay the next deadline. The time left still counts them, because a restart or a rescue would need them again.
  */
 function withoutAnswered(situation: Situation, window: Window): Window {
-	const { miner, challenge, close, summary, proofs } = window;
+	const { miner, challenge, close, summary, missingProofs } = window;
 	if (challenge > situation.epoch || situation.modeOf(miner) !== 'watch') return window;
 	const unanswered = Math.max(0, summary.duePartitions - situation.requestsAnswered(miner, close));
-	return { ...window, proofs: Math.min(proofs, unanswered) };
+	return { ...window, missingProofs: Math.min(missingProofs, unanswered) };
 }
 
 /** The windows after adding `bytes` of sectors to the miner `wanted`, or else to the largest miner. */
@@ -146,19 +140,15 @@ function grow(
 ): Pick<PlanReport, 'add'> & { windows: readonly Window[] } {
 	const growing = situation.summaries
 		.toSorted((a, b) => b.live * b.sectorSize - a.live * a.sectorSize)
-		.find(({ miner }) => (wanted ?? miner) === miner);
-	if (growing === undefined) {
-		throw new PosterError('miner-unknown', `the roster has no miner ${wanted ?? 'yet'}`, {
-			advice: '`poster-node roster show` lists the miners.',
-		});
-	}
+		.find(({ miner }) => wanted === undefined || miner === wanted);
+	if (growing === undefined) throw unknownMiner(wanted ?? 'yet');
 	// This ignores the free room in existing partitions, which errs on the safe side.
 	const partitions = Math.ceil(bytes / growing.sectorSize / growing.partitionSectors);
 	const added = spreadPartitions(growing, partitions);
 	const windows = windowsOf(situation).map((window) => {
 		const grows = window.miner === growing.minerId && window.challenge > situation.epoch;
 		const more = grows ? (added.get(window.summary.index) ?? 0) : 0;
-		return { ...window, partitions: window.partitions + more, proofs: window.proofs + more };
+		return { ...window, partitions: window.partitions + more, missingProofs: window.missingProofs + more };
 	});
 	return { windows, add: { miner: growing.miner, bytes, partitions } };
 }

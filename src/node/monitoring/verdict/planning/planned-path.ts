@@ -1,6 +1,7 @@
 /**
- * Decides which members and slots a plan can count on. It reads the same checks as the verdict, but accepts a part
- * that is only untested.
+ * Decides which members and slots a forecast can count on for one miner. `MinerPath` says whether each part has passed
+ * its checks, has failed or is untested. This class turns that into a yes or no, and leaves out the `absence`: the
+ * parts that the operator plans to switch off.
  *
  * Invariant: a plan never counts a member that is absent or has failed a check. If the plan takes a part away, the
  * others must also have passed their rehearsal, because the operator may switch that machine off.
@@ -22,13 +23,13 @@ import { MinerPath } from '../path/miner-path.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 
 import { signersOf } from '../signers.ts';
-import { type Absence, NOTHING } from './absence.ts';
+import { type Absence, NO_ABSENCE } from './absence.ts';
 
 export class PlannedPath extends MinerPath {
 	readonly absence: Absence;
 	#software: ProvingSoftware | undefined;
 
-	constructor(situation: Situation, miner: ActorId, absence = NOTHING) {
+	constructor(situation: Situation, miner: ActorId, absence = NO_ABSENCE) {
 		super(situation, miner);
 		this.absence = absence;
 	}
@@ -60,21 +61,21 @@ export class PlannedPath extends MinerPath {
 	}
 
 	/** The members that can do the role. A prover must reach every sector that the others serve. */
-	inRole(role: Role): readonly Member[] {
+	workingMembers(role: Role): readonly Member[] {
 		return this.members(role).filter(
-			(member) => this.can(member, role) && (role !== 'prover' || this.#reachesSectors(member)),
+			(member) => this.canPerform(member, role) && (role !== 'prover' || this.#reachesSectors(member)),
 		);
 	}
 
-	can(member: Member, role: Role): boolean {
+	canPerform(member: Member, role: Role): boolean {
 		if (member.state !== 'up' || this.isAbsent(member, role)) return false;
-		return this.parts(member, role).every((check) => this.#canCountOn(check, member));
+		return this.roleChecks(member, role).every((check) => this.#canCountOn(check, member));
 	}
 
 	/** True if the absence takes away the member, or a full node that it needs for the role. */
 	isAbsent(member: Member, role: Role): boolean {
 		const { absence } = this;
-		if (absence === NOTHING) return false;
+		if (absence === NO_ABSENCE) return false;
 		if (member === absence.member) return true;
 		if (role !== 'chain' && role !== 'submitter') return false;
 		return absence.withoutFullNode.includes(member) || (role === 'submitter' && this.#losesKey(member));
@@ -87,19 +88,19 @@ export class PlannedPath extends MinerPath {
 	}
 
 	/** A slot's timed proofs show that it works, so it counts before its first rehearsal. */
-	hasSlot(member: Member, name = ''): boolean {
-		return !isBroken(this.slot(member, name));
+	hasWorkingSlot(member: Member, name = ''): boolean {
+		return !isBroken(this.slotCheck(member, name));
 	}
 
 	/** The best kind of slot that works. A member without a profile is assumed to have one. */
 	bestSlot(): 'ordinary' | 'reserve' | 'none' {
-		const provers = this.inRole('prover');
-		const has = (member: Member, slots: readonly Pick<Profile['slots'][number], 'name' | 'miners'>[]): boolean =>
-			slots.some(({ name, miners }) => miners?.includes(this.miner) !== false && this.hasSlot(member, name));
-		if (provers.some((member) => member.profile === null || has(member, member.profile.slots))) return 'ordinary';
-		const timed = ({ profile }: Member): NonNullable<Profile['reserves']> =>
+		const provers = this.workingMembers('prover');
+		const hasAnyOf = (member: Member, slots: readonly Pick<Profile['slots'][number], 'name' | 'miners'>[]): boolean =>
+			slots.some(({ name, miners }) => (miners?.includes(this.miner) ?? true) && this.hasWorkingSlot(member, name));
+		if (provers.some((member) => member.profile === null || hasAnyOf(member, member.profile.slots))) return 'ordinary';
+		const timedReserves = ({ profile }: Member): NonNullable<Profile['reserves']> =>
 			profile?.reserves?.filter(({ times }) => times.length > 0) ?? [];
-		return provers.some((member) => has(member, timed(member))) ? 'reserve' : 'none';
+		return provers.some((member) => hasAnyOf(member, timedReserves(member))) ? 'reserve' : 'none';
 	}
 
 	/**
@@ -118,19 +119,17 @@ export class PlannedPath extends MinerPath {
 	#reachesSectors(prover: Member): boolean {
 		const hasFailed = this.situation.outcomes(prover.id, this.miner).some(({ passed }) => passed === false);
 		const isCut = this.faults('link').some(({ nodes }) => nodes.includes(prover.name));
-		if (this.absence === NOTHING && !hasFailed && !isCut) return true;
-		const links = this.links(prover);
-		const absent = links.filter(({ holder }) => !this.can(holder, 'storage'));
-		const lacking = links.filter(
-			({ holder, check }) => !this.can(holder, 'storage') || !this.#canCountOn(check, prover),
-		);
-		const lostWith = (some: typeof links): number => this.sectorsLostWith(some.map(({ holder }) => holder));
-		return lostWith(lacking) === lostWith(absent);
+		if (this.absence === NO_ABSENCE && !hasFailed && !isCut) return true;
+		const links = this.linkChecks(prover);
+		const lostToAll = links.filter(({ holder }) => !this.canPerform(holder, 'storage'));
+		const lostToProver = links.filter((link) => lostToAll.includes(link) || !this.#canCountOn(link.check, prover));
+		const sectorsBehind = (lost: typeof links): number => this.sectorsLostWith(lost.map(({ holder }) => holder));
+		return sectorsBehind(lostToProver) === sectorsBehind(lostToAll);
 	}
 
 	#canCountOn(check: Check, { profile }: Member): boolean {
 		if (isBroken(check)) return false;
-		const mustPass = this.absence !== NOTHING && profile?.rehearsal?.enabled === true;
+		const mustPass = this.absence !== NO_ABSENCE && profile?.rehearsal?.enabled === true;
 		const isUntested = check.state === 'unknown' && check.doubt !== 'rehearsal-off';
 		return !(mustPass && isUntested);
 	}

@@ -27,8 +27,8 @@ interface Reader extends Omit<Reading, 'endMs'> {
 	readonly queue: { freeAtMs: number };
 	/** The time that this path adds for each sector that the node reads from any path. 0 if it is not measured. */
 	readonly msPerSector: number;
-	/** The node's part of the sectors that several nodes serve. */
-	readonly sharedPart: number;
+	/** Of the miner's sectors that have copies on several nodes, the fraction that this node has. */
+	readonly sharedFraction: number;
 }
 
 /** The running storage nodes that have sectors of a miner. */
@@ -65,22 +65,25 @@ export class ReadSchedule {
 		this.#present = new Set(present);
 	}
 
-	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
+	/**
+	 * Queues a deadline's reads behind those placed before, and returns the path that finishes last. Call it in order of
+	 * the close. Undefined if nothing is read from a measured path.
+	 */
 	place(miner: MinerSummary, { summary, scale, startMs, closeMs }: ReadDemand): Reading | undefined {
 		const { present, sharers, isRedundant } = this.#readers(miner);
 		const shared = sharers.length === 0 ? 0 : sharedSectors(summary);
-		const finish = (reader: Reader, sharedCount: number): Finished => {
-			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
-			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, reader.queue.freeAtMs) + ms };
+		const estimateEnd = (reader: Reader, sharedCount: number): Finished => {
+			const sectors = (soleSectors(summary, reader.node) + sharedCount * reader.sharedFraction) * scale;
+			const readMs = sectors * reader.msPerSector;
+			return { reader, endMs: readMs === 0 ? 0 : Math.max(startMs, reader.queue.freeAtMs) + readMs };
 		};
 		// If a fast and a slow node have the same sectors, the fast one can serve them. So the slowest of the nodes that
 		// share sectors reads only those that it alone has.
-		const slowestSharer = isRedundant
-			? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader
-			: undefined;
+		const replaceable = isRedundant ? sharers.map((reader) => estimateEnd(reader, shared)) : [];
+		const slowestSharer = replaceable.sort((a, b) => b.endMs - a.endMs)[0]?.reader;
 		let last: Finished | undefined;
 		for (const reader of present) {
-			const reading = finish(reader, reader === slowestSharer ? 0 : shared);
+			const reading = estimateEnd(reader, reader === slowestSharer ? 0 : shared);
 			// Reads stop at the close, so a deadline that does not fit delays the next one only until then.
 			if (reading.endMs > 0) reader.queue.freeAtMs = Math.min(reading.endMs, closeMs);
 			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
@@ -98,7 +101,7 @@ export class ReadSchedule {
 	#findReaders(miner: MinerSummary): Readers {
 		const all = readersOf(miner, this.#queueOf);
 		const present = all.filter(({ node }) => this.#present.has(node));
-		const sharers = present.filter(({ sharedPart }) => sharedPart > 0);
+		const sharers = present.filter(({ sharedFraction }) => sharedFraction > 0);
 		return { present, sharers, isRedundant: present.length === all.length && sharers.length > 1 };
 	}
 }
@@ -107,18 +110,14 @@ function readersOf(miner: MinerSummary, queueOf: (key: string) => Reader['queue'
 	const serving = miner.paths.filter(({ sectors, problem }) => sectors > 0 && problem === null);
 	const shared = sharedSectors(miner);
 	return [...Map.groupBy(serving, ({ node }) => node)].map(([node, paths]) => {
-		const held = paths.reduce((sum, { sectors }) => sum + sectors, 0);
+		const nodeSectors = paths.reduce((sum, { sectors }) => sum + sectors, 0);
 		const timed = paths.map(({ path, sectors, speed }) => {
 			const sectorsPerSecond = speed?.sectorsPerSecond ?? 0;
-			const msPerSector = sectorsPerSecond > 0 ? (1000 * sectors) / held / sectorsPerSecond : 0;
+			const msPerSector = sectorsPerSecond > 0 ? (1000 * sectors) / nodeSectors / sectorsPerSecond : 0;
 			return { path: path ?? '', sectorsPerSecond, msPerSector };
 		});
 		const slowest = timed.reduce((a, b) => (b.msPerSector > a.msPerSector ? b : a));
-		const sharedPart = shared > 0 ? Math.min(1, Math.max(0, held - soleSectors(miner, node)) / shared) : 0;
-		return { queue: queueOf(`${node}/${slowest.path}`), node, ...slowest, sharedPart };
+		const sharedFraction = shared > 0 ? Math.min(1, Math.max(0, nodeSectors - soleSectors(miner, node)) / shared) : 0;
+		return { queue: queueOf(`${node}/${slowest.path}`), node, ...slowest, sharedFraction };
 	});
-}
-
-function lastFirst(a: Finished, b: Finished): number {
-	return b.endMs - a.endMs;
 }

@@ -1,5 +1,6 @@
 /**
- * Lists the slots for the forecast, from the members' profiles. The core's `MeshSlot` answers another question:
+ * Lists the mesh's proving slots for the forecast (mesh-time.ts). `listSlots` reads them from the members' profiles,
+ * and `slotStates` says which of them work for one miner. The core has a list of its own, for another question:
  *
  *                     MeshSlot                        ForecastSlot
  *     question        who can prove this now?         would a deadline fit, also after a loss or a repair?
@@ -17,6 +18,7 @@ import type { PlannedPath } from './planned-path.ts';
 export interface ForecastSlot {
 	readonly member: Member;
 	readonly name?: string | undefined;
+	/** The miners and the proof types that the slot accepts. Null means all. */
 	readonly miners: readonly number[] | null;
 	readonly proofTypes: readonly number[] | null;
 	readonly isReserve: boolean;
@@ -45,15 +47,15 @@ export function listSlots(members: readonly Member[]): readonly ForecastSlot[] {
 /** The state of each slot that accepts the miner's partitions. */
 export function slotStates(slots: readonly ForecastSlot[], path: PlannedPath): ReadonlyMap<ForecastSlot, Availability> {
 	const provers = new Set(path.members('prover'));
-	const working = new Set(path.inRole('prover'));
+	const working = new Set(path.workingMembers('prover'));
 	const accepts = ({ member, miners, proofTypes }: ForecastSlot): boolean =>
 		provers.has(member) &&
 		miners?.includes(path.miner) !== false &&
 		proofTypes?.includes(path.summary?.proofType ?? -1) !== false;
 	const stateOf = ({ member, name, isOutOfService }: ForecastSlot): Availability => {
 		const isAbsent = member === path.absence.member;
-		const isWhole = (isAbsent || working.has(member)) && !isOutOfService && path.hasSlot(member, name);
-		if (!isWhole) return 'broken';
+		const isIntact = (isAbsent || working.has(member)) && !isOutOfService && path.hasWorkingSlot(member, name);
+		if (!isIntact) return 'broken';
 		return isAbsent ? 'absent' : 'working';
 	};
 	return new Map(slots.filter(accepts).map((slot) => [slot, stateOf(slot)]));
@@ -85,7 +87,10 @@ function runningProofsMs({ record }: Member): readonly number[] {
 		.filter((ms) => ms <= usualMs);
 }
 
-/** Without a timing they give null instead of `untimed`. Otherwise a plan that fails would seem only to wait for it. */
+/**
+ * A reserve slot proves only what the others cannot finish. One without a timing counts as unusable (null), and not as
+ * `untimed`. A plan that fails would otherwise seem only to wait for that timing, and would raise no alarm.
+ */
 function reserveSlots(member: Member): readonly ForecastSlot[] {
 	return (member.profile?.reserves ?? []).slice(0, member.slots).map(({ times, ...slot }) => ({
 		...slot,

@@ -1,5 +1,7 @@
 /**
- * Times a miner program that proves by itself. We cannot see its prover, only when its earlier proofs landed.
+ * Tells the forecast how long the miner software needs for a deadline that it proves by itself. We cannot see its
+ * prover, only when its earlier proofs landed. The slowest of those deadlines says how late it may return from an
+ * outage, and the median says when it is usually done.
  *
  * Invariant: its work is never taken to be shorter than it was in those deadlines.
  *
@@ -18,8 +20,8 @@ import { closingBetween, type Window } from './windows.ts';
 export class SoftwareTime {
 	readonly #windows: readonly Window[];
 	readonly #pathOf: (miner: ActorId) => PlannedPath;
-	readonly #slow = memoize((window: Window) => this.#expect(window, 'slow'));
-	readonly #median = memoize((window: Window) => this.#expect(window, 'median'));
+	readonly #atSlowPace = memoize((window: Window) => this.#expect(window, 'slow'));
+	readonly #atMedianPace = memoize((window: Window) => this.#expect(window, 'median'));
 
 	/** `windows` must be ordered by close. */
 	constructor(windows: readonly Window[], pathOf: (miner: ActorId) => PlannedPath) {
@@ -28,7 +30,7 @@ export class SoftwareTime {
 	}
 
 	isKnown(window: Window): boolean {
-		return this.#slow(window) !== undefined;
+		return this.#atSlowPace(window) !== undefined;
 	}
 
 	/** The epoch in which the program reads the sectors. */
@@ -38,12 +40,12 @@ export class SoftwareTime {
 
 	/** When its proofs are ready on an ordinary day. */
 	end(window: Window): number {
-		return this.#median(window)?.ready() ?? this.start(window) + UNTIMED_EPOCHS;
+		return this.#atMedianPace(window)?.ready() ?? this.start(window) + UNTIMED_EPOCHS;
 	}
 
 	/** The last epoch in which the program can start, and still prove the window. */
 	latestStart(window: Window, outage: Outage): number {
-		const expectation = this.#slow(window);
+		const expectation = this.#atSlowPace(window);
 		if (expectation === undefined) return Math.max(this.start(window), window.open);
 		return expectation.latestReturn(outage, this.#latestBeforeOthers(window, expectation.workEpochs));
 	}
@@ -52,15 +54,16 @@ export class SoftwareTime {
 	 * A program that proves several miners has a backlog after an outage. We do not know how many proofs it can make at
 	 * once. So this window must overlap with the following ones no more than it usually does.
 	 */
-	#latestBeforeOthers(window: Window, work: number): number {
+	#latestBeforeOthers(window: Window, workEpochs: number): number {
 		const { program, kind } = this.#pathOf(window.miner).software();
 		if (!program.servesMany) return Infinity;
 		const { open, close } = window;
 		const starts = closingBetween(this.#windows, close, close + (close - open))
 			.filter((other) => other.partitions > 0 && this.#pathOf(other.miner).software().kind === kind)
 			.map((other) => {
-				const otherLatest = other.close - limits.marginEpochs - (this.#slow(other)?.workEpochs ?? 0);
-				return otherLatest - Math.min(work, other.close - close);
+				const otherStart = other.close - limits.marginEpochs - (this.#atSlowPace(other)?.workEpochs ?? 0);
+				// Start early enough to finish before the other one starts, or else to keep the usual distance between the two.
+				return otherStart - Math.min(workEpochs, other.close - close);
 			});
 		return Math.min(...starts);
 	}

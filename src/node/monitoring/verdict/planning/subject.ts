@@ -1,4 +1,15 @@
-/** Resolves what `maintenance` is asked about to the absence that the forecast needs. */
+/**
+ * The operator asks `maintenance` when something can be down: a member's machine, only its node, the miner software or
+ * a full node. This file looks that target up in the mesh, and returns all that stops with it (absence.ts).
+ * maintenance.ts then forecasts the deadlines without those parts.
+ *
+ * Example: lotus-miner and its full node run on the machine of the member main, at 10.0.0.1.
+ *
+ *     the request                what stops
+ *     { node: 'main' }           main's node, its disks, lotus-miner and the full node
+ *     { software: '10.0.0.1' }   only lotus-miner
+ *     { fullNode: 'all' }        every full node of the mesh and of the miner software
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { isLoopback } from '../../../../compat/listen.ts';
@@ -9,7 +20,7 @@ import { splitAddress } from '../../observations/members/machines.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { soleSectors } from '../../observations/sectors/holders.ts';
-import type { Server } from '../path/machine-loss.ts';
+import { type Server, serversOf } from '../path/machine-loss.ts';
 import type { Situation } from '../path/situation.ts';
 import { machinesOf } from '../software-machines.ts';
 import {
@@ -18,15 +29,15 @@ import {
 	allSoftware,
 	findMember,
 	machineOf,
+	NO_ABSENCE,
 	NO_LOSS,
-	NOTHING,
 	type SoftwareLoss,
 	serverAt,
 } from './absence.ts';
 import { PlannedPath } from './planned-path.ts';
 
 /** Exactly one of `node`, `software` and `fullNode` is set. The last two are `all`, `HOST` or `HOST:PORT`. */
-export interface SubjectRequest {
+export interface TargetRequest {
 	readonly node?: string | undefined;
 	/** The member's node stops, and its machine may keep running. */
 	readonly onlyNode?: boolean | undefined;
@@ -38,7 +49,7 @@ export interface SubjectRequest {
 	readonly miner?: string | undefined;
 }
 
-export interface Subject {
+export interface Target {
 	readonly part: 'machine' | 'node' | 'software' | 'full-node';
 	/** A member's name, an address or `all`. */
 	readonly name: string;
@@ -48,71 +59,84 @@ export interface Subject {
 }
 
 /** Throws `member-unknown` or `miner-unknown`. */
-export function subjectOf(
-	situation: Situation,
-	{ node, onlyNode, restart, software, fullNode, miner }: SubjectRequest,
-): Subject {
+export function findTarget(situation: Situation, request: TargetRequest): Target {
+	const { node, software, fullNode, miner } = request;
 	const { miners } = situation;
-	if (node !== undefined) {
-		const member = findMember(situation, node);
-		if (restart) return { part: 'node', name: member.name, absence: { ...NOTHING, member, isRestart: true }, miners };
-		const machine = machineOf(situation, member);
-		if (onlyNode && !softwareStopsWithDisks(situation, member, machine))
-			return { part: 'node', name: member.name, absence: { ...NOTHING, member }, miners };
-		return { part: 'machine', name: member.name, absence: machine, miners };
-	}
+	if (node !== undefined) return { ...memberTarget(situation, findMember(situation, node), request), miners };
 	const part = software === undefined ? 'full-node' : 'software';
 	const name = software ?? fullNode ?? 'all';
-	const chosen = miner === undefined ? miners : minersOfProgram(situation, miner);
-	if (name !== 'all') return { part, name, absence: knownServer(situation, part, name), miners };
+	const programMiners = miner === undefined ? miners : minersOfProgram(situation, miner);
+	if (name !== 'all') return { part, name, absence: limitTo(part, findServer(situation, part, name)), miners };
 	if (part === 'full-node') return { part, name, absence: allFullNodes(situation), miners };
-	return { part, name, absence: allSoftware(situation), miners: chosen };
+	return { part, name, absence: allSoftware(situation), miners: programMiners };
+}
+
+/** A member stands for its whole machine, unless the request says that only its node stops. */
+function memberTarget(situation: Situation, member: Member, request: TargetRequest): Omit<Target, 'miners'> {
+	const { name } = member;
+	if (request.restart) return { part: 'node', name, absence: { ...NO_ABSENCE, member, isRestart: true } };
+	const machine = machineOf(situation, member);
+	const stopsOnlyNode = request.onlyNode && !softwareStopsWithDisks(situation, member, machine);
+	if (stopsOnlyNode) return { part: 'node', name, absence: { ...NO_ABSENCE, member } };
+	return { part: 'machine', name, absence: machine };
 }
 
 /**
- * The machine of a stopped storage node may be switched off next, so the forecast expects the miner software to skip its
- * sectors. A program on that same machine would stop too, and skip nothing. The whole machine is then the worse case.
- * That does not hold for an attached program, which keeps running and needs the node itself.
+ * An operator who drains a storage node may switch its machine off next. So the forecast normally expects the miner
+ * software to keep running, and to skip that node's sectors.
+ *
+ * That cannot happen if the software runs on the same machine, because it would stop together with the disks. This
+ * function finds that case, and the whole machine is then forecast instead. It is false if any miner's software
+ * requests its proofs from the mesh, because that software keeps running and needs the node itself.
  */
 function softwareStopsWithDisks(situation: Situation, member: Member, machine: Absence): boolean {
-	const stops = (summary: MinerSummary): boolean => {
+	const stopsWithItsSectors = (summary: MinerSummary): boolean => {
 		const miner = actorId(summary.minerId);
 		const readsSectors = situation.modeOf(miner) !== 'active' && soleSectors(summary, member.name) > 0;
 		return readsSectors && machine.software(miner).isStopped;
 	};
-	const isAttached = (miner: ActorId): boolean => new PlannedPath(situation, miner).requesters().length > 0;
-	return situation.summaries.some(stops) && !situation.miners.some(isAttached);
+	const requestsProofs = (miner: ActorId): boolean => new PlannedPath(situation, miner).requesters().length > 0;
+	return situation.summaries.some(stopsWithItsSectors) && !situation.miners.some(requestsProofs);
 }
 
 /**
- * Stops only the servers of this kind, also if the host has others. An address that the mesh does not know is refused,
- * because no deadline would seem to need it.
+ * Returns all that stops with the server at this address. An address that the mesh does not know is refused, because no
+ * deadline would seem to need it.
  */
-function knownServer(situation: Situation, part: 'software' | 'full-node', address: string): Absence {
+function findServer(situation: Situation, part: 'software' | 'full-node', address: string): Absence {
 	const servers = part === 'software' ? softwareMachines(situation) : fullNodes(situation);
-	const isKnown = (absence: Absence): boolean => servers.some((one) => absence.includes(one.address, one.namedBy));
-	// A loopback address means this machine. If no such server runs here, it can mean that of one other member.
-	const namers = new Set(servers.filter((one) => isSameAddress(one.address, address)).map(({ namedBy }) => namedBy));
-	const own = serverAt(situation, address);
-	const absence = isKnown(own) || namers.size !== 1 ? own : serverAt(situation, address, [...namers][0]);
-	if (!isKnown(absence)) {
-		const known = [...new Set(servers.map(shownAddress))];
-		const list = known.length === 0 ? '' : `It knows ${listText(known, 'addresses')}. `;
-		const what = part === 'software' ? 'machine of the miner software' : 'full node';
-		throw new PosterError('member-unknown', `the mesh knows no ${what} at "${address}"`, {
-			advice: `${list}Add the address to [[miner_software]], or leave it out to ask about all of them at once.`,
-		});
-	}
+	const hitsAnyServer = (absence: Absence): boolean =>
+		servers.some((one) => absence.includes(one.address, one.namedBy));
+	const seenFromHere = serverAt(situation, address);
+	if (hitsAnyServer(seenFromHere)) return seenFromHere;
+
+	// An address such as 127.0.0.1 means another machine on each member. No such server runs here, so the operator may
+	// have copied the address from another member's config. That is unambiguous only if a single member uses it.
+	const users = new Set(servers.filter((one) => isSameAddress(one.address, address)).map(({ namedBy }) => namedBy));
+	const seenFromUser = users.size === 1 ? serverAt(situation, address, [...users][0]) : undefined;
+	if (seenFromUser !== undefined && hitsAnyServer(seenFromUser)) return seenFromUser;
+
+	const addresses = [...new Set(servers.map(shownAddress))];
+	const list = addresses.length === 0 ? '' : `It knows ${listText(addresses, 'addresses')}. `;
+	const what = part === 'software' ? 'machine of the miner software' : 'full node';
+	throw new PosterError('member-unknown', `the mesh knows no ${what} at "${address}"`, {
+		advice: `${list}Add the address to [[miner_software]], or leave it out to ask about all of them at once.`,
+	});
+}
+
+/** One host may run both the miner software and a full node. Only the one that the operator has asked about stops. */
+function limitTo(part: 'software' | 'full-node', absence: Absence): Absence {
 	if (part === 'software') {
 		const software = (miner: ActorId): SoftwareLoss => ({ ...absence.software(miner), losesFullNode: false });
-		return { ...NOTHING, unknown: absence.unknown, software };
+		return { ...NO_ABSENCE, unknown: absence.unknown, software };
 	}
 	return { ...absence, software: (miner) => ({ ...NO_LOSS, losesFullNode: absence.software(miner).losesFullNode }) };
 }
 
-function isSameAddress(known: string, wanted: string): boolean {
+/** If `wanted` has no port, it matches every port of its host. */
+function isSameAddress(configured: string, wanted: string): boolean {
 	const { host, port } = splitAddress(wanted);
-	return splitAddress(known).host === host && ['', splitAddress(known).port].includes(port);
+	return splitAddress(configured).host === host && ['', splitAddress(configured).port].includes(port);
 }
 
 /** An address that the command accepts for this server. Another member's loopback address becomes its host name. */
@@ -123,33 +147,33 @@ function shownAddress({ address, namedBy }: Server): string {
 	return port === '' ? hostName : `${hostName}:${port}`;
 }
 
+/** The machines that the members' configs name, and those that their probes have found. */
 function softwareMachines(situation: Situation): readonly Server[] {
-	const configured = situation.members.flatMap((namedBy) =>
-		(namedBy.profile?.machine?.software ?? []).flatMap(({ machines }) =>
-			machines.map((address) => ({ address, namedBy })),
-		),
+	const configured = situation.members.flatMap((member) =>
+		(member.profile?.machine?.software ?? []).flatMap(({ machines }) => serversOf(member, machines)),
 	);
 	return [...configured, ...situation.miners.flatMap((miner) => machinesOf(situation, miner))];
 }
 
 function fullNodes({ members }: Situation): readonly Server[] {
-	return members.flatMap((namedBy) => {
-		const { profile } = namedBy;
-		const ofSoftware = profile?.machine?.software.flatMap((one) => one.fullNodes) ?? [];
-		return [...(profile?.fullNodes ?? []), ...ofSoftware].map((address) => ({ address, namedBy }));
+	return members.flatMap((member) => {
+		const ofSoftware = member.profile?.machine?.software.flatMap((one) => one.fullNodes);
+		return [...serversOf(member, member.profile?.fullNodes), ...serversOf(member, ofSoftware)];
 	});
 }
 
 /** The miner, and those that the same entry of [[miner_software]] names. They stop together. */
 function minersOfProgram({ miners, members }: Situation, address: string): readonly ActorId[] {
 	const wanted = miners.find((miner) => minerAddress(miner) === address);
-	if (wanted === undefined) {
-		throw new PosterError('miner-unknown', `the roster has no miner ${address}`, {
-			advice: '`poster-node roster show` lists the miners.',
-		});
-	}
+	if (wanted === undefined) throw unknownMiner(address);
 	const entries = members
 		.flatMap(({ profile }) => profile?.software ?? [])
 		.filter((one) => one.miners.includes(wanted));
 	return miners.filter((miner) => miner === wanted || entries.some((one) => one.miners.includes(miner)));
+}
+
+export function unknownMiner(address: string): PosterError {
+	return new PosterError('miner-unknown', `the roster has no miner ${address}`, {
+		advice: '`poster-node roster show` lists the miners.',
+	});
 }

@@ -1,4 +1,11 @@
-/** Lays out the coming occurrences of each deadline, with the proofs that they still need. */
+/**
+ * A deadline comes back in every proving period, and each occurrence is called a window. A chain node's summary has the
+ * epochs of one window for each deadline. This file shifts those by whole periods to list the coming windows, and
+ * counts the proofs that each still needs. Every forecast starts from this list.
+ *
+ * Example: it is epoch 1000, and deadline 7 is challenged at 980 and closes at 1060. It gets two windows: the running
+ * one, and the next from 3860 to 3940. Only the first can have proofs that are already made or on chain.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
@@ -16,7 +23,7 @@ export interface Window {
 	/** Partitions whose proofs are not on chain yet. */
 	readonly partitions: number;
 	/** Those of them for which the mesh has no proof. */
-	readonly proofs: number;
+	readonly missingProofs: number;
 	/** Those for which it has only a proof that skips sectors. It makes that proof again if they return. */
 	readonly partialProofs: number;
 }
@@ -52,13 +59,13 @@ function windowOf(calendar: Calendar, { minerId }: MinerSummary, summary: Deadli
 	const challenge = summary.challenge + shift;
 	const close = summary.close + shift;
 	const partitions = Math.max(0, summary.duePartitions - (shift === 0 ? summary.provenPartitions : 0));
-	const lacking = (withoutSkips: boolean): number => {
+	const countMissing = (withoutSkips: boolean): number => {
 		const made = challenge <= calendar.epoch ? calendar.proofsMade(miner, close, { withoutSkips }) : 0;
 		return Math.max(0, Math.min(partitions, summary.duePartitions - made));
 	};
-	const proofs = lacking(false);
-	const partialProofs = proofs === partitions ? 0 : lacking(true) - proofs;
-	return { miner, summary, challenge, open: summary.open + shift, close, partitions, proofs, partialProofs };
+	const missingProofs = countMissing(false);
+	const partialProofs = missingProofs === partitions ? 0 : countMissing(true) - missingProofs;
+	return { miner, summary, challenge, open: summary.open + shift, close, partitions, missingProofs, partialProofs };
 }
 
 /** The whole periods, in epochs, that move `time` beyond `epoch`. */
@@ -67,9 +74,9 @@ export function shiftPast(epoch: number, time: number, period: number): number {
 }
 
 /** The first deadline with partitions whose challenge is still ahead. */
-export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summaries'>): NextDeadline | null {
-	const { epoch, epochMs } = known;
-	const windows = windowsOf({ ...known, proofsMade: () => 0 });
+export function nextDeadline(situation: Pick<Situation, 'epoch' | 'epochMs' | 'summaries'>): NextDeadline | null {
+	const { epoch, epochMs } = situation;
+	const windows = windowsOf({ ...situation, proofsMade: () => 0 });
 	const next = windows.find(({ challenge, partitions }) => challenge > epoch && partitions > 0);
 	if (next === undefined || epoch < 0) return null;
 	return {
@@ -83,7 +90,7 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 
 /**
  * Throws `plan-no-deadlines` if a miner's deadlines are unknown, because a forecast without its load would promise
- * too much. The miners in `except` are checked with `attachedProblems` instead.
+ * too much. The miners in `except` are checked with `unfollowedProblems` instead.
  */
 export function requireDeadlines({ epoch, miners, summaries }: Situation, except: readonly ActorId[]): void {
 	const unread = miners.filter(
