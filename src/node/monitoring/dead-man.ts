@@ -38,7 +38,7 @@ const FAILING: ValueType<boolean> = {
 export class DeadMan {
 	readonly #node: NotificationNeeds;
 	/** The ticks since the last verdict, the last round of notifications, and the last sector watch without an error. */
-	readonly #ticks = { judged: 0, notified: 0, watched: 0 };
+	readonly #ticksSince = { judged: 0, notified: 0, watched: 0 };
 	/** When a round of notifications last finished. Undefined until the first one of this run. */
 	#notifiedWallMs: number | undefined;
 	readonly #startedWallMs: number;
@@ -53,25 +53,25 @@ export class DeadMan {
 
 	/** True if the last verdict is too old to be shown. */
 	get isExpired(): boolean {
-		return this.#ticks.judged >= EXPIRY_TICKS;
+		return this.#ticksSince.judged >= EXPIRY_TICKS;
 	}
 
 	/** Call this when a pass has produced its verdicts. */
 	judged(): void {
-		this.#ticks.judged = 0;
+		this.#ticksSince.judged = 0;
 	}
 
 	/** Call this when a round of notifications has finished without throwing. */
 	notified(): void {
-		this.#ticks.notified = 0;
+		this.#ticksSince.notified = 0;
 		this.#notifiedWallMs = this.#node.clock.wallMs();
 	}
 
 	incident(): Incident {
 		const { core } = this.#node;
 		const name = core.nameOf(core.self);
-		const task =
-			this.#ticks.watched > this.#ticks.notified ? 'watch the sectors' : 'work out its verdicts or notifications';
+		const { watched, notified } = this.#ticksSince;
+		const task = watched > notified ? 'watch the sectors' : 'work out its verdicts or notifications';
 		return {
 			id: hash('sha256', `${FAILING.name}/${core.self}`).slice(0, 16),
 			code: 'verdict-unknown',
@@ -88,9 +88,9 @@ export class DeadMan {
 	}
 
 	async #tick(): Promise<void> {
-		this.#ticks.judged++;
-		this.#ticks.notified++;
-		this.#ticks.watched = this.#isSectorWatchFailing() ? this.#ticks.watched + 1 : 0;
+		this.#ticksSince.judged++;
+		this.#ticksSince.notified++;
+		this.#ticksSince.watched = this.#isSectorWatchFailing() ? this.#ticksSince.watched + 1 : 0;
 		const config = this.#node.settings.current.alerts;
 		if (this.#receivers?.config !== config) this.#receivers = { config, all: receiversOf(this.#node, config) };
 		const ready = this.#receivers.all.filter((one) => one.kind !== 'heartbeat' && one.isReady());
@@ -111,19 +111,21 @@ export class DeadMan {
 		const { core, values } = this.#node;
 		const isRunning = (member: string): boolean => core.members().some(({ id, isUp }) => id === member && isUp);
 		const failing = values.list(FAILING).filter(({ subject, author }) => subject === receiver.id && isRunning(author));
-		const own = failing.find(({ author }) => author === core.self);
-		const hasPaged = own?.value === true;
+		const ownRecord = failing.find(({ author }) => author === core.self);
+		const hasPaged = ownRecord?.value === true;
 		const send = async (status: 'firing' | 'resolved'): Promise<boolean> =>
 			(await receiver.send([{ status, incident: this.incident() }])) === null;
-		const lateTicks = Math.max(this.#ticks.notified, this.#ticks.watched) - EXPIRY_TICKS;
+		const lateTicks = Math.max(this.#ticksSince.notified, this.#ticksSince.watched) - EXPIRY_TICKS;
+		// Monitoring works. If it had failed, resolve the page and withdraw the record.
 		if (lateTicks < 0) {
-			if (own === undefined) return;
+			if (ownRecord === undefined) return;
 			// A restart resets the ticks without repairing anything. So the resolve waits for a finished round in this run.
 			if (this.#notifiedWallMs === undefined) return;
 			if (!hasPaged || (await send('resolved'))) values.retract(FAILING, receiver.id);
 			return;
 		}
-		if (own === undefined) values.publish(FAILING, receiver.id, false);
+		// Monitoring has failed. Tell the other members, and page when it is this node's turn.
+		if (ownRecord === undefined) values.publish(FAILING, receiver.id, false);
 		const turn = 1 + failing.filter(({ author }) => author < core.self).length;
 		const hasAnyonePaged = failing.some(({ value }) => value);
 		const isDue = lateTicks >= turn * TURN_TICKS && !hasAnyonePaged;

@@ -48,18 +48,15 @@ export function startMonitoring(node: MonitoringNeeds, observers: Observers, sta
 	const deadMan = new DeadMan(node);
 	const situation = situations(node, observers);
 	const stages = node.tasks.optional('verdict', () => startStages(node, observers, state, { deadMan, situation }));
-	const unknown = (): Verdict[] =>
+	const unknownVerdicts = (): Verdict[] =>
 		node.roster().miners.map(({ miner }) => noVerdict(minerAddress(miner), deadMan.incident()));
-	const report = (): AlertsReport =>
-		stages?.current()
-			? stages.alerts.report()
-			: { verdicts: unknown(), incidents: [deadMan.incident()], notifiers: [], silences: [], receivers: [] };
-	startPlanning(
-		node,
-		situation,
-		() => stages?.current() ?? fail(),
-		() => stages?.current()?.verdicts ?? unknown(),
-	);
+	const report = (): AlertsReport => {
+		if (stages?.current()) return stages.alerts.report();
+		return { verdicts: unknownVerdicts(), incidents: [deadMan.incident()], notifiers: [], silences: [], receivers: [] };
+	};
+	const latest = (): Status => stages?.current() ?? fail();
+	const shownVerdicts = (): readonly Verdict[] => stages?.current()?.verdicts ?? unknownVerdicts();
+	startPlanning(node, situation, latest, shownVerdicts);
 	return { ...observers, alerts: { report }, notifiable: () => stages?.notifiable() };
 }
 
@@ -112,10 +109,8 @@ function startStages(
 				return isRetested(incident, snapshot);
 			},
 		});
-		status = {
-			...mesh,
-			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }),
-		};
+		const judgment = verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) });
+		status = { ...mesh, ...judgment };
 		meshAlarms.excuseMuted(alerts.silences.apply(status));
 		deadMan.judged();
 		notify();
@@ -130,21 +125,19 @@ function startStages(
 	const passPauseMs = (): number => limits.alertTickMs + (notifies() ? 0 : overloadPauseMs(node));
 	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
 
+	// A node that cannot write its store cannot publish either, so it sends that incident to the members directly.
 	const ownStall = () =>
 		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));
-	const pauseMs = (): number => (ownStall() ? limits.storeRelayMs : limits.alertTickMs);
+	const relayPauseMs = (): number => (ownStall() ? limits.storeRelayMs : limits.alertTickMs);
 	const isStalling = (): boolean =>
 		state().storeStalledMs > 0 || node.alarms.list().some(({ code }) => code === 'store-stalled');
-	tasks.onChange(
-		'alerts/relay',
-		pauseMs,
-		() => relay.broadcast(ownStall()),
-		() => isStalling() || ownStall() !== undefined,
-	);
-	const notifiable = (): Status | undefined =>
-		current()?.synced && isInRoster()
-			? { ...latest(), incidents: alerts.report().incidents.filter(isNotifiable) }
-			: undefined;
+	const mustRelay = (): boolean => isStalling() || ownStall() !== undefined;
+	tasks.onChange('alerts/relay', relayPauseMs, () => relay.broadcast(ownStall()), mustRelay);
+
+	const notifiable = (): Status | undefined => {
+		if (!current()?.synced || !isInRoster()) return undefined;
+		return { ...latest(), incidents: alerts.report().incidents.filter(isNotifiable) };
+	};
 	return { alerts, notifiable, current };
 }
 

@@ -30,7 +30,7 @@ export interface Absent {
 	/** The absent members that will be down unless they return. */
 	readonly impending: readonly NodeId[];
 	/** The members that this node has seen, or that have published a report. */
-	readonly met: ReadonlySet<NodeId>;
+	readonly everSeen: ReadonlySet<NodeId>;
 }
 
 export class Absence {
@@ -41,7 +41,7 @@ export class Absence {
 	/** The members that were down at the last update. */
 	#down: ReadonlySet<NodeId> = new Set();
 	/** The members that are known to have run. One leaves this set only when it is no longer among the peers. */
-	#met: ReadonlySet<NodeId> = new Set();
+	#everSeen: ReadonlySet<NodeId> = new Set();
 
 	/**
 	 * The operator may set `downMs` lower than the time that a relayed heartbeat takes. A member could then look down
@@ -65,9 +65,9 @@ export class Absence {
 		this.#down = new Set(absentFor(downMs).filter((id) => needsNoWitness.has(id) || isMissedByAll(id)));
 		const impending = [...absences].filter(([, ms]) => ms < downMs).map(([id]) => id);
 
-		const hasRun = this.#met.union(new Set(reports.map(({ author }) => author)));
-		this.#met = new Set(peers.filter(({ id, isUp }) => isUp || hasRun.has(id)).map(({ id }) => id));
-		return { absences, missed: absentFor(downMs / 2), down: this.#down, impending, met: this.#met };
+		const hasRun = this.#everSeen.union(new Set(reports.map(({ author }) => author)));
+		this.#everSeen = new Set(peers.filter(({ id, isUp }) => isUp || hasRun.has(id)).map(({ id }) => id));
+		return { absences, missed: absentFor(downMs / 2), down: this.#down, impending, everSeen: this.#everSeen };
 	}
 }
 
@@ -75,12 +75,12 @@ export class Absence {
  * Returns `node-isolated` if this node reaches no member, and the last two or more vanished within `downMs` of each
  * other. This node's network is then the likely fault.
  */
-export function isolated(self: NodeId, { absences, met }: Absent, { peers }: Roster, downMs: number): Alarm[] {
+export function isolated(self: NodeId, { absences, everSeen }: Absent, { peers }: Roster, downMs: number): Alarm[] {
 	const reachesSomeMember = absences.size < peers.length - 1;
 	if (reachesSomeMember) return [];
 	const shortestMs = Math.min(...absences.values());
 	// A server that has long been dead, or has never run, says nothing about this node's network.
-	const lostTogether = [...absences].filter(([id, ms]) => met.has(id) && ms - shortestMs < downMs);
+	const lostTogether = [...absences].filter(([id, ms]) => everSeen.has(id) && ms - shortestMs < downMs);
 	const outageMs = Math.max(...lostTogether.map(([, ms]) => ms));
 	if (lostTogether.length < 2 || outageMs < downMs) return [];
 	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;

@@ -1,10 +1,13 @@
 /**
- * Guesses which incident explains which, so that one fault is reported once. A cause must not have begun clearly after
- * its effect, and one of three rules must hold. They are tried in this order, with the dependencies of domain/path.ts.
+ * One fault raises many alarms: a dead disk also puts sectors at risk, and later makes a proof skip them. This file
+ * guesses which incident explains which, so that the operator gets one notification. Start reading at `explain`.
  *
- * 1. The effect's component uses the cause's, in the same place.
- * 2. The cause comes earlier on the miner's path, and costs at least the proofs that the effect costs.
- * 3. They began together and look like the same fault.
+ * Each incident concerns a component, such as a storage path or a slot, and domain/path.ts says what each component
+ * depends on. A cause must not have begun clearly after its effect. `findCause` then tries three rules in order:
+ *
+ * 1. The effect's component uses the cause's on the same member, as a slot uses its parameter file.
+ * 2. The cause is at an earlier stage of the miner's proofs and costs as much, as a dead prover before a late deadline.
+ * 3. They began together and look like the same fault, as two disks of one server do.
  *
  * Invariant: `causedBy` names a root, which has no cause itself. The guess decides only grouping and wording. An
  * incident that is put under the wrong cause is still sent if it adds harm (notifications/harm.ts).
@@ -34,7 +37,7 @@ type Relation = (effect: Incident, cause: Incident, delays: Delays) => boolean;
 const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
 const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 /** Sorts the preferred cause first: by its row in the catalogue of alarms, and then the oldest. */
-const inOrder = (a: Incident, b: Incident): number =>
+const byPreference = (a: Incident, b: Incident): number =>
 	rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id);
 
 /** The row of the incident's component in domain/path.ts. */
@@ -42,19 +45,22 @@ export function dependenciesOf({ component }: Incident): Dependencies {
 	return component === null ? {} : COMPONENTS[component];
 }
 
-/** How long after the cause the effect began. It is negative if the effect came first, which `beganBefore` limits. */
-const gapMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
-const beganTogether: Relation = (effect, cause, { togetherMs }) => gapMs(effect, cause) <= togetherMs;
+/** How long after the cause the effect began. It is negative if the effect came first, which `beganEarlyEnough` limits. */
+const lagMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
+const beganTogether: Relation = (effect, cause, { togetherMs }) => lagMs(effect, cause) <= togetherMs;
 const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), minersOf(b));
 
 /**
  * An incident usually begins when a check finds it, so a cause may appear up to `togetherMs` after its effect. An event
  * such as a missed deadline has an exact time, and nothing that began later can explain it.
  */
-const beganBefore: Relation = (effect, cause, { togetherMs }) =>
-	gapMs(effect, cause) >= (endingOf(effect) === 'event' ? 0 : -togetherMs);
+const beganEarlyEnough: Relation = (effect, cause, { togetherMs }) =>
+	lagMs(effect, cause) >= (endingOf(effect) === 'event' ? 0 : -togetherMs);
 
-/** A flapping fault that is absent now can explain what it has left behind, but nothing that is still broken. */
+/**
+ * A fault that comes and goes stays listed between its failures, with `isPaused`. It can then explain what it has left
+ * behind, such as a missed deadline, but nothing that is still broken.
+ */
 function mayExplain(effect: Incident, cause: Incident): boolean {
 	return !cause.isPaused || effect.isPaused === true || outlastsCause(effect);
 }
@@ -72,7 +78,7 @@ function samePlace(effect: Incident, cause: Incident): boolean {
 }
 
 /** Rule 1. A mere warning about a component that still works explains only what began together with it. */
-const dependsOn: Relation = (effect, cause, delays) => {
+const usesLocally: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause) || !samePlace(effect, cause)) return false;
 	const isSerious = brokenBy(cause) !== null || cause.severity === 'critical';
 	return isSerious || beganTogether(effect, cause, delays);
@@ -82,19 +88,21 @@ const dependsOn: Relation = (effect, cause, delays) => {
 const isServedBy: Relation = ({ servedBy }, { code, node }) => code === 'member-down' && node === servedBy;
 
 /**
- * Rule 1, for the miner software's full node, which often only one member probes. Members that lose their full node at
- * the same moment probably share it, so a cause of one's incident also explains the others'.
+ * Rule 1, for the miner software's full node, which often only one member probes. Suppose that a and b lose their full
+ * node at the same moment, and a also reports that the miner software's is down. They probably all use the same one, so
+ * that report explains the incident of b too.
  */
 function sharesFullNode(incidents: readonly Incident[]): Relation {
 	return (effect, cause, delays) =>
 		incidents
-			.filter((other) => other.code === effect.code && Math.abs(gapMs(effect, other)) <= delays.settleMs)
-			.some((other) => dependsOn(other, cause, delays));
+			.filter((other) => other.code === effect.code && Math.abs(lagMs(effect, other)) <= delays.settleMs)
+			.some((other) => usesLocally(other, cause, delays));
 }
 
 /**
- * Rule 2. For example, the only prover of f01000 is down, which stops its proofs and so explains its `deadline-at-risk`.
- * The verdict has set `stops` and `endangers` (incident.ts).
+ * Rule 2. For example, the only prover of f01000 is down, which stops its proofs and so explains its
+ * `deadline-at-risk`. The verdict gives each incident two lists of miners. Those in `stops` lose whole proofs, and
+ * those in `endangers` may lose some power.
  */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
@@ -111,23 +119,29 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 	const isCostly = endangersSameMiner && cause.severity === 'critical';
 	// An outcome, such as a skipped sector, can show hours after its cause. If it is a warning, any cause will do.
 	if (dependenciesOf(effect).isOutcome) return isCostly || effect.severity === 'warning';
-	// A proxy's path is the URL of the miner software. Its failure shows only when it is next used.
+	// A storage node can read through the miner software, and that path is a URL. Its failure shows only when it is next
+	// used, which may be long after the software has stopped.
 	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
 	return isCostly && (isTogether || isProxy);
 };
 
-/** Rule 3, for two incidents of one component. Neither really causes the other, so `inOrder` chooses the cause. */
+/** Rule 3, for two incidents of one component. Neither really causes the other, so `byPreference` chooses the cause. */
 const isSameFault: Relation = (effect, cause, delays) => {
-	if (inOrder(effect, cause) <= 0) return false;
-	// Two different checks have found the same fault.
-	if (effect.code !== cause.code) {
-		const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
-		// A deadline's proofs are the same on every member, even if one of their alarms names a storage node.
-		const isSamePlace = effect.component === 'proof' || samePlace(effect, cause);
-		return isSamePart && isSamePlace && beganTogether(effect, cause, delays);
-	}
+	if (byPreference(effect, cause) <= 0) return false;
+	if (effect.code === cause.code) return isRepeatedFinding(effect, cause, delays);
+	return isFoundByTwoChecks(effect, cause, delays);
+};
 
-	// From here on, one check has failed twice, as for two disks of a server.
+/** Two alarms with different codes describe one fault if they agree on the miner, the deadline, the place and the time. */
+const isFoundByTwoChecks: Relation = (effect, cause, delays) => {
+	const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
+	// A deadline's proofs are the same on every member, even if one of their alarms names a storage node.
+	const isSamePlace = effect.component === 'proof' || samePlace(effect, cause);
+	return isSamePart && isSamePlace && beganTogether(effect, cause, delays);
+};
+
+/** One check has raised the same alarm twice, as for two disks of a server. */
+const isRepeatedFinding: Relation = (effect, cause, delays) => {
 	// After a restart, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
 	// Only a root can take in others of its code. Otherwise a chain of close failures would join distant ones.
@@ -137,7 +151,7 @@ const isSameFault: Relation = (effect, cause, delays) => {
 	// Some checks number their outages, so that no guess is needed.
 	if (cause.outage !== undefined) return effect.outage === cause.outage;
 	// Failures within 30 s are one fault wherever they are, as in a power cut. Later ones must share a subject or place.
-	if (gapMs(effect, cause) <= delays.settleMs) return true;
+	if (lagMs(effect, cause) <= delays.settleMs) return true;
 	return beganTogether(effect, cause, delays) && (effect.subject === cause.subject || samePlace(effect, cause));
 };
 
@@ -149,25 +163,31 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 		const cause = byId.get(incident.causedBy ?? '');
 		return cause === undefined ? incident : rootOf(cause);
 	};
-	const ordered = all.toSorted(inOrder);
+	const ordered = all.toSorted(byPreference);
 	const byComponent = Map.groupBy(ordered, ({ component }) => component);
 	// The text of a lost block already gives its cause, from the record of its request. That needs no guess.
 	for (const effect of ordered.filter(({ code }) => code !== 'block-lost')) {
-		// Finds the first incident of these components that fits the rule. Its root must not be the effect: that is a cycle.
-		const find = (holds: Relation, components: readonly (Component | null)[] = []): Incident | undefined =>
+		// An incident that already leads back to the effect cannot be its cause, because that would be a cycle.
+		const search: Search = (rule, components = []) =>
 			components
 				.values()
 				.flatMap((component) => byComponent.get(component) ?? [])
-				.filter((one) => mayExplain(effect, one) && beganBefore(effect, one, delays))
-				.find((one) => holds(effect, one, delays) && rootOf(one) !== effect);
-		const { uses, follows } = dependenciesOf(effect);
-		const cause =
-			find(dependsOn, uses) ??
-			find(isServedBy, effect.servedBy ? ['member'] : []) ??
-			find(sharesFullNode(all), uses?.includes('caller-full-node') ? ['caller-full-node'] : []) ??
-			find(costsAsMuch, follows) ??
-			find(isSameFault, [effect.component]);
+				.filter((one) => mayExplain(effect, one) && beganEarlyEnough(effect, one, delays))
+				.find((one) => rule(effect, one, delays) && rootOf(one) !== effect);
+		const cause = findCause(effect, all, search);
 		if (cause !== undefined) effect.causedBy = cause.id;
 	}
 	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));
+}
+
+/** Returns the first incident of these components that can explain the effect by this rule. */
+type Search = (rule: Relation, components?: readonly (Component | null)[]) => Incident | undefined;
+
+function findCause(effect: Incident, all: readonly Incident[], search: Search): Incident | undefined {
+	const { uses, follows } = dependenciesOf(effect);
+	const usedPart =
+		search(usesLocally, uses) ??
+		search(isServedBy, effect.servedBy ? ['member'] : []) ??
+		search(sharesFullNode(all), uses?.includes('caller-full-node') ? ['caller-full-node'] : []);
+	return usedPart ?? search(costsAsMuch, follows) ?? search(isSameFault, [effect.component]);
 }

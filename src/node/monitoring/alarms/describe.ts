@@ -1,5 +1,7 @@
 /**
- * Turns this node's alarms into incidents, with their texts.
+ * A check raises an alarm with only a code, a subject and some facts. This file turns this node's alarms into
+ * incidents, which the members share and the operator reads. It merges the alarms that describe one problem, and adds
+ * an id, the texts and the figures.
  *
  * Invariant: an incident's id depends only on its code and subject, and on its reporter if the alarm's scope is `node`.
  * So all members that see one problem give it the same id, also after a restart.
@@ -28,31 +30,32 @@ export function incidentsOf(
 		facts.work === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
 		// The most severe alarm gives the texts, and all of them add to the figures.
-		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as Alarm);
-		const { code, facts } = first;
+		const worst = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as Alarm);
+		const { code, facts } = worst;
 		const { scope, component, blames } = ALARMS[code];
-		const subject = subjectOf(first);
-		const alarm = { code, facts: { work: first.subject, ...facts } };
+		const subject = subjectOf(worst);
+		const alarm = { code, facts: { work: worst.subject, ...facts } };
 		// The fix depends on how the members that need the repair are set up. With `blames`, the subject is that member.
 		const membersToFix = facts.node?.split(',').map(nameOf) ?? [blames ? subject : reporter];
 		const setup = setupOf(membersToFix, facts.miner);
 		const { cause, fix } = textsOf(alarm, { reporter, subject, setup, miners: facts.miner ?? 'all' });
+		// The same fix for all miners at once. It is used if a notification covers several of them.
 		const fleetFix = textsOf(alarm, { reporter, subject, setup, miners: 'all' }).fix;
 		return incidentSchema.parse({
 			id: hash('sha256', scope === 'node' ? `${key}/${reporter}` : key).slice(0, 16),
 			code,
 			subject,
 			component: facts.component ?? component,
-			severity: severityOf(first),
+			severity: severityOf(worst),
 			scope,
 			nodes: [reporter],
 			summary: facts.title ?? TEXTS[code].title,
-			detail: detailOf(cause, first, group.length),
+			detail: detailOf(cause, worst, group.length),
 			fix,
 			...(fleetFix !== fix && { fleetFix }),
 			sinceWallMs: Math.max(0, Math.round(nowWallMs - (facts.ageMs ?? 0))),
 			...(blames && { node: subject }),
-			...(first.code === 'sectors-faulty' && first.facts.recovering > 0 && { recovering: first.facts.recovering }),
+			...(worst.code === 'sectors-faulty' && worst.facts.recovering > 0 && { recovering: worst.facts.recovering }),
 			...figuresOf(group, nameOf),
 		});
 	});
@@ -73,25 +76,25 @@ export function severityOf({ code, facts }: Alarm): Severity {
  * left out.
  */
 function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Partial<Incident> {
-	const all = <K extends keyof Alarm['facts']>(key: K): NonNullable<Alarm['facts'][K]>[] =>
+	const valuesOf = <K extends keyof Alarm['facts']>(key: K): NonNullable<Alarm['facts'][K]>[] =>
 		group.flatMap(({ facts }) => (facts[key] === undefined || facts[key] === 'unknown' ? [] : [facts[key]]));
 	const sum = (key: 'count' | 'powerBytes' | 'omitted'): number | undefined =>
-		all(key).length === 0 ? undefined : all(key).reduce((a, b) => a + b);
-	const miners = [...new Set(all('miner').flatMap((list) => list.split(',')))].slice(0, limits.rosterMiners);
+		valuesOf(key).length === 0 ? undefined : valuesOf(key).reduce((a, b) => a + b);
+	const miners = [...new Set(valuesOf('miner').flatMap((list) => list.split(',')))].slice(0, limits.rosterMiners);
 	const figures = {
 		miners: miners.length > 0 ? miners : undefined,
-		node: all('node').map(nameOf)[0],
-		site: all('site')[0],
-		ownSite: all('ownSite')[0],
-		path: all('path')[0],
-		error: all('code')[0],
-		deadline: all('deadline')[0],
-		graceEpochs: all('graceEpochs')[0],
-		outage: all('outage')[0],
+		node: valuesOf('node').map(nameOf)[0],
+		site: valuesOf('site')[0],
+		ownSite: valuesOf('ownSite')[0],
+		path: valuesOf('path')[0],
+		error: valuesOf('code')[0],
+		deadline: valuesOf('deadline')[0],
+		graceEpochs: valuesOf('graceEpochs')[0],
+		outage: valuesOf('outage')[0],
 		count: sum('count'),
 		powerBytes: sum('powerBytes'),
 		omitted: sum('omitted'),
-		epochsLeft: all('epochsLeft').sort((a, b) => a - b)[0],
+		epochsLeft: valuesOf('epochsLeft').sort((a, b) => a - b)[0],
 	};
 	return Object.fromEntries(Object.entries(figures).filter(([, value]) => value !== undefined));
 }

@@ -54,9 +54,13 @@ const COMPONENT_OF: Partial<Record<Code, (incident: Received) => Component | fal
  */
 export function withPlace(incident: Received): Place {
 	const { code, subject, component, miners, node } = incident;
-	if (component !== undefined)
-		return { component: Object.hasOwn(COMPONENTS, component ?? '') ? (component as Component) : null };
+	if (component !== undefined) {
+		const isKnown = Object.hasOwn(COMPONENTS, component ?? '');
+		return { component: isKnown ? (component as Component) : null };
+	}
+	// The incident is from before release 0.7. `row` is its entry in the catalogue of alarms.
 	const row = rowOf(incident);
+	// Matches "f01000", "f01000 deadline 7", and any other subject that begins with a miner, such as "f01000/submitter".
 	const [, miner, deadline] = /^(f0\d+)(?: deadline (\d+)$|$|[ /])/.exec(subject) ?? [];
 	return {
 		component: row === undefined ? null : COMPONENT_OF[code as Code]?.(incident) || row.component,

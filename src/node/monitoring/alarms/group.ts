@@ -44,9 +44,10 @@ export function alikeIn({ cause, consequences }: Group): readonly [Incident, ...
 
 /** Of the incidents with the code of `lead`, the critical one with the least time left. In a tie, `lead` stays. */
 export function mostUrgent(lead: Incident, all: readonly Incident[]): Incident {
-	const leftOf = ({ severity, epochsLeft = Infinity }: Incident): number =>
+	const epochsLeftOf = ({ severity, epochsLeft = Infinity }: Incident): number =>
 		severity === 'critical' ? epochsLeft : Infinity;
-	return all.reduce((best, one) => (one.code === lead.code && leftOf(one) < leftOf(best) ? one : best), lead);
+	const sameCode = all.filter(({ code }) => code === lead.code);
+	return sameCode.reduce((best, one) => (epochsLeftOf(one) < epochsLeftOf(best) ? one : best), lead);
 }
 
 /** One fix for the cause and for the consequences with its code. */
@@ -61,7 +62,10 @@ export function fixOf(group: Group): string {
 	return joinFixes(fix, `Afterwards, check ${similar} with \`poster-node alerts show --all\`, which prints each fix.`);
 }
 
-/** The incident that stands for the group. Members that are down together, or several losses, get one title and fix. */
+/**
+ * The incident that stands for the group in a message. That is its cause, unless several incidents have the cause's
+ * code, as when three members are down. The result is then a copy with one title and one fix for them all.
+ */
 export function leadOf(group: Group): Incident {
 	const { cause } = group;
 	const alike = alikeIn(group);
@@ -72,6 +76,7 @@ export function leadOf(group: Group): Incident {
 	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort(compareNames);
 	const names = alike.flatMap(({ node }) => node ?? []).sort(compareNames);
 	const sites = [...new Set(alike.flatMap(({ site }) => site ?? []))];
+	// `ownSite` is set if the reporter reaches no member of the other site.
 	const isSplit = alike.every(({ ownSite }) => ownSite !== undefined);
 	const atSite = sites.length === 1 ? ` at the site ${sites[0]}` : '';
 	const event = isSplit

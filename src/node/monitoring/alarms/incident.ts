@@ -127,8 +127,10 @@ export function truncateFairly(
 	const kept = new Set(cut(inTurns(byMiner, ({ code }) => code)));
 	return incidents.flatMap((incident) => {
 		if (!kept.has(incident)) return [];
-		const all = byCode.get(incident.code) ?? [];
-		const dropped = incident === all[0] ? all.filter((one) => !kept.has(one)) : [];
+		const sameCode = byCode.get(incident.code) ?? [];
+		if (incident !== sameCode[0]) return incident;
+		const dropped = sameCode.filter((one) => !kept.has(one));
+		// A dropped incident may itself stand for others that an earlier cut has left out.
 		const omitted = dropped.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
 		return dropped.length === 0 ? incident : { ...incident, omitted };
 	});

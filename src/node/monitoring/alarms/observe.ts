@@ -1,5 +1,7 @@
 /**
- * Collects the input of a pass: the alarms of the core and of the features, and which members are alive.
+ * Collects the input of a monitoring pass: this node's alarms, and which members are alive. `observations` returns the
+ * function that each pass calls. It takes the alarms of the core and of the features, adds those that follow from the
+ * node's status (derived.ts), drops those that are over (past.ts), and gives the rest their age and their cost.
  *
  * Invariant: if the real start of a fault is known, its alarm carries that and not the time when this node noticed it.
  * causes.ts relies on the order of starts.
@@ -48,7 +50,7 @@ export function observations(
 		if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
 		return endingOf(alarm) === 'event' ? (core.epoch() - (alarm.facts.close ?? Infinity)) * epochMs : 0;
 	};
-	const dated = (alarm: Alarm): Alarm => {
+	const withAge = (alarm: Alarm): Alarm => {
 		const ageMs = ageMsOf(alarm);
 		return ageMs > 0 ? alarmOf(alarm.code, alarm.subject, { ...alarm.facts, ageMs }) : alarm;
 	};
@@ -65,7 +67,7 @@ export function observations(
 			isOnSchedule: (item) => sendTimes.isOnSchedule(item),
 			isUnreadable: (facts) => costs.isUnreadable(facts),
 		});
-		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(dated(alarm)));
+		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(withAge(alarm)));
 		return {
 			alarms: [...lowerRepairedSkips(current, core, health), ...members.list().flatMap(crashLoop)],
 			peers: core.members(),

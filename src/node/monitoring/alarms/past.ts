@@ -2,6 +2,9 @@
  * Finds the alarms that are no longer current. The core keeps a partition's alarms until it drops the partition, which
  * is long after the operator can do anything about them.
  *
+ * observe.ts leaves them out of each pass. It asks `isAlarmOver` about this node's alarms, and `isIncidentOver` about
+ * those that other members report.
+ *
  * Invariant: an event stays current for `limits.pastEventEpochs` after this node has learned of it, however late that
  * is. So a miss during an outage is still notified.
  *
@@ -25,7 +28,7 @@ export class PastAlarms {
 	readonly #core: Core;
 	readonly #summaries: () => readonly MinerSummary[];
 	/** The epoch in which this node learned of each event. That can be long after the close. */
-	readonly #learned = new Map<string, number>();
+	readonly #learnedEpochs = new Map<string, number>();
 
 	constructor(core: Core, summaries: () => readonly MinerSummary[]) {
 		this.#summaries = summaries;
@@ -35,7 +38,7 @@ export class PastAlarms {
 	isAlarmOver(alarm: Alarm): boolean {
 		if (alarm.code === 'infeasible') return this.#countsLandedPartitions(alarm.facts.close);
 		const partition = this.#core.partition(alarm.subject as WorkId);
-		if (partition !== undefined) return this.#isOver(alarm, partition);
+		if (partition !== undefined) return this.#isOverFor(alarm, partition);
 		// The alarm of a held proof is about a whole deadline.
 		return alarm.code === 'proof-held' && this.#isDeadlineOver(alarm, [alarm.facts.miner], alarm.facts.deadline);
 	}
@@ -55,7 +58,7 @@ export class PastAlarms {
 		const partitions = this.#core
 			.partitions()
 			.filter(({ item }) => item.deadline === deadline && miners.includes(minerAddress(item.miner)));
-		return partitions.length > 0 && partitions.every((partition) => this.#isOver(alarm, partition));
+		return partitions.length > 0 && partitions.every((partition) => this.#isOverFor(alarm, partition));
 	}
 
 	/**
@@ -86,13 +89,17 @@ export class PastAlarms {
 		return deadlines.some((one) => one.close === close && one.provenPartitions >= Math.max(1, one.duePartitions));
 	}
 
-	#isOver(alarm: Pick<Incident, 'code'>, partition: PartitionView): boolean {
+	/**
+	 * The catalogue of alarms says how each one ends. With `close`, it matters only until the partition is proven or its
+	 * deadline closes. An `event`, such as a miss, stays for a while after the close. No other kind ends here.
+	 */
+	#isOverFor(alarm: Pick<Incident, 'code'>, partition: PartitionView): boolean {
 		const now = this.#core.epoch();
 		const { miner, close } = partition.item;
 		if (endingOf(alarm) === 'close') return now >= close || this.#hasLanded(partition);
 		if (endingOf(alarm) !== 'event' || now < close) return false;
 		const key = `${alarm.code}/${miner}/${close}`;
-		if (!this.#learned.has(key)) setBounded(this.#learned, key, now, limits.works);
-		return now - (this.#learned.get(key) as number) > limits.pastEventEpochs;
+		if (!this.#learnedEpochs.has(key)) setBounded(this.#learnedEpochs, key, now, limits.works);
+		return now - (this.#learnedEpochs.get(key) as number) > limits.pastEventEpochs;
 	}
 }

@@ -25,7 +25,7 @@ interface Seen {
 	readonly firstMs: number;
 	readonly lastMs: number;
 	/** The last time at which there was no evidence of its end. */
-	unconfirmedMs: number;
+	lastUnconfirmedMs: number;
 	/**
 	 * True once that evidence has lasted for `settleMs`, so that the next report is a return. It must last because a
 	 * check's result can arrive just before the alarm that it raises.
@@ -37,7 +37,7 @@ const isFlapping = ({ returns = 0 }: Incident): boolean => returns + 1 >= limits
 /** Only lasting faults can flap. The other incidents belong to one deadline, or outlast their cause anyway. */
 const canReturn = (one: Incident): boolean => endingOf(one) === 'repair' || one.component === 'sectors';
 
-function inPause(incident: Incident, collectMs: number): Incident {
+function asPaused(incident: Incident, collectMs: number): Incident {
 	const fix = 'Unless you caused these outages, look for their cause in the logs of that machine.';
 	return {
 		...incident,
@@ -61,15 +61,16 @@ export class Recurrence {
 		hasEnded: (incident: Incident) => boolean,
 	): Incident[] {
 		const listed = new Map(incidents.map((one) => [one.id, canReturn(one) ? this.#recordReport(one, now) : one]));
+		// Follow the incidents that are no longer reported: forget each one, or keep it listed if it flaps.
 		for (const [id, seen] of this.#seen) {
 			const { incident, firstMs, lastMs } = seen;
 			if (listed.has(id)) continue;
-			if (!seen.isOver && !hasEnded(incident)) seen.unconfirmedMs = now;
-			seen.isOver = now - seen.unconfirmedMs >= settleMs;
+			if (!seen.isOver && !hasEnded(incident)) seen.lastUnconfirmedMs = now;
+			seen.isOver = now - seen.lastUnconfirmedMs >= settleMs;
 			const hasStayedAway = now - lastMs >= collectMs;
 			const wasTooBriefToSend = lastMs - firstMs < settleMs;
 			if (hasStayedAway || wasTooBriefToSend) this.#seen.delete(id);
-			else if (isFlapping(incident)) listed.set(id, seen.isOver ? inPause(incident, collectMs) : incident);
+			else if (isFlapping(incident)) listed.set(id, seen.isOver ? asPaused(incident, collectMs) : incident);
 		}
 		return [...listed.values()];
 	}
@@ -90,7 +91,7 @@ export class Recurrence {
 		const incident = returns === 0 ? reported : { ...reported, returns };
 		if (returns > 0) incident.detail = `This keeps returning (${returns + 1} times so far). ${reported.detail}`;
 		if (seen !== undefined && isFlapping(incident)) incident.sinceWallMs = seen.incident.sinceWallMs;
-		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, unconfirmedMs: now, isOver: false };
+		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, lastUnconfirmedMs: now, isOver: false };
 		setBounded(this.#seen, incident.id, next, 2 * limits.incidents);
 		return incident;
 	}

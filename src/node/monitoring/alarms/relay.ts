@@ -57,6 +57,7 @@ export class StallRelay {
 	async broadcast(incident: Incident | undefined): Promise<void> {
 		const { core, queries, roster } = this.#node;
 		this.#isStalled = incident !== undefined;
+		// Without an incident nobody is asked, which empties the set of receivers.
 		const ask = async (id: NodeId): Promise<readonly string[]> => {
 			if (incident === undefined || id === core.self) return [];
 			const answer = await queries.ask(id, STALLED, incident, { timeoutMs: limits.storeRelayMs }).catch(expected);

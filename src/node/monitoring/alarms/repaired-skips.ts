@@ -21,12 +21,14 @@ export function lowerRepairedSkips(
 	health: Pick<Health, 'summaries'>,
 ): readonly Alarm[] {
 	if (!alarms.some(({ code }) => SKIP_CODES.includes(code))) return alarms;
-	const held = Map.groupBy(core.heldProofs(), ({ item }) => `${minerAddress(item.miner)}/${item.deadline}`);
+	const heldByDeadline = Map.groupBy(core.heldProofs(), ({ item }) => `${minerAddress(item.miner)}/${item.deadline}`);
 	const isRepaired = ({ miner, deadline = -1 }: Alarm['facts'], code: Code): boolean => {
-		const proofs = held.get(`${miner}/${deadline}`);
+		const proofs = heldByDeadline.get(`${miner}/${deadline}`);
 		// `proof-held` outlasts the hold by a moment, and must not become critical again then.
 		const areSectorsBack = proofs === undefined ? code === 'proof-held' : proofs.every(({ isReopened }) => isReopened);
-		return areSectorsBack && health.summaries().find((one) => one.miner === miner)?.deadlines[deadline]?.atRisk === 0;
+		if (!areSectorsBack) return false;
+		const summary = health.summaries().find((one) => one.miner === miner);
+		return summary?.deadlines[deadline]?.atRisk === 0;
 	};
 	return alarms.map((alarm) => {
 		const { code, subject, facts } = alarm;

@@ -51,7 +51,10 @@ export function hasUnannouncedLoss(incidents: readonly Incident[], { faulty }: U
 	return incidents.some((one) => faulty.includes(one));
 }
 
-/** The muted critical faults that no page has named together with sectors at risk. */
+/**
+ * The critical faults that a mute has kept from the receiver, such as a server that was stopped for maintenance. One no
+ * longer counts once a page has named it together with sectors at risk.
+ */
 function findMutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
 	const pagesWithRisk = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
 	return incidents
@@ -79,6 +82,7 @@ export function threatsBehind(losses: readonly Incident[], threats: readonly Inc
  */
 function isOldLoss(faulty: Incident, sent: readonly Coverage[], harms: Harms): boolean {
 	if (faulty.severity === 'warning') return true;
+	// A receipt from before release 0.8 has no counts, so it is enough that it names the incident.
 	return sent.some((one) => (one.harm === undefined ? mentions(one, faulty) : harms.hasCounted(one.harm, faulty)));
 }
 
@@ -111,24 +115,25 @@ export class AnnouncedLosses {
 		const harms = new Harms(mesh.incidents.filter((one) => !mutedThreats.includes(one)));
 		const unannounced: Incident[] = [];
 		const lowerSinceMs = new Map<string, number>();
+		// Skip the miners for which another sender has seen a recovery that this node has not read yet.
 		const lagging = this.#readings.update(faultyByMiner, this.#records, mesh.delays, nowWallMs);
 		for (const miner of miners.difference(lagging)) {
 			const faulty = faultyByMiner.get(miner);
-			const lost = faulty === undefined ? 0 : unrecoveredIn(faulty);
-			const announced = this.#records.get(miner)?.sectors;
-			if (faulty !== undefined && lost > (announced ?? 0)) {
+			const lostSectors = faulty === undefined ? 0 : unrecoveredIn(faulty);
+			const announcedSectors = this.#records.get(miner)?.sectors;
+			if (faulty !== undefined && lostSectors > (announcedSectors ?? 0)) {
 				// The chain shows more than the record. That needs a page, unless one has already counted these sectors.
-				const isOld = announced === undefined && isOldLoss(faulty, sent, harms);
+				const isOld = announcedSectors === undefined && isOldLoss(faulty, sent, harms);
 				const isPaged = pages.some(({ harm }) => harms.hasCounted(harm, faulty));
-				if (isOld || isPaged) this.#write(miner, lost, nowWallMs);
+				if (isOld || isPaged) this.#write(miner, lostSectors, nowWallMs);
 				else unannounced.push(faulty);
-			} else if (lost !== announced && hasCurrentFaultCount(miner, mesh.hasEnded)) {
+			} else if (lostSectors !== announcedSectors && hasCurrentFaultCount(miner, mesh.hasEnded)) {
 				// The chain shows fewer, or a miner without faulty sectors has no record yet. Recovered sectors leave the
 				// record, so that a relapse pages. But this node may only lag behind another sender, so the lower number must
 				// last first, unless a declared recovery explains it.
 				const sinceMs = this.#lowerSinceMs.get(miner) ?? nowMs;
-				const waitMs = announced === undefined ? mesh.delays.settleMs : mesh.delays.togetherMs;
-				if (faulty?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lost, nowWallMs);
+				const waitMs = announcedSectors === undefined ? mesh.delays.settleMs : mesh.delays.togetherMs;
+				if (faulty?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lostSectors, nowWallMs);
 				else lowerSinceMs.set(miner, sinceMs);
 			}
 		}

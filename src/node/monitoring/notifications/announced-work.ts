@@ -17,8 +17,8 @@ export function softwareAnnouncement({ core, values, clock }: Needs<'core' | 'va
 	const mutes = silences.filter(({ kind, node, code, untilWallMs, changedWallMs }) => {
 		const coversSoftware = node === undefined && (code === undefined || code === 'miner-software-down');
 		// A mute that was ended early has an `untilWallMs` of 0, and ended at its last change.
-		const endWallMs = Math.max(untilWallMs, changedWallMs);
-		return kind === 'mute' && coversSoftware && now < endWallMs + limits.muteMs;
+		const isRemembered = now < Math.max(untilWallMs, changedWallMs) + limits.muteMs;
+		return kind === 'mute' && coversSoftware && isRemembered;
 	});
 	if (mutes.length === 0) return 'none';
 	return mutes.some(({ untilWallMs }) => untilWallMs > now) ? 'in-force' : 'ended';

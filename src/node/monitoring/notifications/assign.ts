@@ -1,6 +1,10 @@
 /**
- * Decides to which sent notification, or to which ack, each open incident belongs. An incident stays with the one that
- * names it, and otherwise follows its cause. An incident that belongs to none forms a new group under its own id.
+ * A receiver should get one notification for each fault, however many incidents follow from it. So each open incident
+ * must be matched with what the operator already knows: a sent notification or an ack. Both are called a coverage here.
+ * A coverage names some incidents, and has counted the sectors that they affect (harm.ts).
+ *
+ * An incident stays with the coverage that names it, and otherwise follows its cause. One that belongs to none forms a
+ * new group under its own id.
  *
  * Invariant: each incident is in exactly one group.
  *
@@ -69,7 +73,7 @@ export function assign(
 	 * A slot fails minutes before its parameter file has been hashed and found damaged. The message about the slot has
 	 * told the operator to verify that file, so the finding joins it.
 	 */
-	const coverageOfSymptom = ({ id, component }: Incident): Coverage | undefined => {
+	const coverageOfFailedSlot = ({ id, component }: Incident): Coverage | undefined => {
 		if (component !== 'params') return undefined;
 		const slot = incidents.find((one) => one.code === 'slot-fails' && one.causedBy === id);
 		return slot && coverageById.get(slot.id);
@@ -89,13 +93,14 @@ export function assign(
 		const cause = byId.get(causedBy);
 		if (isFaulty(incident)) return groupIdOfFaulty(incident, cause);
 
-		const coverage = coverageById.get(id) ?? coverageOfSymptom(incident) ?? coverageOfOutage(incident);
+		const coverage = coverageById.get(id) ?? coverageOfFailedSlot(incident) ?? coverageOfOutage(incident);
 		// The same deadline can be missed again a day later, with the same id. So a message about an event stands only for
 		// what began before it was sent.
 		const isLaterEvent = coverage?.isOfEvent && incident.sinceWallMs > coverage.wallMs;
 		const isNotified = coverage !== undefined && !isLaterEvent;
-		const ofMiss = incident.code === 'deadline-missed' && !isNotified ? coverageOfMiss(incident, cause) : undefined;
-		if (ofMiss !== undefined) return ofMiss.id;
+		const isNewMiss = incident.code === 'deadline-missed' && !isNotified;
+		const predictedBy = isNewMiss ? coverageOfMiss(incident, cause) : undefined;
+		if (predictedBy !== undefined) return predictedBy.id;
 		// A miss or a lost block of which nobody has warned gets its own page, even if it has a cause.
 		if (isLossEvent(incident)) return isNotified ? coverage.id : id;
 

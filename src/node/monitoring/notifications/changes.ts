@@ -1,7 +1,15 @@
 /**
- * Compares the open incidents with the receipts of one receiver, and lists the messages that would bring it up to date.
- * It keeps no state: notifier.ts builds the list again at each tick, and sends a change once it has been listed long
- * enough. alerts.ts defines the terms.
+ * Decides which messages one receiver, such as a webhook, needs now. It compares the open incidents with the receipts,
+ * which record what that receiver was told. It keeps no state: notifier.ts builds the list again at each tick, and
+ * carries out a change once it has been listed long enough.
+ *
+ * A notification covers one group of incidents: a cause and its consequences. Its lead is the incident in the headline.
+ * An incident is silenced while the operator's ack or mute applies to it. The constructor does all the work:
+ *
+ *     a group without a receipt     `#handleUnsent` drafts its first message
+ *     a receipt                     `#handleSent` drafts an update, resolves it, or keeps it open
+ *     old lost power                `#handleDailyReminder` sends one warning a day
+ *     each draft                    `#fire` gives it a severity and a delay
  *
  * Invariant: every open incident belongs to one notification (assign.ts). A notification is sent again only if it gets
  * worse or a reminder is due (resend.ts), and is resolved only when a check has shown the repair. No ack or mute holds
@@ -51,18 +59,6 @@ export interface Change {
 	/** True while it must also wait because the fault may be only a restart (restart-hold.ts). */
 	readonly isHeld?: boolean;
 }
-
-/**
- * What has become of a notification that was sent.
- *
- * - `outdated`: it must be sent again.
- * - `lead-gone`: a message is due, but the incident in its headline is gone or silenced.
- * - `quiet`: the operator has silenced it, or only a known loss is left. The receiver must stop repeating it.
- * - `open`: it still says all that matters.
- * - `ended`: a check has shown the repair.
- * - `unconfirmed`: its incident is gone, but no check has passed yet.
- */
-type State = 'outdated' | 'lead-gone' | 'quiet' | 'open' | 'ended' | 'unconfirmed';
 
 export class Changes {
 	/** The result. It is complete when the constructor returns. */
@@ -115,13 +111,13 @@ export class Changes {
 	 * told that it had ended, so it is notified again: an ack suppresses only reminders.
 	 */
 	#handleUnsent(id: string, group: readonly Incident[]): void {
-		const active = group.filter((one) => one.silenced?.kind !== 'mute' || this.#isUnannounced(one));
-		const lead = active.find((one) => one.id === id) ?? active[0];
-		if (lead === undefined || !this.#meetsMinSeverity(active)) return;
+		const unmuted = group.filter((one) => one.silenced?.kind !== 'mute' || this.#isNewLoss(one));
+		const lead = unmuted.find((one) => one.id === id) ?? unmuted[0];
+		if (lead === undefined || !this.#meetsMinSeverity(unmuted)) return;
 		// The operator has acknowledged these losses, and there is nothing to repair.
-		if (active.every((one) => outlastsCause(one) && this.#isSilenced(one))) return;
-		const isAlreadyAnnounced = active.every((one) => this.#isAnnouncedLoss(one));
-		this.#drafts.push({ listed: ledBy(mostUrgent(lead, active), active), isAlreadyAnnounced });
+		if (unmuted.every((one) => outlastsCause(one) && this.#isSilenced(one))) return;
+		const isAlreadyAnnounced = unmuted.every((one) => this.#isAnnouncedLoss(one));
+		this.#drafts.push({ listed: ledBy(mostUrgent(lead, unmuted), unmuted), isAlreadyAnnounced });
 	}
 
 	/**
@@ -129,7 +125,7 @@ export class Changes {
 	 * They now need a notification of their own. Returns true for such a loss, which must not page a second time.
 	 */
 	#isAnnouncedLoss(loss: Incident): boolean {
-		if (isFaulty(loss)) return !this.#isUnannounced(loss);
+		if (isFaulty(loss)) return !this.#isNewLoss(loss);
 		const namedItRecently = ({ joined = [], sentWallMs = 0 }: ReceiptBody): boolean => {
 			const isRecent = this.#wallMs - sentWallMs < this.#mesh.delays.collectMs;
 			const hadBegun = loss.sinceWallMs <= sentWallMs;
@@ -141,60 +137,58 @@ export class Changes {
 	/** Handles a notification that was sent. `group` holds the open incidents that belong to it now. */
 	#handleSent(old: ReceiptBody, group: readonly Incident[]): void {
 		const { id, code, severity } = old.incident;
-		const active = group.filter((one) => !this.#isSilenced(one));
+		const unsilenced = group.filter((one) => !this.#isSilenced(one));
 		// If a rack is down and the member in the headline returns, another member of the rack becomes the lead.
-		const lead = active.find((one) => one.id === id) ?? active.find((one) => one.code === code);
+		const lead = unsilenced.find((one) => one.id === id) ?? unsilenced.find((one) => one.code === code);
+		// Unless its repeats were stopped, the notification is still firing at the receiver.
 		if (old.quiet === undefined) {
-			const incident = lead === undefined ? old.incident : { ...headingOf(ledBy(lead, active), old), severity };
-			this.firing.push({ ...old, incident, consequences: active.filter((one) => one !== lead) });
+			const incident = lead === undefined ? old.incident : { ...headingOf(ledBy(lead, unsilenced), old), severity };
+			this.firing.push({ ...old, incident, consequences: unsilenced.filter((one) => one !== lead) });
 		}
-		const why = this.#reasonToResend(old, active, group);
-		switch (this.#stateOf(old, group, lead, why)) {
-			case 'outdated':
-				this.#drafts.push({ listed: ledBy(lead as Incident, active), old, why });
-				break;
-			case 'lead-gone':
-				// The receipt releases the other incidents, so that the next tick can send them under their own headline.
-				this.#note({ ...old, joined: [], harm: {} });
-				break;
-			case 'quiet':
-				this.#silence(old, group);
-				break;
-			case 'open':
-				this.#updateReceipt(old, group);
-				break;
-			case 'ended':
-				this.#resolve(old, group);
-				break;
-			case 'unconfirmed':
-				break;
+		const why = this.#reasonToResend(old, unsilenced, group);
+		if (why !== undefined && lead !== undefined) {
+			this.#drafts.push({ listed: ledBy(lead, unsilenced), old, why });
+			return;
 		}
-	}
 
-	#reasonToResend(old: ReceiptBody, active: readonly Incident[], group: readonly Incident[]): Notification['why'] {
-		if (!this.#meetsMinSeverity(active)) return undefined;
-		const { delays } = this.#mesh;
-		const context = { delays, wallMs: this.#wallMs, harms: this.#harms, unannounced: this.#unannounced };
-		return reasonToResend(old, active, group, context);
-	}
-
-	/** `why` is the reason to send it again, if there is one. `lead` is the incident that could head that message. */
-	#stateOf(old: ReceiptBody, group: readonly Incident[], lead: Incident | undefined, why: Notification['why']): State {
-		if (why !== undefined && lead !== undefined) return 'outdated';
 		// After a long outage the miner software is back, but the danger lasts until its proof has landed.
 		const mustStayOpen = this.#mustStayOpen(old, group) || group.some(isCatchingUp);
 		const hasWorsened = why === 'changed' || why === 'grown';
-		if (!mustStayOpen && !hasWorsened && this.#mesh.hasEnded(old.incident)) return 'ended';
-		if (why !== undefined) return 'lead-gone';
-		if (!mustStayOpen) return 'unconfirmed';
+		const isRepaired = !mustStayOpen && !hasWorsened && this.#mesh.hasEnded(old.incident);
+		if (isRepaired) {
+			this.#resolve(old, group);
+		} else if (why !== undefined) {
+			// A message is due, but its lead is gone or silenced. The receipt releases the other incidents, so that the next
+			// tick can send them under their own headline.
+			this.#recordOnly({ ...old, joined: [], harm: {} });
+		} else if (mustStayOpen) {
+			this.#keepOpen(old, group);
+		}
+		// Otherwise the incident is gone, but no check has shown its repair yet. The notification waits for that.
+	}
+
+	#reasonToResend(old: ReceiptBody, unsilenced: readonly Incident[], group: readonly Incident[]): Notification['why'] {
+		if (!this.#meetsMinSeverity(unsilenced)) return undefined;
+		const { delays } = this.#mesh;
+		const context = { delays, wallMs: this.#wallMs, harms: this.#harms, unannounced: this.#unannounced };
+		return reasonToResend(old, unsilenced, group, context);
+	}
+
+	/**
+	 * Handles a notification that needs neither a message nor a resolve. Alertmanager must stop repeating it if the
+	 * operator has silenced it, or if only old lost power is left (known-losses.ts).
+	 */
+	#keepOpen(old: ReceiptBody, group: readonly Incident[]): void {
 		const isSilenced = group.length > 0 && group.every(({ silenced }) => silenced);
 		const hasBecomeKnownLoss = old.incident.severity === 'critical' && group.some(isKnownLoss) && !hasCritical(group);
-		return isSilenced || hasBecomeKnownLoss ? 'quiet' : 'open';
+		const isFiring = old.quiet === undefined;
+		if (isFiring && (isSilenced || hasBecomeKnownLoss)) this.#silence(old, group);
+		else this.#updateReceipt(old, group);
 	}
 
 	/** A resolve would be false while the lead lasts, or a fault like it, or the loss of which it has warned. */
 	#mustStayOpen(old: ReceiptBody, group: readonly Incident[]): boolean {
-		if (this.#isIncidentOpen(old)) return true;
+		if (this.#isLeadOpen(old)) return true;
 		if (group.some(({ code }) => code === old.incident.code)) return true;
 		return hasEndedInLoss(old, group, this.#mesh.incidents);
 	}
@@ -204,32 +198,32 @@ export class Changes {
 	 */
 	#handleDailyReminder(old: ReceiptBody | undefined, groups: ReadonlyMap<string, readonly Incident[]>): void {
 		const { incidents, delays, hasEnded } = this.#mesh;
-		const all = incidents.filter(isFaulty);
-		const active = all.filter((one) => isLostPower(one) && !one.silenced);
+		const faulty = incidents.filter(isFaulty);
+		const unsilenced = faulty.filter((one) => isLostPower(one) && !one.silenced);
 		const isDayOld = ({ sentWallMs = 0 }: ReceiptBody): boolean => this.#wallMs - sentWallMs >= delays.dayMs;
-		const needsReminder = (one: ReceiptBody): boolean =>
-			isDayOld(one) && active.some((faulty) => isKnownLoss(faulty) && groups.get(one.incident.id)?.includes(faulty));
+		const knownLosses = unsilenced.filter(isKnownLoss);
+		const needsReminder = (receipt: ReceiptBody): boolean =>
+			isDayOld(receipt) && knownLosses.some((loss) => groups.get(receipt.incident.id)?.includes(loss));
 		if (old !== undefined && old.quiet === undefined) this.firing.push(old);
 
 		const mayRemind = this.#minSeverity === 'warning' && (old === undefined || isDayOld(old));
 		if (mayRemind && this.#sent.values().some(needsReminder)) {
-			const receipt = { status: 'firing', incident: reminderOf(active), harm: {}, sentWallMs: this.#wallMs } as const;
-			this.list.push({ kind: 'fire', receipt, consequences: active, delayMs: delays.settleMs });
+			const incident = reminderOf(unsilenced);
+			const receipt: ReceiptBody = { status: 'firing', incident, harm: {}, sentWallMs: this.#wallMs };
+			this.list.push({ kind: 'fire', receipt, consequences: unsilenced, delayMs: delays.settleMs });
 			return;
 		}
 		// No reminder is due. The last one ends when no sector is faulty, and stops firing when all are silenced.
 		if (old === undefined) return;
-		if (all.length === 0) {
-			if (hasEnded(old.incident)) this.#resolve(old, []);
-		} else if (old.quiet === undefined && all.every(({ silenced }) => silenced)) {
-			this.#silence(old, all);
-		}
+		const areAllSilenced = faulty.length > 0 && faulty.every(({ silenced }) => silenced);
+		if (faulty.length === 0 && hasEnded(old.incident)) this.#resolve(old, []);
+		else if (areAllSilenced && old.quiet === undefined) this.#silence(old, faulty);
 	}
 
 	/** Releases before 0.8 also keep receipts of incidents that they did not send. Those end without a message. */
 	#closeUnsentReceipts(receipts: readonly ReceiptBody[]): void {
 		for (const receipt of receipts.filter((one) => one.status === 'firing' && !wasSent(one))) {
-			if (!this.#isIncidentOpen(receipt)) this.#note({ ...receipt, status: 'resolved' }, this.#mesh.delays.settleMs);
+			if (!this.#isLeadOpen(receipt)) this.#recordOnly({ ...receipt, status: 'resolved' }, this.#mesh.delays.settleMs);
 		}
 	}
 
@@ -259,7 +253,7 @@ export class Changes {
 		// The delay lets the alarm of a cause arrive and share the message. An open deadline leaves little time for that.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
 		// If the receiver takes no warnings, only the receipt is written.
-		if (isDowngraded && this.#minSeverity === 'critical') this.#note({ ...receipt, quiet: 'silenced' }, delayMs);
+		if (isDowngraded && this.#minSeverity === 'critical') this.#recordOnly({ ...receipt, quiet: 'silenced' }, delayMs);
 		else this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
 	}
 
@@ -272,46 +266,49 @@ export class Changes {
 		return new Harms(this.#mesh.incidents.filter((one) => listed.includes(one) || !mutedThreats.includes(one)));
 	}
 
-	/** Stops the repeats of a notification that is silenced or has become a known loss. It stays unresolved. */
+	/** Stops the repeats of a firing notification. It stays unresolved. */
 	#silence(old: ReceiptBody, group: readonly Incident[]): void {
 		const { silenced } = group[0] ?? {};
 		const detail = `Not repaired, but no more power is at risk. ${old.incident.detail}`;
 		const incident = { ...old.incident, ...(silenced ? { silenced } : { detail }) };
 		// If the page was sent despite a silence, Alertmanager needs time to pass it on before the alert ends.
 		const delayMs = old.incident.silenced ? this.#mesh.delays.restartMs : 0;
-		if (old.quiet) this.#updateReceipt(old, group);
-		else this.list.push({ kind: 'silence', receipt: { ...old, incident, quiet: 'silenced' }, delayMs });
+		this.list.push({ kind: 'silence', receipt: { ...old, incident, quiet: 'silenced' }, delayMs });
 	}
 
-	/** Keeps a receipt in step with its group, without a message. The first update that applies is made. */
+	/**
+	 * Keeps a receipt in step with its group, without a message. `joined` has the ids of the consequences that it covers,
+	 * and `harm` their numbers of sectors. Of the three updates below, the first that applies is made.
+	 */
 	#updateReceipt(old: ReceiptBody, group: readonly Incident[]): void {
 		const { delays, hasEnded } = this.#mesh;
 		const { incident, joined = [] } = old;
 		// An additional fault must get a message before the receipt may name it.
-		const ids = group.filter((one) => one.id !== incident.id && !isAdditionalFault(one, old)).map(({ id }) => id);
+		const consequences = group.filter((one) => one.id !== incident.id && !isAdditionalFault(one, old));
+		const openIds = consequences.map(({ id }) => id);
 		const harm = this.#harms.remaining(old.harm, group);
 		// A restarted node can report a past miss again, so the receipt of a miss forgets no id.
-		const kept = isLossEvent(incident) ? [...new Set([...joined, ...ids])] : ids;
+		const keptIds = isLossEvent(incident) ? [...new Set([...joined, ...openIds])] : openIds;
 
 		// The lead has ended, and something else keeps the notification open. Record that, so that its return is sent.
 		const isEndRecorded = old.leftFaults;
-		if (!isEndRecorded && !this.#isIncidentOpen(old) && hasEnded(incident)) {
-			this.#note({ ...old, leftFaults: true }, delays.settleMs);
+		if (!isEndRecorded && !this.#isLeadOpen(old) && hasEnded(incident)) {
+			this.#recordOnly({ ...old, leftFaults: true }, delays.settleMs);
 			return;
 		}
 
 		const isFromBefore08 = old.harm === undefined;
-		const hasNewConsequence = ids.some((id) => !joined.includes(id));
+		const hasNewConsequence = openIds.some((id) => !joined.includes(id));
 		if (isFromBefore08 || hasNewConsequence) {
-			this.#note({ ...old, harm: old.harm ?? harm, joined: kept });
+			this.#recordOnly({ ...old, harm: old.harm ?? harm, joined: keptIds });
 			return;
 		}
 
 		// What is repaired leaves the receipt, so that a relapse is sent. One passed check may be luck, so that waits.
-		const hasShrunk = kept.length < joined.length || !isDeepStrictEqual(harm, old.harm);
+		const hasShrunk = keptIds.length < joined.length || !isDeepStrictEqual(harm, old.harm);
 		if (hasShrunk) {
 			const delayMs = this.#harms.isLoweredByRecovery(old.harm, harm) ? 0 : delays.togetherMs;
-			this.#note({ ...old, harm, joined: kept }, delayMs);
+			this.#recordOnly({ ...old, harm, joined: keptIds }, delayMs);
 		}
 	}
 
@@ -333,12 +330,13 @@ export class Changes {
 		this.list.push({ kind: 'resolve', receipt, consequences, delayMs });
 	}
 
-	#isUnannounced(incident: Incident): boolean {
+	/** True for faulty sectors for which this receiver has not been paged. No ack or mute holds those back. */
+	#isNewLoss(incident: Incident): boolean {
 		return this.#unannounced.faulty.includes(incident);
 	}
 
 	#isSilenced(incident: Incident): boolean {
-		return incident.silenced !== undefined && !this.#isUnannounced(incident);
+		return incident.silenced !== undefined && !this.#isNewLoss(incident);
 	}
 
 	/** Newly lost power counts as critical, even if an early ack has already made its incident a warning. */
@@ -347,11 +345,11 @@ export class Changes {
 		return this.#minSeverity === 'warning' ? incidents.length > 0 : hasCritical(incidents);
 	}
 
-	#isIncidentOpen({ incident }: ReceiptBody): boolean {
+	#isLeadOpen({ incident }: ReceiptBody): boolean {
 		return this.#mesh.incidents.some(({ id }) => id === incident.id);
 	}
 
-	#note(receipt: ReceiptBody, delayMs = 0): void {
+	#recordOnly(receipt: ReceiptBody, delayMs = 0): void {
 		this.list.push({ kind: 'note', receipt, delayMs });
 	}
 }

@@ -21,7 +21,10 @@ export function causeOfLoss(loss: Incident, open: readonly Incident[]): Incident
 	return isLossEvent(loss) ? open.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
 }
 
-/** Call this for a receipt whose incident is gone. `group` is the part of the `open` incidents that belongs to it. */
+/**
+ * changes.ts asks this before it resolves a notification whose incident is gone. `receipt` records what was sent, and
+ * `group` is the part of the `open` incidents that belongs to that notification.
+ */
 export function hasEndedInLoss(receipt: ReceiptBody, group: readonly Incident[], open: readonly Incident[]): boolean {
 	const { incident, harm } = receipt;
 	const canEndWithoutRepair = incident.component === 'deadline' || ['loss', 'close'].includes(endingOf(incident));
@@ -31,7 +34,7 @@ export function hasEndedInLoss(receipt: ReceiptBody, group: readonly Incident[],
 
 	// The loss shows first as a late or missed deadline. An incident that names no deadline matches any.
 	const isSameDeadline = ({ component, deadline }: Incident): boolean =>
-		component === 'deadline' && (incident.deadline ?? deadline) === deadline;
+		component === 'deadline' && (incident.deadline === undefined || incident.deadline === deadline);
 	// It then shows as faulty sectors. They are critical at first, and a warning after an ack or a day (known-losses.ts).
 	const isResultingLoss = (faulty: Incident): boolean => {
 		const isRecent = faulty.severity === 'critical' || Boolean(faulty.recovering);

@@ -2,6 +2,9 @@
  * Counts the sectors that a notification, an ack or a mute is about. These counts are its harm. Comparing them with the
  * present ones tells whether the operator already knows of a problem, or whether it has grown.
  *
+ * A group is a cause with its consequences. `Harms.of` counts a group when its message is sent or its silence is typed.
+ * Each later pass asks `covers` or `growth` whether the group has become worse than those stored counts.
+ *
  * Invariant: a notification, an ack or a mute covers only as many sectors as it has counted. `remaining` lowers its
  * counts after a repair, and never raises them. Lost blocks need no count, because each is its own incident.
  *
@@ -18,17 +21,20 @@ import { brokenBy, isFaulty, isLossEvent, outlastsCause } from '../alarms/faults
 import type { Incident } from '../alarms/incident.ts';
 
 /** Stands for every sector of a miner, so that newly sealed sectors do not look like growth. */
-const ALL = 2 ** 32 - 1;
+const ALL_SECTORS = 2 ** 32 - 1;
 
 const Counts = z.object({
-	/** The sectors that the incidents make unreadable, or `ALL` if they stop whole proofs, even those of one deadline. */
+	/**
+	 * The sectors that the incidents make unreadable, or `ALL_SECTORS` if they stop whole proofs, even those of one
+	 * deadline.
+	 */
 	atRisk: z.number(),
 	/** The miner's faulty sectors that are not declared recovered. */
 	faulty: z.number(),
 	/**
 	 * All that the miner has lost or is about to lose: its faulty sectors, its unreadable ones, and those whose proofs
-	 * the incidents stop. It stays the same when a threatened sector becomes faulty. It is `ALL` only if the miner can
-	 * prove nothing.
+	 * the incidents stop. It stays the same when a threatened sector becomes faulty. It is `ALL_SECTORS` only if the
+	 * miner can prove nothing.
 	 */
 	total: z.number(),
 });
@@ -62,7 +68,7 @@ export function mentions({ id, joined }: Coverage, incident: Incident): boolean 
 export const unrecoveredIn = ({ count = 0, recovering = 0 }: Incident): number => count - recovering;
 
 /** True if the harm includes whole proofs of the miner, and not only some of its sectors. */
-export const includesProofs = (harm: Harm | undefined, miner: string): boolean => harm?.[miner]?.atRisk === ALL;
+export const includesProofs = (harm: Harm | undefined, miner: string): boolean => harm?.[miner]?.atRisk === ALL_SECTORS;
 
 /**
  * True if the operator has only seen a warning, and the group now has a critical fault. Misses and faulty sectors do
@@ -88,7 +94,7 @@ function sectorsByMiner(incidents: readonly Incident[]): Map<string, number> {
 function atRiskIn(group: readonly Incident[]): ReadonlyMap<string, number> {
 	const counted = group.filter(({ component, stops }) => component === 'sectors' || (component === 'plan' && stops));
 	const sums = sectorsByMiner(counted);
-	for (const miner of group.flatMap(minersStoppedBy)) sums.set(miner, ALL);
+	for (const miner of group.flatMap(minersStoppedBy)) sums.set(miner, ALL_SECTORS);
 	return sums;
 }
 
@@ -97,7 +103,7 @@ function atRiskIn(group: readonly Incident[]): ReadonlyMap<string, number> {
  */
 function stoppedSectors(group: readonly Incident[], miner: string): number {
 	const stopping = group.filter((one) => minersStoppedBy(one).includes(miner));
-	return Math.max(0, ...stopping.map((one) => (brokenBy(one) === null ? (one.count ?? 0) : ALL)));
+	return Math.max(0, ...stopping.map((one) => (brokenBy(one) === null ? (one.count ?? 0) : ALL_SECTORS)));
 }
 
 /** Measures groups of open incidents against what a notification, an ack or a mute has counted. */
@@ -117,23 +123,23 @@ export class Harms {
 
 	/** What a notification, an ack or a mute of this group would count now. */
 	of(group: readonly Incident[]): Harm {
-		const risks = atRiskIn(group);
-		const losing = group.filter((one) => isFaulty(one) || one.component === 'deadline');
-		const miners = [...risks.keys(), ...losing.flatMap((one) => one.miners ?? [])];
-		return Object.fromEntries(
-			miners.map((miner) => {
-				const counts = this.#counts(miner, group, risks);
-				// The group threatens no more of this miner's sectors, so it must not cover those that another fault threatens.
-				return [miner, counts.atRisk > 0 ? counts : { ...counts, total: counts.faulty }];
-			}),
-		);
+		const atRiskByMiner = atRiskIn(group);
+		const losses = group.filter((one) => isFaulty(one) || one.component === 'deadline');
+		const miners = [...atRiskByMiner.keys(), ...losses.flatMap((one) => one.miners ?? [])];
+		const entries = miners.map((miner): [string, Counts] => {
+			const counts = this.#counts(miner, group, atRiskByMiner);
+			if (counts.atRisk > 0) return [miner, counts];
+			// The group threatens no more of this miner's sectors, so it must not cover those that another fault threatens.
+			return [miner, { ...counts, total: counts.faulty }];
+		});
+		return Object.fromEntries(entries);
 	}
 
 	/** Lowers the counts after a partial repair, so that a relapse is growth. */
 	remaining(harm: Harm | undefined, group: readonly Incident[]): Harm {
-		const risks = atRiskIn(group);
+		const atRiskByMiner = atRiskIn(group);
 		const left = Object.entries(harm ?? this.of(group)).map(([miner, counted]) => {
-			const now = this.#counts(miner, group, risks);
+			const now = this.#counts(miner, group, atRiskByMiner);
 			const lowerOf = (key: keyof Counts): number => Math.min(counted[key], now[key]);
 			return [miner, { atRisk: lowerOf('atRisk'), faulty: lowerOf('faulty'), total: lowerOf('total') }];
 		});
@@ -190,11 +196,11 @@ export class Harms {
 		return isKnown ? harm?.[faulty.subject] !== undefined : this.hasCounted(harm, faulty);
 	}
 
-	#counts(miner: string, group: readonly Incident[], risks: ReadonlyMap<string, number>): Counts {
+	#counts(miner: string, group: readonly Incident[], atRiskByMiner: ReadonlyMap<string, number>): Counts {
 		return {
-			atRisk: risks.get(miner) ?? 0,
+			atRisk: atRiskByMiner.get(miner) ?? 0,
 			faulty: this.#faulty.get(miner) ?? 0,
-			total: Math.min(ALL, (this.#totals.get(miner) ?? 0) + stoppedSectors(group, miner)),
+			total: Math.min(ALL_SECTORS, (this.#totals.get(miner) ?? 0) + stoppedSectors(group, miner)),
 		};
 	}
 }

@@ -35,13 +35,13 @@ export class Journal {
 	update(incidents: readonly Incident[]): void {
 		const before = this.#open;
 		const entryOf = (incident: Incident): Entry => {
-			const known = before.get(incident.id);
+			const previous = before.get(incident.id);
 			const cause = incidents.find(({ id, code }) => id === incident.causedBy && code !== incident.code);
 			return {
 				incident,
-				isCritical: incident.severity === 'critical' || known?.isCritical === true,
-				sectors: Math.max(sectorsOf([incident]), known?.sectors ?? 0),
-				cause: cause?.code ?? known?.cause,
+				isCritical: incident.severity === 'critical' || previous?.isCritical === true,
+				sectors: Math.max(sectorsOf([incident]), previous?.sectors ?? 0),
+				cause: cause?.code ?? previous?.cause,
 			};
 		};
 		this.#open = new Map(incidents.map((incident) => [incident.id, entryOf(incident)]));

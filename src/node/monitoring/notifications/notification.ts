@@ -1,6 +1,9 @@
 /**
  * Defines what a receiver is told about one fault, and writes its text.
  *
+ * Just before a message is sent, `withVerdicts` adds the current power and time left. `notificationText` then writes it
+ * for a chat, and `bodyLines` for a receiver with separate fields. The other functions each write one kind of line.
+ *
  * Invariant: a message says what happened, what is at stake and what to do, and only then explains. A step that gives
  * something up comes last, with the ack. The reader may have just been woken, and runs the first command that they see.
  *
@@ -94,13 +97,12 @@ function figuresOf(
 	group: readonly Incident[],
 	endangered: readonly Verdict[],
 ): Pick<Incident, 'powerBytes' | 'epochsLeft'> {
-	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
-		from.flatMap((one) => one[key] ?? []);
-	const totalOf = (from: readonly (Verdict | Incident)[]): number =>
-		known('powerBytes', from).reduce((sum, bytes) => sum + bytes, 0);
+	const powersOf = (from: readonly (Verdict | Incident)[]): number[] => from.map((one) => one.powerBytes ?? 0);
+	const totalOf = (from: readonly (Verdict | Incident)[]): number => powersOf(from).reduce((a, b) => a + b, 0);
 	const losses = endingOf(lead) === 'event' ? group.filter(({ code }) => code === lead.code) : [];
-	const powerBytes = totalOf(losses) || totalOf(endangered) || Math.max(0, ...known('powerBytes', group));
-	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
+	const powerBytes = totalOf(losses) || totalOf(endangered) || Math.max(0, ...powersOf(group));
+	const timeSources = endangered.length > 0 ? endangered : group;
+	const epochsLeft = Math.min(...timeSources.map((one) => one.epochsLeft ?? Infinity));
 	return { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 }
 

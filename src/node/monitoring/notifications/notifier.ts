@@ -1,6 +1,10 @@
 /**
- * Carries out the changes (changes.ts) for one receiver. The members that have the receiver take turns, so that a
- * sender that is dead or cannot reach the receiver loses no page.
+ * Sends the messages that changes.ts lists for one receiver, such as a webhook. Several members may have that receiver,
+ * and are called its senders. They take turns, so that one that is dead or cannot reach the receiver loses no page.
+ * After a delivery, the sender publishes a receipt, which tells the others to send nothing.
+ *
+ * alerts.ts calls `tick` after each monitoring pass. A change waits in `#pending` until its delay is over and it is
+ * this node's turn.
  *
  * Invariant: a node sends only if no other sender's receipt has arrived by its turn, and it records a delivery only
  * after the receiver has accepted it. A failure can therefore duplicate a message, but cannot mark an unsent one as
@@ -97,11 +101,7 @@ export class Notifier {
 	/** Sends at most one notification, the most urgent. */
 	async tick(mesh: MeshStatus): Promise<void> {
 		const now = this.#clock.now();
-		const wasFrozen = this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS;
-		if (wasFrozen) this.#resumedMs = now;
-		this.#tickedMs = now;
-		// While this process was frozen, another member may have notified. Wait one turn for its receipts to arrive.
-		if (now < this.#resumedMs + ALERT_TURN_MS) return;
+		if (this.#hasJustResumed(now)) return;
 
 		// 1. Work out what the receiver lacks. `rank` is this node's place in the turns, from 0.
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
@@ -114,10 +114,10 @@ export class Notifier {
 		// Two nodes can disagree on whether an incident is open. One would then resolve what the other fires, forever. So
 		// while the author of a receipt is running, only that node may resolve, silence or update it.
 		const otherSenders = new Set<NodeId | undefined>(running.filter((id) => id !== this.#self));
-		const ours = changes.list.filter((change) => change.kind === 'fire' || !otherSenders.has(authorOf(change)));
-		const oursById = new Map(ours.map((change) => [change.receipt.incident.id, change]));
-		this.#dropObsolete(oursById, newest, hasTurn, mesh);
-		this.#schedule(oursById, newest, mesh);
+		const allowed = changes.list.filter((change) => change.kind === 'fire' || !otherSenders.has(authorOf(change)));
+		const allowedById = new Map(allowed.map((change) => [change.receipt.incident.id, change]));
+		this.#dropObsolete(allowedById, newest, hasTurn, mesh);
+		this.#schedule(allowedById, newest, mesh);
 		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
 		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
 		this.#hasFiring = firing.length > 0;
@@ -147,6 +147,14 @@ export class Notifier {
 		} else if (firing.length > 0 && hasTurn && now >= this.#refreshMs) {
 			if (await this.#send(firing, rank)) this.#refreshMs = now + ALERT_REFRESH_MS;
 		}
+	}
+
+	/** While this process was frozen, another member may have notified. So we wait one turn for its receipts to arrive. */
+	#hasJustResumed(now: number): boolean {
+		const wasFrozen = this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS;
+		if (wasFrozen) this.#resumedMs = now;
+		this.#tickedMs = now;
+		return now < this.#resumedMs + ALERT_TURN_MS;
 	}
 
 	#changes(mesh: MeshStatus, receipts: readonly ReceiptBody[]): Changes {

@@ -113,6 +113,7 @@ export class Receipts {
 		const others = this.#list().filter(({ author }) => author !== self);
 		const senders = new Set([self, ...others.map(({ author }) => author)]);
 		this.#inherit(senders);
+		// Sorted from old to new, so that the newest receipt of each incident stays in the map.
 		const all = [...others, { author: self, value: this.#own }]
 			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
 			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));

@@ -154,8 +154,9 @@ async function request(
  */
 function refusalIn(body: unknown): string | null {
 	const { errcode, code, ok } = Refusal.parse(body);
-	const failed = errcode || (code >= 200 && code < 300 ? 0 : code);
-	if (failed !== 0) return `the receiver refused the notification with code ${failed}`;
+	const isHttpSuccess = code >= 200 && code < 300;
+	const errorCode = errcode || (isHttpSuccess ? 0 : code);
+	if (errorCode !== 0) return `the receiver refused the notification with code ${errorCode}`;
 	return ok ? null : 'the receiver refused the notification';
 }
 

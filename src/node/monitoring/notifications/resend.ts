@@ -1,6 +1,9 @@
 /**
  * Decides whether a notification that the receiver already has must be sent again, and why.
  *
+ * `changed` means that the fault has returned or turned critical, and `grown` that it affects more sectors or parts. A
+ * `reminder` says that it is still open. The first reason that applies is returned.
+ *
  * Invariant: growth may be delayed, so that a dying disk does not page for each sector, but it is never dropped. More
  * sectors at risk wait only while the operator would still have time to act (alarms/urgency.ts).
  *
@@ -32,30 +35,31 @@ interface ResendContext {
 	readonly unannounced: Unannounced;
 }
 
-/** Returns undefined if no message is due. `active` is the part of the notification's `group` that is not silenced. */
+/** Returns undefined if no message is due. `unsilenced` is the part of the notification's `group` that is not silenced. */
 export function reasonToResend(
 	old: ReceiptBody,
-	active: readonly Incident[],
+	unsilenced: readonly Incident[],
 	group: readonly Incident[],
 	{ delays, wallMs, harms, unannounced }: ResendContext,
 ): Notification['why'] {
 	const { leftFaults: hadLeadEnded, quiet: wasSilenced } = old;
 	const sent = coverageOf(old);
 	const ageMs = wallMs - sent.wallMs;
-	const lead = active.find(({ id }) => id === sent.id);
+	const lead = unsilenced.find(({ id }) => id === sent.id);
 
 	const hasBegunAgain = hadLeadEnded && lead !== undefined && lead.sinceWallMs > sent.wallMs;
-	if (hasBegunAgain || hasTurnedCritical(sent, active)) return 'changed';
-	if (hasUnannouncedLoss(active, unannounced) && ageMs >= LOSS_GAP_EPOCHS * delays.epochMs) return 'grown';
+	if (hasBegunAgain || hasTurnedCritical(sent, unsilenced)) return 'changed';
+	if (hasUnannouncedLoss(unsilenced, unannounced) && ageMs >= LOSS_GAP_EPOCHS * delays.epochMs) return 'grown';
 
-	const growth = active.some((one) => isAdditionalFault(one, old)) ? Infinity : harms.growth(sent, active);
+	// `growth` is the factor by which the sectors at risk have grown. A second broken part counts as fast growth.
+	const growth = unsilenced.some((one) => isAdditionalFault(one, old)) ? Infinity : harms.growth(sent, unsilenced);
 	const gapMs = growth < FAST_GROWTH ? delays.collectMs : delays.restartMs;
-	const hasGapPassed = ageMs >= Math.min(gapMs, tolerableWaitMs(active, delays));
+	const hasGapPassed = ageMs >= Math.min(gapMs, tolerableWaitMs(unsilenced, delays));
 	// The gap only spaces the updates of a page that is firing.
 	const needsGap = !wasSilenced && sent.severity === 'critical';
 	if (growth > 1 && (hasGapPassed || !needsGap)) return 'grown';
 
-	if (active.some(isThreat)) {
+	if (unsilenced.some(isThreat)) {
 		// The threat is not silenced now, so its ack or mute has ended.
 		if (wasSilenced) return 'reminder';
 		if (ageMs >= delays.repeatMs) return 'reminder';
@@ -63,7 +67,7 @@ export function reasonToResend(
 		return hasFlappedAgain && hasGapPassed ? 'reminder' : undefined;
 	}
 	// A warning is sent again when its ack or mute ends. If it has cost power, the daily reminder does that instead.
-	return wasSilenced && active.some(needsRepair) && !group.some(outlastsCause) ? 'reminder' : undefined;
+	return wasSilenced && unsilenced.some(needsRepair) && !group.some(outlastsCause) ? 'reminder' : undefined;
 }
 
 /**

@@ -29,6 +29,7 @@ export class RestartHold {
 		this.#wallMs = wallMs;
 	}
 
+	/** True if the message with these incidents must wait. The first of them is in its headline. */
 	appliesTo(listed: Listed): boolean {
 		const { incidents, isSettling, delays } = this.#mesh;
 		const [lead] = listed;
@@ -53,6 +54,8 @@ function groupedWithAbsentMembers({ incidents, impending, delays }: MeshStatus):
 	// The verdict has not rated these yet. Assume that each stops the proofs of the miners that it names.
 	const assumedDown = impending.map((one) => ({ ...one, stops: one.miners }));
 	const expected = explain([...assumedDown, ...incidents], delays);
-	const roots = new Set(expected.slice(0, impending.length).map(({ id, causedBy = id }) => causedBy));
-	return new Set(expected.flatMap(({ id, causedBy = id }) => (roots.has(causedBy) ? id : [])));
+	// `explain` keeps the order, so the absent members come first.
+	const rootOf = ({ id, causedBy }: Incident): string => causedBy ?? id;
+	const roots = new Set(expected.slice(0, impending.length).map(rootOf));
+	return new Set(expected.filter((one) => roots.has(rootOf(one))).map(({ id }) => id));
 }

@@ -66,8 +66,8 @@ export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster'
 	const by = (): string => core.nameOf(core.self);
 	const end = (kind: Silence['kind'], target: string | undefined): Promise<SilenceReport> => {
 		const all = alerts.silences.list().filter((silence) => silence.kind === kind);
-		const silences = all.filter(({ id, node, code, incident }) => isNamed(target, id, node, code, incident?.code));
-		if (target !== undefined && silences.length === 0) throw unknown(`no ${kind} matches ${target}`, LIST_ADVICE);
+		const silences = all.filter(({ id, node, code, incident }) => matches(target, id, node, code, incident?.code));
+		if (target !== undefined && silences.length === 0) throw notFound(`no ${kind} matches ${target}`, LIST_ADVICE);
 		return handOver(silences.map((silence) => alerts.silences.end(silence)));
 	};
 	return serve(control, {
@@ -86,12 +86,12 @@ export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster'
 		'POST /alerts/mute': withBody(MuteBody, ({ node, code, ...rest }) => {
 			const names = roster().peers.map((peer) => peer.name);
 			if (node !== undefined && !names.includes(node)) {
-				throw unknown(`the roster has no member ${node}`, `Its members are: ${names.sort().join(', ')}`);
+				throw notFound(`the roster has no member ${node}`, `Its members are: ${names.sort().join(', ')}`);
 			}
 			// A member with a later release may raise a code that this one lacks.
 			const codes = [...Object.keys(ALARMS), ...alerts.report().incidents.map((incident) => incident.code)];
 			if (code !== undefined && !codes.includes(code)) {
-				throw unknown(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
+				throw notFound(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
 			}
 			return handOver([alerts.silences.mute({ node, code }, { ...rest, by: by() })]);
 		}),
@@ -103,7 +103,7 @@ export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster'
 const LIST_ADVICE = '`poster-node alerts` lists the incidents, acks and mutes with their ids.';
 const MIN_ID_CHARS = 4;
 
-function isNamed(target: string | undefined, id: string, ...names: (string | undefined)[]): boolean {
+function matches(target: string | undefined, id: string, ...names: (string | undefined)[]): boolean {
 	return target === undefined || names.includes(target) || (target.length >= MIN_ID_CHARS && id.startsWith(target));
 }
 
@@ -112,15 +112,15 @@ function isNamed(target: string | undefined, id: string, ...names: (string | und
  * the exception: accepting their loss must not silence their cause, which may still threaten other sectors.
  */
 function chooseGroups(incidents: readonly Incident[], target: string | undefined): readonly Group[] {
-	const namesOnlyFaultySectors = incidents.filter(({ id, code }) => isNamed(target, id, code)).every(isFaulty);
+	const namesOnlyFaultySectors = incidents.filter(({ id, code }) => matches(target, id, code)).every(isFaulty);
 	const candidates = namesOnlyFaultySectors ? incidents.filter(isFaulty) : incidents;
 	const chosen = groupsOf(candidates).filter(({ cause, consequences }) =>
-		[cause, ...consequences].some(({ id, code }) => isNamed(target, id, code)),
+		[cause, ...consequences].some(({ id, code }) => matches(target, id, code)),
 	);
-	if (target !== undefined && chosen.length === 0) throw unknown(`no open incident matches ${target}`, LIST_ADVICE);
+	if (target !== undefined && chosen.length === 0) throw notFound(`no open incident matches ${target}`, LIST_ADVICE);
 	return chosen;
 }
 
-function unknown(message: string, advice: string): PosterError {
+function notFound(message: string, advice: string): PosterError {
 	return new PosterError('alerts-unknown', message, { advice });
 }

@@ -1,5 +1,10 @@
 /**
- * Works out which open incidents an ack or a mute applies to, and whether they have outgrown it.
+ * The operator can silence notifications in two ways. An ack accepts one open incident with its consequences. A mute
+ * matches all incidents of a member or an alarm code, also future ones. Each stores its harm, which is the number of
+ * sectors that the operator has accepted (harm.ts).
+ *
+ * silences.ts calls `scopesOf` at each pass. It finds the open incidents of each silence, and whether they now affect
+ * more sectors than it has stored.
  *
  * Invariant: an ack covers at most the harm at the time when it was typed. A mute may be typed before its incident
  * begins, so it starts with the present harm and widens only in the first minutes of each cause that it matches.
@@ -43,17 +48,16 @@ export function scopesOf(silences: readonly Silence[], mesh: Mesh, clock: Clock)
 	const acks = all.flatMap(({ silence, coverage }) => (silence.kind === 'ack' ? coverage : []));
 	const assigned = assign(incidents, acks, harms);
 	return all.map(({ silence, coverage }) => {
-		const group =
-			silence.kind === 'ack' ? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents) : mutedBy(silence, mesh);
+		const isAck = silence.kind === 'ack';
+		const group = isAck ? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents) : mutedBy(silence, mesh);
 		const isExceeded = !harms.covers(coverage, group);
 		const scope = { silence, coverage, group, isExceeded };
-		if (silence.kind === 'ack') return scope;
+		if (isAck) return scope;
 
 		// Only a mute can widen: to what is open when it is typed, and to what a new cause turns out to cost.
 		const isNewMute = silence.covered === undefined;
 		const isExceededByNewCause = isExceeded && group.some((one) => isNewCause(one, coverage, mesh, clock));
-		const mayWiden = isNewMute || isExceededByNewCause;
-		if (!mayWiden) return scope;
+		if (!isNewMute && !isExceededByNewCause) return scope;
 		const severity = severityToCover(group);
 		return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
 	});
@@ -140,7 +144,9 @@ function mutedBy({ node, code, covered }: Silence, { incidents, isSettling }: Me
 		return codeOfCause !== undefined && codeOfCause !== one.code;
 	};
 	// A member that has just returned is no longer a cause, but needs a moment to take up the proofs that it had stopped.
-	const awaitsMember = ({ code: own, miners = [] }: Incident): boolean =>
-		isSettling && own === 'deadline-at-risk' && miners.some((miner) => includesProofs(covered?.harm, miner));
+	const awaitsMember = (incident: Incident): boolean => {
+		if (!isSettling || incident.code !== 'deadline-at-risk') return false;
+		return (incident.miners ?? []).some((miner) => includesProofs(covered?.harm, miner));
+	};
 	return incidents.filter((one) => matchedCodeById.has(one.id) || hasMutedCause(one) || awaitsMember(one));
 }

@@ -115,7 +115,11 @@ export class Silences {
 		this.#merge([silence]);
 	}
 
-	/** Makes each silence follow its incidents, and publishes the changes. Call it after each pass. */
+	/**
+	 * Makes each silence follow its incidents, and publishes the changes. Call it after each pass. An ack ends when its
+	 * incidents have stayed away. Any other silence stores what it covers now: the ids of its incidents in `joined`, and
+	 * their numbers of sectors in `harm`.
+	 */
 	update(mesh: MeshStatus): void {
 		this.#losses.update(mesh);
 		this.#capDurations(mesh);
@@ -124,6 +128,7 @@ export class Silences {
 		const isOpen = (id: string): boolean => mesh.incidents.some((incident) => incident.id === id);
 		const previousWaits = this.#waitingSinceMs;
 		this.#waitingSinceMs = new Map();
+		// Starts or continues a wait, and says whether it is over. A wait that this update does not ask about is dropped.
 		const hasWaited = (key: string, forMs: number): boolean => {
 			const sinceMs = previousWaits.get(key) ?? now;
 			this.#waitingSinceMs.set(key, sinceMs);

@@ -1,4 +1,11 @@
-/** Tells the operator when standby sends first, why, and what ends that. `status`, `claims`, `mode` and the warning share it. */
+/**
+ * In standby mode the mesh normally waits for the miner software's proof. After a fault of that software, it sends its
+ * own first (soundness.ts). This file tells the operator why, and what ends that. `status`, `claims`, `mode` and the
+ * warning share the text.
+ *
+ * Example: the mesh "sends every proof first, because your miner software was unable to prove. It waits again from the
+ * first challenge after epoch 1045".
+ */
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -24,7 +31,9 @@ export function modeRows(sources: Sources): ModeRow[] {
 export function sendsFirstText({ values, members, health }: Sources, miner: ActorId): string | undefined {
 	const { since, cause, address } = soundnessOf(values, members.list(), miner);
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
-	if (since < (summary?.deadlines[summary.currentDeadline]?.challenge ?? Infinity)) return undefined;
+	const openChallenge = summary?.deadlines[summary.currentDeadline]?.challenge ?? Infinity;
+	// The software has been sound after the epoch `since`, which is Infinity while the cause lasts.
+	if (since < openChallenge) return undefined;
 	const program = address === undefined ? 'your miner software' : `your miner software on ${address}`;
 	// After the repair, the text must not sound as if the operator still had to act.
 	const isOrWas = since === Infinity ? 'is' : 'was';

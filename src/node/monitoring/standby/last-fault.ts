@@ -1,6 +1,8 @@
 /**
- * Each chain node publishes when it last saw a fault that could make a miner's software skip sectors. soundness.ts
- * combines that with what the probes know of each machine.
+ * In standby mode, the mesh normally lets the miner software send its proof first. That is unsafe after a fault that
+ * could make the software skip sectors, because the chain keeps only the first proof. So each chain node publishes when
+ * it last saw such a fault. This file computes that record, and soundness.ts combines it with what the probes know of
+ * each machine.
  *
  * A machine's stop is not recorded here, because another member that still reaches it can refute that. These faults
  * count if any chain node has seen them.
@@ -61,27 +63,30 @@ export interface FaultSources extends Needs<'core'> {
 }
 
 /** Returns the record that replaces `before`. Call it several times per epoch, so that a short fault is noticed. */
-export function lastFault(sources: FaultSources, now: Observed, before: LastFault | undefined): LastFault | undefined {
+export function lastFault(sources: FaultSources, seen: Observed, before: LastFault | undefined): LastFault | undefined {
 	const failed = new Set(before?.failedPaths);
-	for (const path of sources.health.runningPaths(now.miner)) {
+	for (const path of sources.health.runningPaths(seen.miner)) {
 		if (path.problem === null) failed.delete(storeKey(placeText(path)));
 		else failed.add(storeKey(placeText(path)));
 	}
 	const failedPaths = fitStatement([...failed]);
-	const cause = presentFault(sources, now);
+	const cause = presentFault(sources, seen);
 	if (cause !== undefined) return { cause, endEpoch: null, failedPaths };
 	const endEpoch = sources.core.epoch();
-	if (failedPaths.join() !== (before?.failedPaths ?? []).join()) return { cause: 'disk', endEpoch, failedPaths };
+	const havePathsChanged = failedPaths.join() !== (before?.failedPaths ?? []).join();
+	if (havePathsChanged) return { cause: 'disk', endEpoch, failedPaths };
+	// The recorded fault lasted until now.
 	if (before?.endEpoch === null) return { ...before, endEpoch };
 	// The probes miss some interruptions, such as announced work on a program without a record.
-	const until = sources.interruptions.last(now.miner)?.until ?? -1;
-	return until > (before?.endEpoch ?? -1) ? { cause: 'outage', endEpoch: until, failedPaths } : before;
+	const interruptedUntil = sources.interruptions.last(seen.miner)?.until ?? -1;
+	const isNewer = interruptedUntil > (before?.endEpoch ?? -1);
+	return isNewer ? { cause: 'outage', endEpoch: interruptedUntil, failedPaths } : before;
 }
 
-function presentFault(sources: FaultSources, now: Observed): LastFault['cause'] | undefined {
-	if (now.outage?.isDown) return 'outage';
-	if (now.outage?.certain.size || mayLackStore(now) || lacksIndexEntry(sources, now)) return 'unreadable';
-	return now.skips.length > 0 ? 'skip' : undefined;
+function presentFault(sources: FaultSources, seen: Observed): LastFault['cause'] | undefined {
+	if (seen.outage?.isDown) return 'outage';
+	if (seen.outage?.certain.size || mayLackStore(seen) || lacksIndexEntry(sources, seen)) return 'unreadable';
+	return seen.skips.length > 0 ? 'skip' : undefined;
 }
 
 /**
@@ -92,15 +97,17 @@ function mayLackStore({ machines, outage, summary }: Observed): boolean {
 	const running = machines.filter(({ isUp }) => isUp);
 	const dead = machines.filter(({ address }) => !running.some((one) => one.address === address));
 	if (outage === undefined && dead.every(({ stores }) => stores !== null)) return false;
-	return (summary?.paths ?? [])
-		.filter(({ problem, sectors }) => problem === null && sectors > 0)
-		.some(({ id }) => running.every(({ stores }) => stores?.includes(keyOfStore(id)) === false));
+	const readablePaths = (summary?.paths ?? []).filter(({ problem, sectors }) => problem === null && sectors > 0);
+	return readablePaths.some(({ id }) => running.every(({ stores }) => stores?.includes(keyOfStore(id)) === false));
 }
 
-/** Only the challenged deadlines count, because stray files of other sectors can lie around for years. */
+/**
+ * True if a sector that is being proven is on a disk, but missing from the program's index. Only the challenged
+ * deadlines count, because stray files of other sectors can stay on a disk for years.
+ */
 function lacksIndexEntry({ core, health }: FaultSources, { miner, setup: { unindexed } }: Observed): boolean {
-	const deadlines = (unindexed.size > 0 && health.state(miner)?.deadlines) || [];
-	return deadlines
-		.flatMap(({ challenge, partitions }) => (challenge <= core.epoch() ? partitions : []))
-		.some((partition) => sectorsToProve(partition).intersect(unindexed).size > 0);
+	if (unindexed.size === 0) return false;
+	const challenged = (health.state(miner)?.deadlines ?? []).filter(({ challenge }) => challenge <= core.epoch());
+	const partitions = challenged.flatMap((deadline) => deadline.partitions);
+	return partitions.some((partition) => sectorsToProve(partition).intersect(unindexed).size > 0);
 }

@@ -35,21 +35,22 @@ export interface Soundness {
 
 type Values = Pick<SharedValues, 'list'>;
 
-const ALWAYS: Soundness = { since: -Infinity, cause: 'unwatched' };
+const ALWAYS_SOUND: Soundness = { since: -Infinity, cause: 'unwatched' };
 
 /** It uses only what the members publish, so all submitters agree, and `status` can show it on any member. */
 export function soundnessOf(values: Values, members: readonly Member[], miner: ActorId): Soundness {
-	return evidenceOf(values, members, miner).reduce((a, b) => (b.since > a.since ? b : a), ALWAYS);
+	return doubtsAbout(values, members, miner).reduce((a, b) => (b.since > a.since ? b : a), ALWAYS_SOUND);
 }
 
 /** True if a member has seen a fault since the challenge. An earlier skip or a gap in our probes explains nothing. */
 export function explainsSkips(values: Values, members: readonly Member[], miner: ActorId, challenge: number): boolean {
-	return evidenceOf(values, members, miner).some(
+	return doubtsAbout(values, members, miner).some(
 		({ since, cause }) => since >= challenge && cause !== 'skip' && cause !== 'unwatched',
 	);
 }
 
-function evidenceOf(values: Values, members: readonly Member[], miner: ActorId): Soundness[] {
+/** Lists every reason to doubt the program, each with the epoch in which it ended. The latest of them decides. */
+function doubtsAbout(values: Values, members: readonly Member[], miner: ActorId): Soundness[] {
 	const faults = values
 		.list(LAST_FAULTS)
 		.filter(({ subject }) => subject === String(miner))
@@ -63,7 +64,7 @@ function evidenceOf(values: Values, members: readonly Member[], miner: ActorId):
 	const clusters = values.list(MACHINES).flatMap(({ value }) => value);
 	const hasProber = clusters.some((cluster) => cluster.miners.includes(miner) && cluster.machines.length > 0);
 	if (hasProber && machines.length === 0) return [...faults, { cause: 'unwatched', since: Infinity }];
-	return [...faults, ...Map.groupBy(machines, machineKey).values().flatMap(machineEvidence)];
+	return [...faults, ...Map.groupBy(machines, machineKey).values().flatMap(machineDoubts)];
 }
 
 /**
@@ -74,9 +75,10 @@ function evidenceOf(values: Values, members: readonly Member[], miner: ActorId):
  * Example: chain-1 saw a worker return at epoch 990, and chain-2 has watched it only since 1000. The worker is steady
  * since 990. If chain-2 had watched it since 900 without a change, only the link of chain-1 would have failed.
  */
-function machineEvidence(entries: readonly SoftwareMachine[]): Soundness[] {
+function machineDoubts(entries: readonly SoftwareMachine[]): Soundness[] {
 	const reached = entries.filter(({ isUp }) => isUp);
-	const witnesses = [reached.filter(({ session }) => session), reached].find((some) => some.length > 0) ?? entries;
+	const withSession = reached.filter(({ session }) => session);
+	const witnesses = [withSession, reached].find((group) => group.length > 0) ?? entries;
 	// A machine that only seals or mines blocks may come and go. One that has never named its stores may have some.
 	const address = witnesses.find(({ proves, stores }) => proves || stores?.length !== 0)?.address;
 	if (address === undefined) return [];

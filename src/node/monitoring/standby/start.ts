@@ -1,4 +1,13 @@
-/** Keeps this node's knowledge of the miner software up to date, and passes it to the core's standby rule and to the alarms. */
+/**
+ * In standby mode, the core must decide whether to wait for the miner software's proof or to send its own first. It
+ * cannot observe that software itself. So this task does four things for each miner whose software proves, several
+ * times per epoch:
+ *
+ * 1. It publishes the software's last fault (last-fault.ts).
+ * 2. It looks for sectors that the software has skipped although the mesh could read them.
+ * 3. For a miner in standby mode, it gives the core a `SoftwareView` with those facts.
+ * 4. It raises the alarm about such skips.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
 import { unionOf } from '../../../domain/bitfield.ts';
@@ -57,20 +66,20 @@ export function watchStandbyFacts(sources: Sources): void {
 		modes.software.clear();
 		skipAlarms.clear();
 		faults.keepOnly(miners);
-		const timely = standby.length > 0 ? core.timelyProofs(Infinity) : [];
+		const timelyWork = standby.length > 0 ? core.timelyProofs(Infinity) : [];
 		for (const miner of miners) {
-			const now = observe(sources, miner);
-			faults.set(miner, lastFault(sources, now, faults.list().get(miner)) ?? null);
+			const observed = observe(sources, miner);
+			faults.set(miner, lastFault(sources, observed, faults.list().get(miner)) ?? null);
 			// A task of its own, because a look at a skip reads the chain and the disks. After a failed read, it is repeated.
 			// The full node has its own alarms.
 			void tasks.run(`standby-facts/skips/${minerAddress(miner)}`, async (signal) => {
 				await skips.check(miner, signal).catch(expected);
 			});
 			const isStandby = standby.includes(miner);
-			if (isStandby) modes.software.set(miner, softwareView(sources, now, timely));
-			if (now.skips.length === 0 || now.summary === undefined) continue;
+			if (isStandby) modes.software.set(miner, softwareView(sources, observed, timelyWork));
+			if (observed.skips.length === 0 || observed.summary === undefined) continue;
 			const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
-			const situation = { ...now, summary: now.summary, program: now.program.name };
+			const situation = { ...observed, summary: observed.summary, program: observed.program.name };
 			skipAlarms.set(miner, skipAlarm({ ...situation, standby: isStandby ? timing : undefined }));
 		}
 	});
@@ -87,26 +96,29 @@ function observe({ members, values, health }: Sources, miner: ActorId): Observed
 	};
 }
 
-function softwareView(sources: Sources, now: Observed, timely: readonly WorkId[]): SoftwareView {
-	const { miner, program, setup, outage } = now;
+function softwareView(sources: Sources, observed: Observed, timelyWork: readonly WorkId[]): SoftwareView {
+	const { miner, program, setup, outage } = observed;
 	const { since } = soundnessOf(sources.values, sources.members.list(), miner);
 	return {
 		partitionsPerMessage: program.partitionsPerMessage,
 		unreadable: outage?.certain.union(setup.unindexed) ?? setup.unindexed,
 		// The flight recorder stores each view, and takes only whole numbers.
 		soundSince: Math.max(Number.MIN_SAFE_INTEGER, Math.min(since, Number.MAX_SAFE_INTEGER)),
-		comingProofs: timely.flatMap((work) => comingProof(sources, now, work)),
+		comingProofs: timelyWork.flatMap((work) => comingProof(sources, observed, work)),
 		sendsFirstText: sendsFirstText(sources, miner),
 		isDown: outage?.isDown ?? false,
 	};
 }
 
 /**
+ * Says how many sectors the mesh's proof of this partition will skip at most. The list is empty if the partition is
+ * another miner's, or is not known well enough.
+ *
  * No prover has read a partition that still waits for a slot, so we estimate its skips from the deadline's summary. A
  * sector that we read only through the program counts as lacking, because that program may be down.
  *
- * The summary is one poll old. The loss of a disk or a member can make standby send first before the next poll, and void
- * the very partition that needed it. So the holdings of the running members must list the sectors too.
+ * The summary is one poll old. The loss of a disk or a member can make standby send first before the next poll, and
+ * void the very partition that needed it. So the holdings of the running members must list the sectors too.
  */
 function comingProof({ core, members }: Sources, { miner, summary }: Observed, work: WorkId): ComingProofs {
 	const partition = core.partition(work);
