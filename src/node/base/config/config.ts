@@ -80,11 +80,16 @@ export async function resolveConfig(layer: Table, file: string): Promise<Config>
 }
 
 async function resolveLayers(layer: Table, file: string, overrides: Table): Promise<LoadedConfig> {
+	// The flag --conf-dir replaces the file's `extends`.
 	const { extends: base = layer['extends'] } = overrides;
 	const { table, layers } = await withBases({ ...layer, extends: base }, file);
-	const config = validate(overlay(table, overrides), file, layers.map((one) => one.file).join(' on top of '));
+	const label = layers.map((one) => one.file).join(' on top of ');
+	const config = validate(overlay(table, overrides), file, label);
 	await checkFiles(config, file);
-	const origins = originsOf(config, layers.with(0, { file: resolve(file), table: layer }), overrides, process.env);
+	const layersAsWritten = layers.with(0, { file: resolve(file), table: layer });
+	const origins = originsOf(config, layersAsWritten, overrides, process.env);
+
+	// Some sections name files with tokens or storage paths. Their content becomes part of the config.
 	const storage = config.storage && {
 		...config.storage,
 		paths: await storagePaths(config.storage),
@@ -155,14 +160,11 @@ export async function storagePaths({
 	// again throws the error of the empty one.
 	if (all.length === 0) await Promise.all(lists);
 	if (all.length <= limits.storagePaths) return all;
-	throw new PosterError(
-		'config-path',
-		`[storage] has ${all.length} paths, and a node takes at most ${limits.storagePaths}`,
-		{
-			advice: 'Divide the paths between two storage nodes. They can run on one machine, each with its own home.',
-			meta: { option: 'storage.paths' },
-		},
-	);
+	const message = `[storage] has ${all.length} paths, and a node takes at most ${limits.storagePaths}`;
+	throw new PosterError('config-path', message, {
+		advice: 'Divide the paths between two storage nodes. They can run on one machine, each with its own home.',
+		meta: { option: 'storage.paths' },
+	});
 }
 
 function noneIfEmpty(error: unknown): string[] {
@@ -175,23 +177,23 @@ export function parseConfig(text: string, file: string): Config {
 	return validate(parseLayer(text, file), file, file);
 }
 
-/** `origin` names the config in an error, as in "a.toml on top of shared.toml". */
-function validate(table: Table, file: string, origin: string): Config {
+/** `label` names the config in an error, as in "a.toml on top of shared.toml". */
+function validate(table: Table, file: string, label: string): Config {
 	const folder = dirname(resolve(file));
 	const result = configSchema.safeParse(withoutDisabled(table), { error: defaultMessage });
-	if (!result.success) throw invalid(file, origin, explainIssues(result.error.issues));
-	const { chain, ...parsed } = camel(result.data) as Parsed;
+	if (!result.success) throw invalid(file, label, explainIssues(result.error.issues));
+	const { chain, ...parsed } = withCamelKeys(result.data) as Parsed;
 	const config = {
 		...parsed,
-		...(chain && { chain: withUrl(chain, file, origin) }),
+		...(chain && { chain: withFullNodeUrl(chain, file, label) }),
 		proofs: {
 			...parsed.proofs,
 			params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)),
-			sources: withOwnGateway(parsed.proofs.sources),
+			sources: withOperatorGateway(parsed.proofs.sources),
 		},
 	};
 	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
-	if (problems.length > 0) throw invalid(file, origin, problems);
+	if (problems.length > 0) throw invalid(file, label, problems);
 	return config;
 }
 
@@ -199,17 +201,25 @@ function validate(table: Table, file: string, origin: string): Config {
  * Replaces the public gateways with the operator's IPFS_GATEWAY, if that is set. Its value is not checked here: only
  * downloads use it, so a wrong one must not stop the node.
  */
-function withOwnGateway(sources: readonly string[]): string[] {
-	const own = fromEnv(process.env, 'IPFS_GATEWAY', String);
+function withOperatorGateway(sources: readonly string[]): string[] {
+	const operatorGateway = fromEnv(process.env, 'IPFS_GATEWAY', String);
 	const current = sources.flatMap((source) => (source === RETIRED_GATEWAY ? PUBLIC_GATEWAYS : source));
-	return [...new Set(current.map((source) => (PUBLIC_GATEWAYS.includes(source) ? (own ?? source) : source)))];
+	const replaced = current.map((source) => (PUBLIC_GATEWAYS.includes(source) ? (operatorGateway ?? source) : source));
+	return [...new Set(replaced)];
 }
 
-/** The other full nodes of FULLNODE_API_INFO come before the configured fallbacks. */
-function withUrl(chain: NonNullable<Parsed['chain']>, file: string, origin: string): NonNullable<Config['chain']> {
+/**
+ * Without `chain.url`, the first full node of FULLNODE_API_INFO is used. Its others come before the configured
+ * fallbacks.
+ */
+function withFullNodeUrl(
+	chain: NonNullable<Parsed['chain']>,
+	file: string,
+	label: string,
+): NonNullable<Config['chain']> {
 	if (chain.url !== undefined) return { ...chain, url: chain.url };
 	const [first, ...others] = endpointsFromEnv(process.env, 'FULLNODE_API_INFO') ?? [];
-	if (first === undefined) throw invalid(file, origin, ['chain.url: is missing, and FULLNODE_API_INFO is not set']);
+	if (first === undefined) throw invalid(file, label, ['chain.url: is missing, and FULLNODE_API_INFO is not set']);
 	return { ...chain, ...first, fallback: [...others, ...chain.fallback] };
 }
 
@@ -288,21 +298,21 @@ export function defaultParams(env: NodeJS.ProcessEnv): string {
 	return fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', parsePath) ?? '/var/tmp/filecoin-proof-parameters';
 }
 
-function invalid(file: string, origin: string, problems: readonly string[]): PosterError {
+function invalid(file: string, label: string, problems: readonly string[]): PosterError {
 	const shown = problems.slice(0, CONFIG_ISSUES).map((text) => `  ${text}`);
 	const more = problems.length - shown.length;
 	if (more > 0) shown.push(`  and ${more} more`);
-	return new PosterError('config-invalid', `${origin} is not valid:\n${shown.join('\n')}`, {
+	return new PosterError('config-invalid', `${label} is not valid:\n${shown.join('\n')}`, {
 		advice: 'See docs/config.md for all options.',
 		meta: { file, issues: problems.length },
 	});
 }
 
-function camel(value: unknown): unknown {
-	if (Array.isArray(value)) return value.map(camel);
+function withCamelKeys(value: unknown): unknown {
+	if (Array.isArray(value)) return value.map(withCamelKeys);
 	if (typeof value !== 'object' || value === null) return value;
 	const entries = Object.entries(value).filter(([, item]) => item !== undefined);
-	return Object.fromEntries(entries.map(([key, item]) => [camelKey(key), camel(item)]));
+	return Object.fromEntries(entries.map(([key, item]) => [camelKey(key), withCamelKeys(item)]));
 }
 
 function camelKey(key: string): string {
@@ -334,6 +344,7 @@ async function checkFiles(config: Config, file: string): Promise<void> {
 		['chain.token_file', config.chain?.tokenFile],
 		...(config.chain?.fallback ?? []).map(({ tokenFile }) => ['chain.fallback.token_file', tokenFile] as const),
 		['proofs.test_parameters', config.proofs.testParameters],
+		// The wallet "node" is the full node's, and has no file.
 		...wallets.filter(([, path]) => path !== 'node'),
 	];
 	for (const [option, path] of needed) {

@@ -1,6 +1,14 @@
 /**
  * Declares routes of the control API. A route's schema and handler are also its type: a feature returns what it serves,
  * and `ControlApi` collects those return types for the CLI.
+ *
+ * Example:
+ *
+ *     return serve(control, {
+ *         'GET /bans': () => ({ bans: bans() }),
+ *     });
+ *
+ * `withBody` and `withQuery` wrap a handler whose input must first pass a schema.
  */
 
 import type { Context, Hono } from 'hono';

@@ -8,7 +8,7 @@ import { CALLS, type Calls, type FileInfo } from '../../../mounts/calls.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { isWithin, SERVICE_HOME, SERVICE_USER, separatedAdvice } from './location.ts';
 
-const OTHERS = 0o077;
+const GROUP_AND_OTHERS = 0o077;
 
 type Content = Uint8Array | string;
 
@@ -42,15 +42,12 @@ function requireFile(path: string, info: FileInfo): void {
 export async function readSecretFile(path: string, maxBytes: number, disk: Disk = CALLS): Promise<Buffer | undefined> {
 	const info = await unlessMissing(disk.stat(path), path);
 	if (info !== undefined) requireFile(path, info);
-	if (info !== undefined && (info.mode & OTHERS) !== 0 && process.platform !== 'win32') {
-		throw new PosterError(
-			'key-mode',
-			`${path} is accessible to other users (mode ${(info.mode & 0o777).toString(8)})`,
-			{
-				advice: `Make sure that nobody has copied it, then run \`chmod 600 ${shellCommand([path])}\`.`,
-				meta: { path },
-			},
-		);
+	if (info !== undefined && (info.mode & GROUP_AND_OTHERS) !== 0 && process.platform !== 'win32') {
+		const mode = (info.mode & 0o777).toString(8);
+		throw new PosterError('key-mode', `${path} is accessible to other users (mode ${mode})`, {
+			advice: `Make sure that nobody has copied it, then run \`chmod 600 ${shellCommand([path])}\`.`,
+			meta: { path },
+		});
 	}
 	return readSmallFile(path, maxBytes, disk);
 }
@@ -138,8 +135,8 @@ export function fileError(path: string, error: unknown): unknown {
 }
 
 function fileAdvice(path: string, code: string): string {
-	const ofRoot = code === 'EACCES' ? separatedAdvice(path) : undefined;
-	if (ofRoot !== undefined) return ofRoot;
+	const adviceUnderSudo = code === 'EACCES' ? separatedAdvice(path) : undefined;
+	if (adviceUnderSudo !== undefined) return adviceUnderSudo;
 	if (code === 'EACCES' && process.env['USER'] === SERVICE_USER) {
 		return `The service runs as ${SERVICE_USER}. Run \`sudo poster-node doctor\`, which says how to give it access.`;
 	}

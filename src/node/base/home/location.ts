@@ -44,12 +44,13 @@ export function personalHome(folder = homedir()): string {
 /** The first that exists of: this user's home, that of the user who called sudo, and the service's. */
 export function defaultHome(): string {
 	if (separated !== undefined) return separated.operatorsDefault;
-	const own = personalHome();
-	if (existsSync(own)) return own;
-	const caller = callersFolder();
+	const personal = personalHome();
+	if (existsSync(personal)) return personal;
+	const sudoUserFolder = callersFolder();
 	// A script that points HOME at a scratch directory must not reach the machine's real node.
-	if (![ownAccount()?.homedir, caller].includes(homedir())) return own;
-	return [personalHome(caller), SERVICE_HOME].find((root) => existsSync(root)) ?? own;
+	const isHomeRedirected = ![ownAccount()?.homedir, sudoUserFolder].includes(homedir());
+	if (isHomeRedirected) return personal;
+	return [personalHome(sudoUserFolder), SERVICE_HOME].find((root) => existsSync(root)) ?? personal;
 }
 
 /** Under sudo, the home directory of the user who called it. */
@@ -72,7 +73,7 @@ export function hasOwnUser(): boolean {
 
 const accounts = new Map<string, readonly string[]>();
 
-/** The fields of passwd(5), or none. */
+/** The fields of passwd(5), or none. Index 2 is the user id, 4 the description, and 5 the home directory. */
 function accountFields(user: string): readonly string[] {
 	if (!accounts.has(user)) {
 		const { status, stdout } = spawnSync('getent', ['passwd', user], { encoding: 'utf8' });
@@ -104,7 +105,7 @@ export function forOperator(text: string, root?: string): string {
 	return isUnderSudo || isSeparated() || isServiceUser() || root === SERVICE_HOME ? withSudo(text) : text;
 }
 
-/** In a terminal, the node of the service's home would run as root. */
+/** The command that starts a home's node. In a terminal, the service's node would run as root, so it gets --service. */
 export function startCommandFor(root: string): string {
 	return root === SERVICE_HOME ? 'sudo poster-node start --service' : 'poster-node start';
 }

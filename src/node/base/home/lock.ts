@@ -22,15 +22,18 @@ export interface HomeLock {
 
 /** Rejects `home-in-use` with the holder's pid. */
 export function lockHome(path: string): Promise<HomeLock> {
-	return takeLock(path, (holder) => inUse(path, holder));
+	return takeLock(path, (holder) => homeInUse(path, holder));
 }
 
 /** Rejects with `inUse(holder)` if a running process holds the lock, or `file-io`. */
 export async function takeLock(path: string, inUse: (holder: LockHolder) => PosterError): Promise<HomeLock> {
-	const own = JSON.stringify({ pid: process.pid, started: await processStart(process.pid) } satisfies LockHolder);
-	const temporary = await writeTempFile(path, own, 0o644);
+	const ownContent = JSON.stringify({
+		pid: process.pid,
+		started: await processStart(process.pid),
+	} satisfies LockHolder);
+	const temporary = await writeTempFile(path, ownContent, 0o644);
 	try {
-		await place(temporary, path, inUse);
+		await placeLock(temporary, path, inUse);
 	} catch (error) {
 		throw fileError(path, error);
 	} finally {
@@ -38,27 +41,27 @@ export async function takeLock(path: string, inUse: (holder: LockHolder) => Post
 	}
 	const release = async (): Promise<void> => {
 		const content = await readSmallFile(path, limits.keyFileBytes);
-		if (content?.toString('utf8') === own) await rm(path, { force: true });
+		if (content?.toString('utf8') === ownContent) await rm(path, { force: true });
 	};
 	return { release };
 }
 
 /** The running process that holds the lock, if any. */
 export async function lockHolder(path: string): Promise<LockHolder | undefined> {
-	return holderIn(await readSmallFile(path, limits.keyFileBytes));
+	return liveHolderOf(await readSmallFile(path, limits.keyFileBytes));
 }
 
-async function holderIn(content: Buffer | undefined): Promise<LockHolder | undefined> {
+async function liveHolderOf(content: Buffer | undefined): Promise<LockHolder | undefined> {
 	// A file truncated by a power loss counts as unlocked.
 	const holder = content && LockContent.safeParse(parseJson(content.toString('utf8'))).data;
 	return holder !== undefined && (await isAlive(holder)) ? holder : undefined;
 }
 
-async function place(temporary: string, path: string, inUse: (holder: LockHolder) => PosterError): Promise<void> {
+async function placeLock(temporary: string, path: string, inUse: (holder: LockHolder) => PosterError): Promise<void> {
 	for (let tries = 0; tries < PLACE_TRIES; tries++) {
-		if (await linked(temporary, path)) return;
+		if (await tryLink(temporary, path)) return;
 		const content = await readSmallFile(path, limits.keyFileBytes);
-		const holder = await holderIn(content);
+		const holder = await liveHolderOf(content);
 		if (holder !== undefined) throw inUse(holder);
 		if (content !== undefined) await removeStale(path, content, inUse);
 	}
@@ -79,7 +82,7 @@ async function removeStale(path: string, stale: Buffer, inUse: (holder: LockHold
 	}
 }
 
-async function linked(temporary: string, path: string): Promise<boolean> {
+async function tryLink(temporary: string, path: string): Promise<boolean> {
 	try {
 		await link(temporary, path);
 		return true;
@@ -89,7 +92,7 @@ async function linked(temporary: string, path: string): Promise<boolean> {
 	}
 }
 
-function inUse(path: string, holder: LockHolder): PosterError {
+function homeInUse(path: string, holder: LockHolder): PosterError {
 	return new PosterError('home-in-use', `process ${holder.pid} uses this home (${path})`, {
 		advice: 'Stop that process first, or give this one its own --home.',
 		meta: { pid: holder.pid },

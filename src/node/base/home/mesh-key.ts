@@ -1,6 +1,9 @@
 /**
- * Mesh keys in files. A key is stored in go-libp2p's three-line swarm key format. A key from a rotation has a fourth line
- * with its generation.
+ * Reads and writes the mesh key, the secret that members need to connect to each other. `mesh.key` has the key in use.
+ * The operator can rotate it, and `mesh.keyring` then holds the keys of the rotations.
+ *
+ * A key is stored in go-libp2p's three-line swarm key format. A key from a rotation has a fourth line with its
+ * generation.
  */
 import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -30,7 +33,8 @@ export function decodeMeshKey(content: Uint8Array, path: string, advice = 'Copy 
 }
 
 function parse(text: string): MeshKey | undefined {
-	const [, hex, generation] = (text.startsWith(HEAD) && BODY.exec(text.slice(HEAD.length).trim())) || [];
+	if (!text.startsWith(HEAD)) return undefined;
+	const [, hex, generation] = BODY.exec(text.slice(HEAD.length).trim()) ?? [];
 	if (hex === undefined) return undefined;
 	return { meshKey: Buffer.from(hex, 'hex'), ...(generation !== undefined && { keyGeneration: Number(generation) }) };
 }

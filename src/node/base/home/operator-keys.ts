@@ -35,12 +35,12 @@ export function removedKeys({ keyChanges = [] }: KeyHistory): readonly OperatorK
 export function areKeyChangesSigned({ keyChanges = [] }: KeyHistory, firstKey: NodeId, verifier: Identity): boolean {
 	let keys = operatorKeys({}, firstKey);
 	return keyChanges.every((change, i) => {
+		// Each signature covers the one before it, so that changes cannot be dropped or reordered.
 		const bytes = keyChangeSigningBytes(keyChanges[i - 1]?.signature ?? firstKey, change);
 		const maySign = keys.some(({ id }) => id === change.signer);
 		keys = afterChange(keys, change);
-		return (
-			maySign && keys.length <= limits.operatorKeys && verifier.verify(change.signer, bytes, hexBytes(change.signature))
-		);
+		if (!maySign || keys.length > limits.operatorKeys) return false;
+		return verifier.verify(change.signer, bytes, hexBytes(change.signature));
 	});
 }
 

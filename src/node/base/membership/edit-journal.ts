@@ -53,35 +53,33 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 			if (!isOwn && content.edits.length + content.losses.length === 0) return;
 			// This machine's own next version builds on `before`, so it loses nothing. `lostEdits` could take it for a
 			// concurrent roster if it changes many entries, as an import does.
-			const isNext = isOwn && after.roster.version === before.roster.version + 1;
-			const own = isOwn ? editsOf(before, after) : [];
-			const lost = (isNext ? [] : lostEdits(content.edits, before, after)).map((loss) => ({
-				...loss,
-				version: after.roster.version,
-				wallMs,
-			}));
-			// The entries whose earlier loss is outdated, because they have been edited or lost again.
-			const ended = [...editedEntries(before, after), ...(isNext ? own : lost).map(({ entry }) => entry)];
-			const kept = content.edits.filter(({ entry }) => !lost.some((loss) => loss.entry === entry));
+			const { version } = after.roster;
+			const isOwnSuccessor = isOwn && version === before.roster.version + 1;
+			const newEdits = isOwn ? editsOf(before, after) : [];
+			const lost = isOwnSuccessor ? [] : lostEdits(content.edits, before, after);
+			const newLosses = lost.map((loss) => ({ ...loss, version, wallMs }));
+			const lostEntries = lost.map(({ entry }) => entry);
+			const keptEdits = content.edits.filter(({ entry }) => !lostEntries.includes(entry));
+
+			// An earlier loss is outdated once its entry has been edited or lost again.
+			const editedHere = isOwnSuccessor ? newEdits.map(({ entry }) => entry) : [];
+			const outdatedEntries = [...editedEntries(before, after), ...editedHere, ...lostEntries];
+			const keptLosses = losses(wallMs).filter(({ entry }) => !outdatedEntries.includes(entry));
 			content = {
-				edits: [...kept, ...own].slice(-ROSTER_EDITS),
-				losses: [...losses(wallMs).filter(({ entry }) => !ended.includes(entry)), ...lost].slice(-ROSTER_EDITS),
+				edits: [...keptEdits, ...newEdits].slice(-ROSTER_EDITS),
+				losses: [...keptLosses, ...newLosses].slice(-ROSTER_EDITS),
 			};
 			await writeFileAtomic(path, `${JSON.stringify(content)}\n`, 0o600);
 		},
 	};
 }
 
-export async function watchRosterEdits({
-	home,
-	keeper,
-	clock,
-	log,
-	tasks,
-	alarms,
-}: Needs<'home' | 'clock' | 'log' | 'tasks' | 'alarms'> & {
+interface Parts extends Needs<'home' | 'clock' | 'log' | 'tasks' | 'alarms'> {
 	readonly keeper: Pick<RosterKeeper, 'beforeReplace'>;
-}): Promise<void> {
+}
+
+/** Keeps the journal of a running node, and raises an alarm for each loss in it. */
+export async function watchRosterEdits({ home, keeper, clock, log, tasks, alarms }: Parts): Promise<void> {
 	const journal = await openEditJournal(home.paths);
 	keeper.beforeReplace((before, after, isOwn) =>
 		journal

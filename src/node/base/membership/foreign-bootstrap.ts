@@ -14,13 +14,15 @@ import { isSeparated, SERVICE_HOME, startCommandFor } from '../home/location.ts'
  * may lead to any member but this node.
  */
 export function foreignBootstrap(home: Home, roster: Roster, addresses: readonly string[] = []): Diagnosis | undefined {
-	const mayBeMember = (one: string): boolean =>
-		roster.peers.some(({ id }) => (namedPeer(one) ? id === namedPeer(one) : id !== home.identity.id));
+	const mayBeMember = (address: string): boolean => {
+		const peer = namedPeer(address);
+		return roster.peers.some(({ id }) => (peer === undefined ? id !== home.identity.id : id === peer));
+	};
 	const [address] = addresses;
 	if (address === undefined || addresses.some(mayBeMember)) return undefined;
 	const { root } = home.paths;
 	const folder = shellCommand([root]);
-	const kept = `${folder}/old-mesh-${home.identity.id.slice(-8)}`;
+	const oldMeshFolder = `${folder}/old-mesh-${home.identity.id.slice(-8)}`;
 	const sudo = root === SERVICE_HOME || isSeparated() ? 'sudo ' : '';
 	// Root must not move the files, because the home's owner could put a link to /etc in the place of the subdirectory.
 	// `find` fails in a working directory that its user cannot enter.
@@ -30,8 +32,8 @@ export function foreignBootstrap(home: Home, roster: Roster, addresses: readonly
 		'If the address is wrong or outdated, remove it. To leave this mesh and join that one, run these commands.',
 		'They keep the old keys and config in a subdirectory. Add your machine flags to the last one.',
 		`  ${sudo}poster-node stop --drain --home ${folder}`,
-		`  ${asOwner}mkdir ${kept}`,
-		`  ${asOwner}find ${folder}/ -mindepth 1 -maxdepth 1 ! -name 'old-mesh-*' -exec mv -t ${kept} {} +`,
+		`  ${asOwner}mkdir ${oldMeshFolder}`,
+		`  ${asOwner}find ${folder}/ -mindepth 1 -maxdepth 1 ! -name 'old-mesh-*' -exec mv -t ${oldMeshFolder} {} +`,
 		`  ${startCommandFor(root)} --home ${folder} --bootstrap ${namedPeer(address) ? address : 'ADDRESS'}`,
 		...(namedPeer(address) ? [] : ['ADDRESS is the whole address that the first node prints when it starts.']),
 	].join('\n');

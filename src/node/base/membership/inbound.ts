@@ -49,7 +49,7 @@ export interface InboundOptions {
  * Statements that an author sends directly and those that others relay have separate quotas. Otherwise a member could
  * exhaust an author's quota by replaying its old statements.
  */
-interface AuthorQuota {
+interface MemberQuota {
 	readonly direct: TokenBucket;
 	readonly relayed: TokenBucket;
 	/** Statements of other authors that this member relays. */
@@ -62,7 +62,7 @@ type Delivery = 'gossip' | 'enclosed' | 'pulled';
 export class Inbound {
 	readonly #ports: InboundPorts;
 	readonly #options: InboundOptions;
-	#authors = new Map<NodeId, AuthorQuota>();
+	#quotas = new Map<NodeId, MemberQuota>();
 
 	constructor(ports: InboundPorts, options: InboundOptions, roster: Roster) {
 		this.#ports = ports;
@@ -72,12 +72,12 @@ export class Inbound {
 
 	setRoster(roster: Roster): void {
 		const bucket = (rate: Rate): TokenBucket => new TokenBucket(this.#ports.clock, rate);
-		const fresh = (): AuthorQuota => ({
+		const fresh = (): MemberQuota => ({
 			direct: bucket(AUTHOR_STATEMENTS),
 			relayed: bucket(AUTHOR_STATEMENTS),
 			forwarded: bucket(RELAY_STATEMENTS),
 		});
-		this.#authors = new Map(roster.peers.map(({ id }) => [id, this.#authors.get(id) ?? fresh()]));
+		this.#quotas = new Map(roster.peers.map(({ id }) => [id, this.#quotas.get(id) ?? fresh()]));
 	}
 
 	/** Validates a gossiped statement. Malformed input returns a verdict and does not throw. */
@@ -97,23 +97,23 @@ export class Inbound {
 		const decoded = this.#decode(raw);
 		if (decoded === undefined) return 'reject';
 		const { envelope, signingBytes, signature } = decoded;
-		if (envelope.network !== this.#options.network) return this.#refuse('reject', 'network');
-		const quota = this.#authors.get(envelope.from);
+		if (envelope.network !== this.#options.network) return this.#drop('reject', 'network');
+		const quota = this.#quotas.get(envelope.from);
 		// The relay may have a different roster version, so it is not penalized.
-		if (quota === undefined) return this.#refuse('ignore', 'not-member');
-		if (this.#options.quarantined(sha256Hex(raw))) return this.#refuse('ignore', 'quarantined');
+		if (quota === undefined) return this.#drop('ignore', 'not-member');
+		if (this.#options.quarantined(sha256Hex(raw))) return this.#drop('ignore', 'quarantined');
 		const direct = relay === envelope.from;
 		const cost = costOf(envelope);
-		if (delivery === 'gossip' && !direct && this.#authors.get(relay)?.forwarded.take(cost) === false) {
-			return this.#refuse('flood', 'relay-quota');
+		if (delivery === 'gossip' && !direct && this.#quotas.get(relay)?.forwarded.take(cost) === false) {
+			return this.#drop('flood', 'relay-quota');
 		}
 		// Verify first, so that a forged statement is not charged to its claimed author.
 		if (!this.#ports.identity.verify(envelope.from, signingBytes, signature)) {
-			return this.#refuse('reject', 'signature');
+			return this.#drop('reject', 'signature');
 		}
 		// Enclosed refusals were already charged to the result's author.
 		if (delivery === 'gossip' && !(direct ? quota.direct : quota.relayed).take(cost)) {
-			return this.#refuse(direct ? 'flood' : 'ignore', 'quota');
+			return this.#drop(direct ? 'flood' : 'ignore', 'quota');
 		}
 		if (envelope.kind === 'res') {
 			for (const refusal of envelope.body.refusals) this.#takeRefusal(relay, refusal, ageMs, delivery);
@@ -126,7 +126,7 @@ export class Inbound {
 	#takeRefusal(relay: NodeId, raw: Uint8Array, ageMs: number, delivery: Delivery): void {
 		const kind = this.#decode(raw)?.envelope.kind;
 		if (kind === 'ref') this.#take(relay, raw, ageMs, delivery === 'pulled' ? delivery : 'enclosed');
-		else if (kind !== undefined) this.#refuse('reject', 'not-a-refusal');
+		else if (kind !== undefined) this.#drop('reject', 'not-a-refusal');
 	}
 
 	#decode(raw: Uint8Array): DecodedEnvelope | undefined {
@@ -134,12 +134,12 @@ export class Inbound {
 			return decodeEnvelope(raw);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#refuse('reject', error.code);
+			this.#drop('reject', error.code);
 			return undefined;
 		}
 	}
 
-	#refuse(verdict: GossipVerdict, reason: string): GossipVerdict {
+	#drop(verdict: GossipVerdict, reason: string): GossipVerdict {
 		this.#ports.metrics.count('poster_statements_refused_total', { reason });
 		return verdict;
 	}
@@ -148,11 +148,8 @@ export class Inbound {
 /** The quota cost in units of an ordinary statement. Enclosed signatures and large bitfields cost extra. */
 function costOf(envelope: Envelope): number {
 	if (envelope.kind === 'res') return 1 + envelope.body.refusals.length;
-	const runs =
-		envelope.kind === 'rec'
-			? envelope.body.have.reduce((sum, { partitions }) => sum + partitions.runCount, 0)
-			: envelope.kind === 'hold'
-				? envelope.body.sectors.runCount
-				: 0;
+	let runs = 0;
+	if (envelope.kind === 'rec') runs = envelope.body.have.reduce((sum, { partitions }) => sum + partitions.runCount, 0);
+	if (envelope.kind === 'hold') runs = envelope.body.sectors.runCount;
 	return 1 + Math.floor(runs / STATEMENT_RUNS);
 }

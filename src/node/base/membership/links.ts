@@ -49,59 +49,57 @@ export function followMembers(
 	keeper: Pick<RosterKeeper, 'onChange'>,
 	isBefore07: (id: NodeId) => boolean,
 ): void {
-	let applied: readonly unknown[] = [];
+	let lastInputs: readonly unknown[] = [];
 	const apply = (): void => {
 		const { peers } = roster();
 		const published = new Map(values.list(ADDRESSES).map(({ author, value }) => [author, value]));
 		const neighbours = neighboursOf(core.self, peers);
+		const cannotBeDialled = published.get(core.self)?.length === 0;
 		const linkOf = (id: NodeId): NonNullable<MeshMember['link']> => {
 			// A release before 0.7 sends its WinningPoSt requests only to connected members, so it needs a lasting
 			// connection. So does every member if this node cannot be dialled.
-			if (neighbours.has(id) || isBefore07(id) || published.get(core.self)?.length === 0) return 'neighbour';
+			if (neighbours.has(id) || isBefore07(id) || cannotBeDialled) return 'neighbour';
 			return values.ofRunning(ADDRESSES, id)?.length ? 'on-demand' : 'kept';
 		};
 		const others = peers.flatMap(({ id }) => (id === core.self ? [] : { id, link: linkOf(id) }));
 		const inputs = [peers, ...published.values(), ...others.map(({ link }) => link)];
-		if (inputs.length === applied.length && inputs.every((input, index) => input === applied[index])) return;
-		applied = inputs;
+		// An unchanged roster or shared value is the same object as before.
+		const isUnchanged = inputs.length === lastInputs.length && inputs.every((input, i) => input === lastInputs[i]);
+		if (isUnchanged) return;
+		lastInputs = inputs;
 		mesh.setMembers(others.map((member) => ({ ...member, addresses: published.get(member.id) ?? [] })));
 	};
 	keeper.onChange(apply);
 	tasks.onChange('links', limits.operationsPollMs, apply);
 }
 
-/** Asks one neighbour at a time to dial back. If none of them can answer, another member is asked. */
-export function publishAddresses({
-	clock,
-	core,
-	mesh,
-	queries,
-	roster,
-	tasks,
-	values,
-}: Parts & Needs<'clock' | 'queries'>): void {
+/**
+ * Publishes this node's addresses in a large mesh, and tests them: each run asks one neighbour to dial back. A member
+ * that has succeeded is not asked again. If no neighbour can run the test, another member is asked.
+ */
+export function publishAddresses(parts: Parts & Needs<'clock' | 'queries'>): void {
+	const { clock, core, mesh, queries, roster, tasks, values } = parts;
 	const askAtMs = new Map<NodeId, number>();
 	// The members that could not dial this node. While there is one, this node publishes no addresses.
-	const failed = new Set<NodeId>();
+	const blockedPeers = new Set<NodeId>();
 	queries.handle(DIAL_BACK, (addresses, id) => mesh.canDial({ id, addresses }));
 	tasks.onChange('addresses', limits.operationsPollMs, async (signal) => {
 		// Before its first sync, no peer would hear this node.
 		if (!isLargeMesh(roster().peers) || !core.hasSynced(false)) return;
 		const addresses = mesh.addresses().slice(0, limits.peerAddresses);
-		values.publish(ADDRESSES, '', failed.size > 0 ? [] : addresses);
+		values.publish(ADDRESSES, '', blockedPeers.size > 0 ? [] : addresses);
 		// A member that publishes its own addresses also answers `DIAL_BACK`.
-		const able = core.members().filter(({ id, self, isUp }) => !self && isUp && values.ofRunning(ADDRESSES, id));
+		const testers = core.members().filter(({ id, self, isUp }) => !self && isUp && values.ofRunning(ADDRESSES, id));
 		const neighbours = neighboursOf(core.self, roster().peers);
-		const near = able.filter(({ id }) => neighbours.has(id) || failed.has(id));
-		const peer = (near.length > 0 ? near : able.slice(0, 1)).find(
-			({ id }) => (askAtMs.get(id) ?? 0) <= clock.now(),
-		)?.id;
+		const preferred = testers.filter(({ id }) => neighbours.has(id) || blockedPeers.has(id));
+		const candidates = preferred.length > 0 ? preferred : testers.slice(0, 1);
+		const peer = candidates.find(({ id }) => (askAtMs.get(id) ?? 0) <= clock.now())?.id;
 		if (peer === undefined) return;
 		const askedMs = clock.now();
 		const answer = await queries.ask(peer, DIAL_BACK, addresses, { signal }).catch(expected);
 		askAtMs.set(peer, answer === true ? Number.POSITIVE_INFINITY : clock.now() + ASK_AGAIN_MS);
-		if (answer === true) failed.delete(peer);
-		if (answer === false && clock.now() - askedMs <= BLOCKED_WITHIN_MS) failed.add(peer);
+		if (answer === true) blockedPeers.delete(peer);
+		if (answer === false && clock.now() - askedMs <= BLOCKED_WITHIN_MS) blockedPeers.add(peer);
 		tasks.changed();
 	});
 }

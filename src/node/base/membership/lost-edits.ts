@@ -5,6 +5,9 @@
  * 8 by adding a member, and another machine does so by adding a miner. Every node keeps the same one of them
  * (`supersedes` in roster-file.ts), so the other addition is lost. The `roster` commands and edit-journal.ts report
  * that.
+ *
+ * `entriesOf` turns a roster into entries with text fields, such as `miner/f01000` with `id` and `sender`. Everything
+ * else compares those entries.
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { shortRosterHash } from '../../../codec/mesh/roster.ts';
@@ -56,31 +59,35 @@ export function lostEdits(
 	next: SignedRoster,
 ): readonly LostEdit[] {
 	const changed = differences(current, next);
-	const ours = entriesOf(current);
-	const theirs = entriesOf(next);
-	const missing = edits.filter((edit) => !(hasAncestor(next, edit) ?? mayDescend(current, next, changed.size)));
-	return [...Map.groupBy(missing, ({ entry }) => entry)].flatMap(([entry, group]) => {
-		const fields = changed.get(entry)?.filter((field) => group.some((edit) => edit.fields.includes(field))) ?? [];
+	const currentEntries = entriesOf(current);
+	const nextEntries = entriesOf(next);
+	const isInherited = (edit: RosterEdit): boolean => hasAncestor(next, edit) ?? mayDescend(current, next, changed.size);
+	const concurrentEdits = edits.filter((edit) => !isInherited(edit));
+	return [...Map.groupBy(concurrentEdits, ({ entry }) => entry)].flatMap(([entry, entryEdits]) => {
+		const editedFields = entryEdits.flatMap(({ fields }) => fields);
+		const lostFields = changed.get(entry)?.filter((field) => editedFields.includes(field)) ?? [];
 		// A miner without a sender has its own address in that field. If `next` differs only in that it gives the miner a
 		// first sender, it has undone nothing.
-		const { id, sender } = ours.get(entry)?.fields ?? {};
-		if (fields.length === 0 || (fields.join() === 'sender' && sender === id)) return [];
-		return { entry, ...describe(ours.get(entry), theirs.get(entry), fields) };
+		const { id, sender } = currentEntries.get(entry)?.fields ?? {};
+		const onlyGainsSender = lostFields.join() === 'sender' && sender === id;
+		if (lostFields.length === 0 || onlyGainsSender) return [];
+		return { entry, ...describeLoss(currentEntries.get(entry), nextEntries.get(entry), lostFields) };
 	});
 }
 
 /** The arguments of the `roster` commands that lead back to `before`. A removed or rotated key cannot return. */
 export function undoCommands(before: SignedRoster, after: SignedRoster): readonly (readonly string[])[] {
-	const old = entriesOf(before);
-	const now = entriesOf(after);
+	const entriesBefore = entriesOf(before);
+	const entriesAfter = entriesOf(after);
 	return [...differences(before, after)].flatMap(([entry, fields]) => {
-		const was = old.get(entry);
-		const remove = now.get(entry)?.remove;
-		if (was === undefined) return remove ? [remove] : [];
+		const original = entriesBefore.get(entry);
+		const remove = entriesAfter.get(entry)?.remove;
+		if (original === undefined) return remove ? [remove] : [];
 		if (entry === 'mesh-key' || entry.startsWith('operator/')) return [];
-		if (remove === undefined || was.set === undefined) return [was.add];
+		if (remove === undefined || original.set === undefined) return [original.add];
 		// No command takes a sender away, so a miner that had none is removed and added again.
-		return was.fields['sender'] === was.fields['id'] ? [remove, was.add] : [was.set(pick(was, fields))];
+		const hadNoSender = original.fields['sender'] === original.fields['id'];
+		return hadNoSender ? [remove, original.add] : [original.set(pick(original, fields))];
 	});
 }
 
@@ -112,21 +119,22 @@ function mayDescend(current: SignedRoster, next: SignedRoster, changedEntries: n
 	return changedEntries <= next.roster.version - current.roster.version;
 }
 
-function describe(
-	ours: Entry | undefined,
-	theirs: Entry | undefined,
+/** Takes one entry as the losing and the winning roster have it. It is undefined in a roster that lacks it. */
+function describeLoss(
+	losing: Entry | undefined,
+	winning: Entry | undefined,
 	fields: readonly string[],
 ): Omit<LostEdit, 'entry'> {
 	const repeat = (words: readonly string[]): string =>
 		`To repeat it, run \`poster-node roster ${shellCommand(words)}\`.`;
-	if (ours === undefined) {
-		assert(theirs?.remove !== undefined, 'only an entry that can be removed is missing after an edit');
-		return { what: `the removal of ${theirs.title}`, advice: repeat(theirs.remove) };
+	if (losing === undefined) {
+		assert(winning?.remove !== undefined, 'only an entry that can be removed is missing after an edit');
+		return { what: `the removal of ${winning.title}`, advice: repeat(winning.remove) };
 	}
-	if (ours.remove !== undefined && theirs === undefined && fields.includes('id')) {
-		return { what: `the addition of ${ours.title}`, advice: repeat(ours.add) };
+	if (losing.remove !== undefined && winning === undefined && fields.includes('id')) {
+		return { what: `the addition of ${losing.title}`, advice: repeat(losing.add) };
 	}
-	return { what: `the change of ${ours.title}`, advice: repeat(ours.set?.(pick(ours, fields)) ?? ours.add) };
+	return { what: `the change of ${losing.title}`, advice: repeat(losing.set?.(pick(losing, fields)) ?? losing.add) };
 }
 
 /** The names of the fields that differ, by entry. */

@@ -25,51 +25,52 @@ export interface ProberPorts {
 }
 
 export class Prober {
-	readonly #mesh: Mesh;
-	readonly #streams: Streams;
-	readonly #clock: Clock;
+	readonly #ports: ProberPorts;
 	readonly #enqueue: (event: Event) => void;
 	/** Recent indirect probes by target. Bounded by the number of connected members. */
-	readonly #asked = new Map<NodeId, { readonly at: number; readonly alive: Promise<boolean> }>();
+	readonly #recentProbes = new Map<NodeId, { readonly at: number; readonly alive: Promise<boolean> }>();
 
-	constructor({ mesh, streams, clock }: ProberPorts, enqueue: (event: Event) => void) {
-		this.#mesh = mesh;
-		this.#streams = streams;
-		this.#clock = clock;
+	constructor(ports: ProberPorts, enqueue: (event: Event) => void) {
+		this.#ports = ports;
 		this.#enqueue = enqueue;
 	}
 
 	/** Serves indirect probes. The request is the target's peer id as text. */
 	serve(): void {
-		this.#streams.onCall(PROBE_PROTOCOL, limits.peerIdChars, async (_asking, request) => {
+		this.#ports.streams.onCall(PROBE_PROTOCOL, limits.peerIdChars, async (_asking, request) => {
 			const target = asRequest(() => cborNodeId(Buffer.from(request).toString('latin1'), 'peer'));
-			const alive = this.#mesh.peers().includes(target) && (await this.#probeForOthers(target));
+			const alive = this.#ports.mesh.peers().includes(target) && (await this.#probeForOthers(target));
 			return alive ? ALIVE : SILENT;
 		});
 	}
 
 	/** Requests that arrive close together share one ping, so a peer cannot make this node flood the target. */
 	#probeForOthers(target: NodeId): Promise<boolean> {
-		const now = this.#clock.now();
-		for (const [peer, { at }] of this.#asked) if (now - at >= PROBE_REUSE_MS) this.#asked.delete(peer);
-		const known = this.#asked.get(target);
-		if (known !== undefined) return known.alive;
-		const alive = this.#mesh.probe(target, limits.probeMs);
-		this.#asked.set(target, { at: now, alive });
+		const now = this.#ports.clock.now();
+		for (const [peer, { at }] of this.#recentProbes) if (now - at >= PROBE_REUSE_MS) this.#recentProbes.delete(peer);
+		const recent = this.#recentProbes.get(target);
+		if (recent !== undefined) return recent.alive;
+		const alive = this.#ports.mesh.probe(target, limits.probeMs);
+		this.#recentProbes.set(target, { at: now, alive });
 		return alive;
 	}
 
-	/** Effect `probe`. */
+	/**
+	 * Runs the core's effect `probe`. The peer is alive as soon as it answers this node or one of the members in `via`.
+	 */
 	async probe({ peer, via, timeoutMs }: EffectOf<'probe'>): Promise<void> {
-		const answers = [this.#mesh.probe(peer, timeoutMs), ...via.map((helper) => this.#ask(helper, peer, timeoutMs))];
-		const alive = await Promise.any(answers.map(affirmed)).catch(() => false);
+		const answers = [
+			this.#ports.mesh.probe(peer, timeoutMs),
+			...via.map((helper) => this.#probeThrough(helper, peer, timeoutMs)),
+		];
+		const alive = await Promise.any(answers.map(rejectIfSilent)).catch(() => false);
 		this.#enqueue({ type: 'probed', peer, alive });
 	}
 
-	async #ask(helper: NodeId, peer: NodeId, timeoutMs: number): Promise<boolean> {
+	async #probeThrough(helper: NodeId, peer: NodeId, timeoutMs: number): Promise<boolean> {
 		try {
 			const options = { timeoutMs, maxResponseBytes: 1 };
-			const answer = await this.#streams.call(helper, PROBE_PROTOCOL, Buffer.from(peer, 'latin1'), options);
+			const answer = await this.#ports.streams.call(helper, PROBE_PROTOCOL, Buffer.from(peer, 'latin1'), options);
 			return answer[0] === 1;
 		} catch (error) {
 			if (isPosterError(error)) return false;
@@ -78,7 +79,7 @@ export class Prober {
 	}
 }
 
-async function affirmed(answer: Promise<boolean>): Promise<true> {
+async function rejectIfSilent(answer: Promise<boolean>): Promise<true> {
 	if (await answer) return true;
 	throw new Error('silent');
 }

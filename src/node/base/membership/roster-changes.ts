@@ -97,28 +97,22 @@ export function withSender(roster: Roster, { miner, sender }: RosterMiner): Rost
  */
 export function withoutMiner(roster: Roster, miner: ActorId): Roster {
 	requireMiner(roster, miner);
-	const bound = roster.peers.filter(({ miners }) => miners.includes(miner));
-	if (bound.length > 0) {
-		const steps = bound.map(({ name, miners }) => {
+	const assignedPeers = roster.peers.filter(({ miners }) => miners.includes(miner));
+	if (assignedPeers.length > 0) {
+		const steps = assignedPeers.map(({ name, miners }) => {
 			const others = miners.flatMap((id) => (id === miner ? [] : minerAddress(id))).join();
 			return others
 				? `Run \`poster-node roster set ${name} --miners ${others}\`.`
 				: `${name} has no other miner: run \`poster-node roster remove ${name}\`, or give it other --miners.`;
 		});
-		throw new PosterError(
-			'roster-miner-used',
-			`${minerAddress(miner)} is still assigned to ${bound.map(({ name }) => name).join(', ')}`,
-			{
-				advice: `${steps.join(' ')} Then repeat this command.`,
-				meta: { miner },
-			},
-		);
+		const names = assignedPeers.map(({ name }) => name).join(', ');
+		throw new PosterError('roster-miner-used', `${minerAddress(miner)} is still assigned to ${names}`, {
+			advice: `${steps.join(' ')} Then repeat this command.`,
+			meta: { miner },
+		});
 	}
-	return {
-		...roster,
-		version: roster.version + 1,
-		miners: roster.miners.filter((entry) => entry.miner !== miner),
-	};
+	const miners = roster.miners.filter((entry) => entry.miner !== miner);
+	return { ...roster, version: roster.version + 1, miners };
 }
 
 /** Applies one edit for each item. Together they make one version. */
@@ -139,9 +133,9 @@ export function withNetwork(roster: Roster, network: string): Roster {
  * from other nodes, so a non-member cannot distribute a roster.
  */
 export function requireSignerIsMember(before: Roster, after: Roster, signer: NodeId): void {
-	const isNamed = ({ peers }: Roster): boolean => peers.some(({ id }) => id === signer);
-	if (isNamed(before) && isNamed(after)) return;
-	const why = isNamed(before)
+	const hasSigner = ({ peers }: Roster): boolean => peers.some(({ id }) => id === signer);
+	if (hasSigner(before) && hasSigner(after)) return;
+	const why = hasSigner(before)
 		? 'this node cannot remove itself: it could no longer distribute roster changes'
 		: `this node is not in roster version ${before.version}, so it cannot distribute roster changes`;
 	throw new PosterError('roster-unheard', why, {

@@ -71,9 +71,10 @@ export function signRoster(roster: Roster, operator: Identity, previous?: Signed
 export function supersedes(candidate: SignedRoster, current: SignedRoster): boolean {
 	if (removesSignerOf(current, candidate)) return false;
 	if (removesSignerOf(candidate, current)) return true;
-	const ours = rank(current.roster);
-	const theirs = rank(candidate.roster);
-	const lead = theirs.map((value, i) => value - (ours[i] ?? 0)).find((difference) => difference !== 0);
+	const currentRank = rank(current.roster);
+	const candidateRank = rank(candidate.roster);
+	const differences = candidateRank.map((value, i) => value - (currentRank[i] ?? 0));
+	const lead = differences.find((difference) => difference !== 0);
 	return lead === undefined ? candidate.hash < current.hash : lead > 0;
 }
 
@@ -89,10 +90,10 @@ function rank({ keyChanges = [], meshKey, version }: Roster): readonly number[] 
 
 /** True if `one` has removed a key that signed `other`, or a key change that only `other` has. */
 export function removesSignerOf(one: SignedRoster, other: SignedRoster): boolean {
-	const { keyChanges: own = [] } = one.roster;
-	const unshared = other.roster.keyChanges?.filter(({ signature }, i) => signature !== own[i]?.signature) ?? [];
+	const { keyChanges: changes = [] } = one.roster;
+	const unshared = other.roster.keyChanges?.filter(({ signature }, i) => signature !== changes[i]?.signature) ?? [];
 	const signers = [other.signer, ...unshared.map(({ signer }) => signer)];
-	return own.some(({ action, id }) => action === 'remove' && signers.includes(id));
+	return changes.some(({ action, id }) => action === 'remove' && signers.includes(id));
 }
 
 /** The roster in the home. Rejects `roster-missing`, `roster-bad`, `roster-signature`. */

@@ -1,4 +1,7 @@
-/** Holds the current roster. A newer one is verified and saved before it takes effect. */
+/**
+ * Holds the roster in force. A new one comes from a peer (`offer`) or from a command on this machine (`accept`). If it
+ * is properly signed and supersedes the current one, it is saved, and only then passed to the listeners and the core.
+ */
 import type { EventOf } from '../../../core/api.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Roster } from '../../../domain/roster.ts';
@@ -23,7 +26,7 @@ export class RosterKeeper {
 	readonly #listeners: ((roster: Roster) => void)[] = [];
 	#current: SignedRoster;
 	/** Serializes updates, so that an older roster cannot overwrite a newer one on disk. */
-	#last: Promise<unknown> = Promise.resolve();
+	#lastUpdate: Promise<unknown> = Promise.resolve();
 
 	constructor(options: RosterKeeperOptions, current: SignedRoster) {
 		this.#options = options;
@@ -47,7 +50,7 @@ export class RosterKeeper {
 	/** Handles a roster from a peer. An invalid one is logged and an outdated one is ignored. */
 	async offer(bytes: Uint8Array): Promise<void> {
 		try {
-			await this.#inTurn(bytes, false);
+			await this.#queueUpdate(bytes, false);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#options.log.warn({ code: error.code, error }, 'cannot accept a roster from a peer');
@@ -65,27 +68,27 @@ export class RosterKeeper {
 	 * `roster-bad`, `roster-signature` or `file-io`.
 	 */
 	accept(bytes: Uint8Array): Promise<SignedRoster> {
-		return this.#inTurn(bytes, true);
+		return this.#queueUpdate(bytes, true);
 	}
 
-	#inTurn(bytes: Uint8Array, isOwn: boolean): Promise<SignedRoster> {
-		const accepted = this.#last.then(() => this.#accept(bytes, isOwn));
-		this.#last = accepted.catch(() => undefined);
+	#queueUpdate(bytes: Uint8Array, isOwn: boolean): Promise<SignedRoster> {
+		const accepted = this.#lastUpdate.then(() => this.#update(bytes, isOwn));
+		this.#lastUpdate = accepted.catch(() => undefined);
 		return accepted;
 	}
 
-	async #accept(bytes: Uint8Array, isOwn: boolean): Promise<SignedRoster> {
+	async #update(bytes: Uint8Array, isOwn: boolean): Promise<SignedRoster> {
 		const { home, log, enqueue, moved } = this.#options;
 		const candidate = verifyRoster(bytes, home.operatorId, home.identity, 'the received roster');
-		const before = this.#current.roster.network;
+		const oldNetwork = this.#current.roster.network;
 		if (!supersedes(candidate, this.#current)) return this.#current;
 		// An edit that started from an outdated roster can still be repeated. It must not undo one that was delivered.
 		if (isOwn && candidate.roster.version <= this.#current.roster.version) return this.#current;
 		await this.#beforeReplace?.(this.#current, candidate, isOwn);
 		await saveRoster(home, candidate);
 		this.#current = candidate;
-		if (candidate.roster.network !== before) {
-			moved(movedError(before, candidate.roster));
+		if (candidate.roster.network !== oldNetwork) {
+			moved(networkChanged(oldNetwork, candidate.roster));
 			return candidate;
 		}
 		log.info(
@@ -103,13 +106,10 @@ export class RosterKeeper {
 	}
 }
 
-function movedError(before: string, { version, network }: Roster): PosterError {
-	return new PosterError(
-		'network-changed',
-		`roster version ${version} changed the network from ${before} to ${network}`,
-		{
-			advice: 'Restart this node, unless a service manager does so. The new roster is already saved.',
-			meta: { before, network, version },
-		},
-	);
+function networkChanged(before: string, { version, network }: Roster): PosterError {
+	const message = `roster version ${version} changed the network from ${before} to ${network}`;
+	return new PosterError('network-changed', message, {
+		advice: 'Restart this node, unless a service manager does so. The new roster is already saved.',
+		meta: { before, network, version },
+	});
 }

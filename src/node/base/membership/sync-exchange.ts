@@ -1,6 +1,11 @@
 /**
- * The transport for anti-entropy: peers exchange digests and then pull what differs. The core builds the requests and
- * responses.
+ * Gossip can lose a statement, which is a member's signed message to the mesh. So two peers regularly exchange digests
+ * of what they have (sync), and then fetch what they lack (pull). The core decides the content, and this file carries
+ * it.
+ *
+ * - Outbound: the core's effect calls `sync` or `pull`, and the response returns to the core as an event.
+ * - Inbound: `#askCore` passes the peer's request to the core as a numbered event. The core responds with an effect of
+ *   the same number, which arrives in `answer`.
  */
 import { sealEnvelope } from '../../../codec/mesh/envelope.ts';
 import {
@@ -22,7 +27,7 @@ import type { CallOptions, Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
 /** Maximum sync requests that wait for the core, and their timeout. */
-const SYNC_QUESTIONS = 256;
+const MAX_WAITING_REQUESTS = 256;
 const SYNC_ANSWER_MS = 10_000;
 export const SYNC_PROTOCOL = '/poster/sync/2';
 export const PULL_PROTOCOL = '/poster/pull/2';
@@ -76,16 +81,16 @@ export class SyncExchange {
 
 	async #serveSync(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
 		const digest = asRequest(() => decodeDigest(bytes));
-		const answer = await this.#ask((request) => ({ type: 'sync-asked', request, peer, digest }), signal);
-		if (answer.type !== 'answer-sync') throw mixedUp();
+		const answer = await this.#askCore((request) => ({ type: 'sync-asked', request, peer, digest }), signal);
+		if (answer.type !== 'answer-sync') throw wrongAnswerType();
 		return encodeDigest(digest.extensions === undefined ? toV1(answer.digest) : answer.digest);
 	}
 
 	async #servePull(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
 		const pull = asRequest(() => decodePull(bytes));
-		const answer = await this.#ask((request) => ({ type: 'pull-asked', request, peer, pull }), signal);
-		if (answer.type !== 'answer-pull') throw mixedUp();
-		return this.#pullAnswer(answer);
+		const answer = await this.#askCore((request) => ({ type: 'pull-asked', request, peer, pull }), signal);
+		if (answer.type !== 'answer-pull') throw wrongAnswerType();
+		return this.#encodePullAnswer(answer);
 	}
 
 	/** Effects `answer-sync` and `answer-pull`. Does nothing if the stream has closed. */
@@ -95,30 +100,30 @@ export class SyncExchange {
 
 	/** Effect `sync`. */
 	async sync({ peer, digest }: EffectOf<'sync'>): Promise<void> {
-		const bytes = await this.#call(peer, SYNC_PROTOCOL, () => ({
+		const bytes = await this.#callPeer(peer, SYNC_PROTOCOL, () => ({
 			request: encodeDigest(digest),
 			maxResponseBytes: limits.digestBytes,
 			fallback: { protocol: SYNC_PROTOCOL_V1, request: () => encodeDigest(toV1(digest)) },
 		}));
-		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodeDigest(bytes));
+		const answer = bytes === undefined ? null : this.#decodeResponse(peer, () => decodeDigest(bytes));
 		this.#options.enqueue({ type: 'sync-answered', peer, digest: answer });
 	}
 
 	/** Effect `pull`. */
 	async pull({ peer, pull }: EffectOf<'pull'>): Promise<void> {
-		const bytes = await this.#call(peer, PULL_PROTOCOL, () => ({
+		const bytes = await this.#callPeer(peer, PULL_PROTOCOL, () => ({
 			request: encodePull(pull),
 			maxResponseBytes: limits.pullAnswerBytes,
 			fallback: { protocol: PULL_PROTOCOL_V1, request: () => encodePull(toV1(pull)) },
 		}));
-		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodePullAnswer(bytes));
+		const answer = bytes === undefined ? null : this.#decodeResponse(peer, () => decodePullAnswer(bytes));
 		if (answer !== null) {
-			let taken = 0;
+			let bytesInTurn = 0;
 			for (const { bytes: raw, ageMs } of answer.statements) {
 				this.#options.take(peer, raw, ageMs);
-				taken += raw.length;
-				if (taken < TURN_BYTES) continue;
-				taken = 0;
+				bytesInTurn += raw.length;
+				if (bytesInTurn < TURN_BYTES) continue;
+				bytesInTurn = 0;
 				await this.#ports.clock.nextTurn();
 			}
 			if (answer.roster !== null) await this.#options.offerRoster(answer.roster);
@@ -126,8 +131,8 @@ export class SyncExchange {
 		this.#options.enqueue({ type: 'pulled', peer, ok: answer !== null, more: answer?.more ?? false });
 	}
 
-	#ask(event: (request: number) => Event, signal: AbortSignal): Promise<Answer> {
-		if (this.#waiting.size >= SYNC_QUESTIONS) {
+	#askCore(event: (request: number) => Event, signal: AbortSignal): Promise<Answer> {
+		if (this.#waiting.size >= MAX_WAITING_REQUESTS) {
 			throw new PosterError('sync-busy', 'too many sync requests are pending', {
 				advice: 'This node is overloaded or its disk is stalled. Peers retry automatically.',
 			});
@@ -144,7 +149,7 @@ export class SyncExchange {
 		});
 	}
 
-	#pullAnswer({ statements, roster, more }: EffectOf<'answer-pull'>): Uint8Array {
+	#encodePullAnswer({ statements, roster, more }: EffectOf<'answer-pull'>): Uint8Array {
 		const { identity } = this.#ports;
 		return encodePullAnswer({
 			statements: statements.map(({ statement, ageMs }) => ({
@@ -156,7 +161,7 @@ export class SyncExchange {
 		});
 	}
 
-	async #call(
+	async #callPeer(
 		peer: NodeId,
 		protocol: string,
 		encode: () => Omit<CallOptions, 'timeoutMs'> & { readonly request: Uint8Array },
@@ -171,7 +176,7 @@ export class SyncExchange {
 		}
 	}
 
-	#decoded<T>(peer: NodeId, decode: () => T): T | null {
+	#decodeResponse<T>(peer: NodeId, decode: () => T): T | null {
 		try {
 			return decode();
 		} catch (error) {
@@ -187,6 +192,6 @@ function toV1<T extends { readonly extensions?: unknown }>(message: T): Omit<T, 
 	return rest;
 }
 
-function mixedUp(): PosterError {
+function wrongAnswerType(): PosterError {
 	return new PosterError('sync-mixed-up', "the core's response does not match the sync request");
 }

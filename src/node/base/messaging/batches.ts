@@ -44,7 +44,10 @@ export class Batches {
 		this.#clock = clock;
 	}
 
-	/** Requests with the same key may share a call of `send`. The first one does not wait, and an aborted one stops waiting. */
+	/**
+	 * Requests with the same key may share a call of `send`. Resolves with null if the caller must send the request by
+	 * itself. That happens at once for the first request, which starts the collection, and for an aborted one.
+	 */
 	async join(key: string, request: Uint8Array, send: Send, signal: AbortSignal): Promise<Answer> {
 		const waiting = this.#waiting.get(key);
 		if (waiting === undefined) {
@@ -62,11 +65,11 @@ export class Batches {
 		this.#waiting.set(key, waiting);
 		await this.#clock.sleep(BATCH_COLLECT_MS);
 		this.#waiting.delete(key);
-		while (waiting.length > 0) void settle(this.#clock, waiting.splice(0, BATCH_QUERIES), send);
+		while (waiting.length > 0) void sendBatch(this.#clock, waiting.splice(0, BATCH_QUERIES), send);
 	}
 }
 
-async function settle(clock: Clock, batch: readonly Waiting[], send: Send): Promise<void> {
+async function sendBatch(clock: Clock, batch: readonly Waiting[], send: Send): Promise<void> {
 	try {
 		const answers = batch.length === 1 ? [] : await send(batch.map(({ request }) => request));
 		for (const [index, { resolve }] of batch.entries()) {
@@ -84,26 +87,29 @@ async function settle(clock: Clock, batch: readonly Waiting[], send: Send): Prom
 	}
 }
 
-/** Leaves out the answers that are late, fail or do not fit, so that one miner delays the others only briefly. */
+/**
+ * The peer's side of a batch. An answer that is late, fails or does not fit becomes null, so that one miner delays the
+ * others only briefly.
+ */
 export async function answerBatch(
 	clock: Clock,
 	requests: readonly Uint8Array[],
 	respond: (request: Uint8Array) => Promise<Uint8Array>,
 ): Promise<Answer[]> {
-	const late = Promise.withResolvers<null>();
-	let room = limits.queryResponseBytes / 2;
-	const take = (answer: Answer): Answer => {
-		room -= answer?.length ?? 0;
-		return room >= 0 ? answer : null;
+	const timeout = Promise.withResolvers<null>();
+	let bytesLeft = limits.queryResponseBytes / 2;
+	const keepIfFits = (answer: Answer): Answer => {
+		bytesLeft -= answer?.length ?? 0;
+		return bytesLeft >= 0 ? answer : null;
 	};
 	const answers: Promise<Answer>[] = [];
 	for (const [index, request] of requests.entries()) {
 		if (startsTurn(index)) await clock.nextTurn();
-		answers.push(
-			room < 0 ? Promise.resolve(null) : Promise.race([respond(request), late.promise]).then(take, () => null),
-		);
+		if (bytesLeft < 0) answers.push(Promise.resolve(null));
+		else answers.push(Promise.race([respond(request), timeout.promise]).then(keepIfFits, () => null));
 	}
-	return Promise.all(answers).finally(clock.after(BATCH_ANSWER_MS, () => late.resolve(null)));
+	const cancelTimeout = clock.after(BATCH_ANSWER_MS, () => timeout.resolve(null));
+	return Promise.all(answers).finally(cancelTimeout);
 }
 
 function startsTurn(index: number): boolean {

@@ -1,4 +1,7 @@
-/** Bounded values for the schemas of queries and shared values. */
+/**
+ * Building blocks for the schemas of queries and shared values. That data comes from other members, so lists, numbers
+ * and texts have limits. A list or number beyond its limit makes the value invalid, and a long text is cut.
+ */
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -17,7 +20,7 @@ export const isSmall = (fields: object): boolean => Object.keys(fields).length <
 export const count = z.uint32();
 /** A miner, a size or a time. */
 export const u53 = z.int().min(0);
-/** The end of the sector's index page must be a safe integer too. */
+/** Sectors are indexed in pages of `PAGE_SECTORS`, and the end of a sector's page must be a safe integer too. */
 export const sectorId = u53.max(Number.MAX_SAFE_INTEGER - PAGE_SECTORS);
 /** A long text is cut, so that one path or error cannot invalidate a whole report. */
 export const text = z.string().overwrite((value) => value.slice(0, QUERY_TEXT_CHARS));
@@ -30,11 +33,14 @@ export const fixText = shown(FIX_CHARS);
 /** The range of `Date`. */
 export const wallMs = z.int().min(0).max(8.64e15);
 
-/** The longest prefix that fits one extension statement. JSON is longer than CBOR, which leaves room for a header. */
+/**
+ * The first entries, as many as fit into one shared value. They are measured as JSON, which is longer than the CBOR
+ * that is sent, and so leaves room for a header.
+ */
 export function fitStatement<T>(entries: readonly T[]): T[] {
-	let bytes = 0;
+	let totalBytes = 0;
 	return entries.filter((entry) => {
-		bytes += Buffer.byteLength(JSON.stringify(entry));
-		return bytes <= limits.extensionBytes;
+		totalBytes += Buffer.byteLength(JSON.stringify(entry));
+		return totalBytes <= limits.extensionBytes;
 	});
 }

@@ -1,4 +1,8 @@
-/** The chain's values as fields of queries. */
+/**
+ * Helpers to declare a query between members (queries.ts), and schemas for the chain's values in it. Each schema works
+ * in both directions. For example, `bitfield` encodes a `Bitfield` as bytes for the sender, and decodes it for the
+ * receiver.
+ */
 import { z } from 'zod';
 import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -21,6 +25,7 @@ export function query<A, B>(
 	return { name, callers, request, response, ...options };
 }
 
+/** The value travels as it is, and gets its branded type (domain/ids.ts) when it is decoded. */
 function branded<Plain, T extends Plain>(schema: z.ZodType<Plain, Plain>, brand: (value: Plain) => T): z.ZodType<T> {
 	return z.codec(schema, z.custom<T>(), { decode: brand, encode: (value) => value });
 }

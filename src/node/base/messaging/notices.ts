@@ -1,6 +1,9 @@
 /**
  * Change notices replace polling. A member gossips a short version of the data behind its queries, and the others ask
  * again only when that version has changed. The data itself is too large for gossip, or is not for every member.
+ *
+ * Example: a storage node gains a sector, and calls `announce('inventory', …)`. On the other members, `versionOf` then
+ * returns a new text for that node and topic, so they query its inventory again.
  */
 import { z } from 'zod';
 import { textHash } from '../../../codec/mesh/work-id.ts';
@@ -27,39 +30,36 @@ export class Notices {
 	readonly #core: CoreReader;
 	readonly #tasks: Tasks;
 	readonly #values: SharedValues;
-	readonly #own: Record<string, string> = {};
-	#hasNews = false;
+	readonly #versionByTopic: Record<string, string> = {};
+	#hasChanges = false;
+	#pauseMs = 0;
 
 	constructor(core: CoreReader, tasks: Tasks, values: SharedValues) {
 		this.#core = core;
 		this.#tasks = tasks;
 		this.#values = values;
-		let pauseMs = 0;
-		tasks.onChange(
-			'notices',
-			() => pauseMs,
-			() => {
-				pauseMs =
-					this.#hasNews && isLargeMesh(core.members())
-						? LARGE_MESH_PAUSE_MS * (1 + core.overload())
-						: limits.operationsPollMs;
-				if (this.#hasNews) values.publish(NOTICES, '', this.#own);
-				this.#hasNews = false;
-			},
-		);
+		const pauseMs = (): number => this.#pauseMs;
+		tasks.onChange('notices', pauseMs, () => this.#publishChanges());
+	}
+
+	#publishChanges(): void {
+		const needsLongPause = this.#hasChanges && isLargeMesh(this.#core.members());
+		this.#pauseMs = needsLongPause ? LARGE_MESH_PAUSE_MS * (1 + this.#core.overload()) : limits.operationsPollMs;
+		if (this.#hasChanges) this.#values.publish(NOTICES, '', this.#versionByTopic);
+		this.#hasChanges = false;
 	}
 
 	/** The topic has changed if the JSON of `state` has. */
 	announce(topic: Topic, state: unknown): void {
 		const version = textHash(JSON.stringify(state)).slice(0, VERSION_CHARS);
-		if (version === this.#own[topic]) return;
-		this.#own[topic] = version;
-		this.#hasNews = true;
+		if (version === this.#versionByTopic[topic]) return;
+		this.#versionByTopic[topic] = version;
+		this.#hasChanges = true;
 		this.#tasks.changed();
 	}
 
 	retract(topic: Topic): void {
-		delete this.#own[topic];
+		delete this.#versionByTopic[topic];
 	}
 
 	/**
@@ -67,11 +67,13 @@ export class Notices {
 	 * also every `refreshEpochs`, for the details that cause no notice. Undefined if the peer must be polled, as releases
 	 * before 0.7 must.
 	 *
-	 * The periodic refreshes must not all fall into one epoch, so they are shifted by a small hash of the id `turnOf`.
+	 * The periodic refreshes must not all fall into one epoch, so they are shifted by a small hash of the id `staggerBy`.
 	 */
-	versionOf(peer: NodeId, topic: Topic, refreshEpochs: number, turnOf: NodeId = peer): string | undefined {
+	versionOf(peer: NodeId, topic: Topic, refreshEpochs: number, staggerBy: NodeId = peer): string | undefined {
 		const version = peer === this.#core.self ? undefined : this.#values.ofRunning(NOTICES, peer)?.[topic];
-		const turn = turnOf.charCodeAt(turnOf.length - 1) * 31 + turnOf.charCodeAt(turnOf.length - 2);
-		return version && `${version}/${Math.floor((this.#core.epoch() + turn) / refreshEpochs)}`;
+		if (!version) return version;
+		const offsetEpochs = staggerBy.charCodeAt(staggerBy.length - 1) * 31 + staggerBy.charCodeAt(staggerBy.length - 2);
+		const refreshRound = Math.floor((this.#core.epoch() + offsetEpochs) / refreshEpochs);
+		return `${version}/${refreshRound}`;
 	}
 }

@@ -59,6 +59,7 @@ interface Parts {
 }
 
 const word = z.string().regex(/^[\w.-]{0,48}$/);
+/** `subject` is what the command applies to, such as a miner. */
 const Payload = z.object({ name: word, subject: word, version: z.int(), durable: z.boolean(), value: z.unknown() });
 type Verified = z.infer<typeof Payload> & { readonly key: string; readonly signer: NodeId; readonly bytes: Uint8Array };
 
@@ -76,7 +77,7 @@ const SETTING: ValueType<Uint8Array> = {
 	renew: true,
 };
 const STORE_PREFIX = 'operator/';
-/** Holds `#lastVersion`. No setting has this key, and release 0.2 skips the entry because it is unsigned. */
+/** Holds `#lastOneTimeVersion`. No setting has this key, and release 0.2 skips the entry because it is unsigned. */
 const LAST_KEY = `${STORE_PREFIX}last`;
 const SIGNING_PREFIX = Buffer.from('poster-node/operator/1\0');
 const SIGNATURE_BYTES = 64;
@@ -95,7 +96,7 @@ export function signCommand<T>(
  * setting still wins. Returns undefined if `signer` did not sign the setting.
  */
 export function signAgain(operator: Identity, signer: NodeId, bytes: Uint8Array): Uint8Array | undefined {
-	const fields = open(operator, [signer], bytes)?.fields;
+	const fields = unseal(operator, [signer], bytes)?.fields;
 	return fields && seal(operator, { ...fields, version: Math.min(fields.version + 1, Number.MAX_SAFE_INTEGER) });
 }
 
@@ -104,7 +105,7 @@ function seal(operator: Identity, fields: z.infer<typeof Payload>): Uint8Array {
 	return Buffer.concat([operator.sign(Buffer.concat([SIGNING_PREFIX, payload])), payload]);
 }
 
-function open(
+function unseal(
 	verifier: Identity,
 	keys: readonly NodeId[],
 	bytes: Uint8Array,
@@ -128,31 +129,32 @@ export class OperatorCommands {
 	/** The settings in force, by `name/subject`. */
 	readonly #settings = new Map<string, Verified>();
 	/** Caches the signature checks. Null marks an invalid command. */
-	#verified = new WeakMap<Uint8Array, Verified | null>();
-	/** The key changes for which `#verified` holds. */
-	#verifiedWith: Roster['keyChanges'];
+	#verifyCache = new WeakMap<Uint8Array, Verified | null>();
+	/** The key changes for which `#verifyCache` holds. */
+	#cachedKeyChanges: Roster['keyChanges'];
 	/** Settings that no member's statement carried at the last poll. */
 	#unpublished: readonly Verified[] = [];
 	/** The version of the newest command that is not durable. */
-	#lastVersion = -1;
+	#lastOneTimeVersion = -1;
 	/** An earlier run learned the settings, so this one does not depend on reaching a peer. */
-	#wasKnown = false;
-	#isKnown = false;
-	readonly #known = Promise.withResolvers<void>();
+	#wasLearnedBefore = false;
+	#isLearned = false;
+	readonly #learned = Promise.withResolvers<void>();
 	/** The settings in the file. Undefined until this run has written it. */
-	#saved: readonly Verified[] | undefined;
+	#settingsInFile: readonly Verified[] | undefined;
 
+	/** Loads the settings from the store and the file, and starts to receive commands and shared settings. */
 	static async open(parts: Parts): Promise<OperatorCommands> {
 		const commands = new OperatorCommands(parts);
 		for await (const [key, bytes] of parts.store.entries(STORE_PREFIX)) {
-			if (key === LAST_KEY) commands.#lastVersion = Number(Buffer.from(bytes).toString()) || 0;
+			if (key === LAST_KEY) commands.#lastOneTimeVersion = Number(Buffer.from(bytes).toString()) || 0;
 			const setting = commands.#verify(bytes);
 			if (setting !== null) commands.#settings.set(setting.key, setting);
 		}
 		const saved = await parts.file.read();
 		// Release 0.2 kept no file. Its store holds the statements of peers if it has met them.
 		const hasMetPeers = parts.core.extensions('').some(({ from }) => from !== parts.identity.id);
-		commands.#wasKnown = saved !== undefined || hasMetPeers;
+		commands.#wasLearnedBefore = saved !== undefined || hasMetPeers;
 		for (const setting of (saved ?? []).flatMap((bytes) => commands.#verify(bytes) ?? [])) {
 			if (commands.#outranksStored(setting)) commands.#settings.set(setting.key, setting);
 		}
@@ -160,7 +162,7 @@ export class OperatorCommands {
 			await commands.#accept(bytes);
 			return null;
 		});
-		const isWaiting = (): boolean => !commands.#isKnown || commands.#unpublished.length > 0;
+		const isWaiting = (): boolean => !commands.#isLearned || commands.#unpublished.length > 0;
 		parts.tasks.onChange('operator-settings', limits.operationsPollMs, () => commands.#poll(), isWaiting);
 		return commands;
 	}
@@ -171,12 +173,12 @@ export class OperatorCommands {
 
 	/** Resolves when the settings that peers hold have been applied. Until then, a setting may be missing or outdated. */
 	get known(): Promise<void> {
-		return this.#known.promise;
+		return this.#learned.promise;
 	}
 
 	/** The signed settings in force. Undefined until they are known. */
 	get settings(): readonly Uint8Array[] | undefined {
-		return this.#isKnown ? [...this.#settings.values()].map(({ bytes }) => bytes) : undefined;
+		return this.#isLearned ? [...this.#settings.values()].map(({ bytes }) => bytes) : undefined;
 	}
 
 	/** Calls `apply` now for each stored setting, and later for each new command. */
@@ -194,8 +196,8 @@ export class OperatorCommands {
 	nextVersion(): number {
 		return Math.max(
 			this.#parts.clock.wallMs(),
-			this.#lastVersion + 1,
-			...this.#settings.keys().map((key) => this.#versionOf(key) + 1),
+			this.#lastOneTimeVersion + 1,
+			...this.#settings.keys().map((key) => this.#versionInForce(key) + 1),
 		);
 	}
 
@@ -208,8 +210,11 @@ export class OperatorCommands {
 		const members = core.members().toSorted((a, b) => Number(b.isUp) - Number(a.isUp));
 		const endMs = clock.now() + limits.operatorAnswerMs;
 		const answers = await mapAtOnce(members, limits.fullMeshPeers, async ({ id, self }) => {
+			if (self) return true;
 			const timeoutMs = endMs - clock.now();
-			return self || (timeoutMs > 0 && (await queries.ask(id, COMMAND, bytes, { timeoutMs }).catch(expected)) === null);
+			if (timeoutMs <= 0) return false;
+			const errorOrNull = await queries.ask(id, COMMAND, bytes, { timeoutMs }).catch(expected);
+			return errorOrNull === null;
 		});
 		const names = (isApplied: boolean): string[] =>
 			members.flatMap(({ name }, i) => (answers[i] === isApplied ? [name] : [])).sort();
@@ -218,21 +223,21 @@ export class OperatorCommands {
 
 	async #accept(bytes: Uint8Array): Promise<Verified> {
 		const command = this.#verify(bytes);
-		if (command === null || !this.#isCurrent(command)) {
+		if (command === null || !this.#hasCurrentSigner(command)) {
 			throw new PosterError('operator-signature', 'the command is not signed by a current operator key of this mesh', {
 				advice: 'Sign it with one of the keys that `poster-node roster operator list` shows.',
 			});
 		}
 		const { name, subject, key, version, durable } = command;
-		const known = durable ? this.#versionOf(key) : this.#lastVersion;
-		if (durable && version === known) return command;
-		if (version <= known) {
+		const newestVersion = durable ? this.#versionInForce(key) : this.#lastOneTimeVersion;
+		if (durable && version === newestVersion) return command;
+		if (version <= newestVersion) {
 			throw new PosterError('operator-older', `the ${name} command is not the newest`, {
 				advice: 'Repeat the command.',
 			});
 		}
 		if (durable) this.#settings.set(key, command);
-		else this.#lastVersion = version;
+		else this.#lastOneTimeVersion = version;
 		this.#parts.tasks.changed();
 		// Apply before storing, so that a full disk cannot keep an old setting in force. A setting without a handler is no
 		// error, because `handle` applies the stored ones later.
@@ -250,59 +255,57 @@ export class OperatorCommands {
 		return command;
 	}
 
-	#isCurrent({ signer }: Verified): boolean {
+	#hasCurrentSigner({ signer }: Verified): boolean {
 		return isOperatorKey(this.#parts.roster(), this.#parts.operatorId, signer);
 	}
 
-	#versionOf(key: string): number {
+	#versionInForce(key: string): number {
 		const setting = this.#settings.get(key);
-		return setting !== undefined && this.#isCurrent(setting) ? setting.version : -1;
+		return setting !== undefined && this.#hasCurrentSigner(setting) ? setting.version : -1;
 	}
 
 	#outranksStored(setting: Verified): boolean {
 		const stored = this.#settings.get(setting.key);
 		if (stored === undefined) return true;
-		return this.#isCurrent(setting) === this.#isCurrent(stored)
-			? setting.version > stored.version
-			: this.#isCurrent(setting);
+		if (this.#hasCurrentSigner(setting) !== this.#hasCurrentSigner(stored)) return this.#hasCurrentSigner(setting);
+		return setting.version > stored.version;
 	}
 
-	/** Also accepts a removed key. */
+	/** Null unless an operator key has signed the command. A key that has since been removed counts too. */
 	#verify(bytes: Uint8Array): Verified | null {
 		const { identity, operatorId } = this.#parts;
 		const roster = this.#parts.roster();
 		// A command can arrive before the roster that adds its key.
-		if (roster.keyChanges !== this.#verifiedWith) this.#verified = new WeakMap();
-		this.#verifiedWith = roster.keyChanges;
-		const known = this.#verified.get(bytes);
-		if (known !== undefined) return known;
+		if (roster.keyChanges !== this.#cachedKeyChanges) this.#verifyCache = new WeakMap();
+		this.#cachedKeyChanges = roster.keyChanges;
+		const cached = this.#verifyCache.get(bytes);
+		if (cached !== undefined) return cached;
 		const keys = [...operatorKeys(roster, operatorId), ...removedKeys(roster)].map(({ id }) => id);
-		const { signer, fields } = open(identity, keys, bytes) ?? {};
+		const { signer, fields } = unseal(identity, keys, bytes) ?? {};
 		const command = signer && fields ? { ...fields, key: `${fields.name}/${fields.subject}`, signer, bytes } : null;
-		this.#verified.set(bytes, command);
+		this.#verifyCache.set(bytes, command);
 		return command;
 	}
 
 	/** Adopts newer settings. Publishes a setting again if its statement has expired or its author was removed. */
 	async #poll(): Promise<void> {
 		const { values, log, core } = this.#parts;
-		const hasSynced = core.hasSynced(this.#wasKnown);
+		const hasSynced = core.hasSynced(this.#wasLearnedBefore);
 		const published = values
 			.list(SETTING)
 			.flatMap(({ value }) => this.#verify(value) ?? [])
-			.filter((setting) => this.#isCurrent(setting));
+			.filter((setting) => this.#hasCurrentSigner(setting));
 		const adopt = async ({ key, version, durable, bytes }: Verified): Promise<void> => {
-			if (!durable || version <= this.#versionOf(key)) return;
+			if (!durable || version <= this.#versionInForce(key)) return;
 			await this.#accept(bytes).catch((error: unknown) =>
 				log.warn({ error, code: expected(error).code }, 'cannot adopt an operator setting'),
 			);
 		};
 		const adopted = Promise.all(published.sort((a, b) => b.version - a.version).map(adopt));
-		const unpublished = [...this.#settings.values()].filter(
-			(setting) =>
-				this.#isCurrent(setting) &&
-				!published.some(({ key, version }) => key === setting.key && version === setting.version),
-		);
+		const isPublished = (setting: Verified): boolean =>
+			published.some(({ key, version }) => key === setting.key && version === setting.version);
+		const publishable = [...this.#settings.values()].filter((setting) => this.#hasCurrentSigner(setting));
+		const unpublished = publishable.filter((setting) => !isPublished(setting));
 		// Wait for one poll, because a command can arrive just before its statement.
 		for (const setting of unpublished) {
 			if (this.#unpublished.includes(setting)) values.publish(SETTING, setting.key, setting.bytes);
@@ -310,15 +313,16 @@ export class OperatorCommands {
 		this.#unpublished = unpublished;
 		await adopted;
 		if (!hasSynced) return;
-		this.#isKnown = true;
-		this.#known.resolve();
+		this.#isLearned = true;
+		this.#learned.resolve();
 		await this.#save();
 	}
 
 	async #save(): Promise<void> {
 		const settings = [...this.#settings.values()];
-		if (this.#saved !== undefined && settings.every((setting) => this.#saved?.includes(setting))) return;
+		const inFile = this.#settingsInFile;
+		if (inFile !== undefined && settings.every((setting) => inFile.includes(setting))) return;
 		await this.#parts.file.write(settings.map(({ bytes }) => bytes));
-		this.#saved = settings;
+		this.#settingsInFile = settings;
 	}
 }

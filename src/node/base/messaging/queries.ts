@@ -33,7 +33,7 @@ const UPGRADE_ADVICE = 'Run the same release on both nodes.';
 const Reply = z.union([z.tuple([z.unknown()]), z.tuple([text, text, text])]);
 /** The operator's signature of the caller's peer id. Release 0.2 ignores the field. */
 const Granted = z.object({ grant: bytesField });
-const grantOf = (peer: NodeId): Uint8Array => Buffer.from(`poster-node/grant/1\0${peer}`);
+const grantSigningBytes = (peer: NodeId): Uint8Array => Buffer.from(`poster-node/grant/1\0${peer}`);
 
 /** The members that have one of the roles for the request's miner, and any member that has an operator key. */
 interface MinerCallers<Request, Response> {
@@ -74,9 +74,9 @@ export class Queries {
 	readonly #roster: () => Pick<Roster, 'peers' | 'keyChanges'>;
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, Uint8Array>>();
-	readonly #batched = new Set<string>();
+	readonly #batchableNames = new Set<string>();
 	/** Limits the concurrent calls, by `peer/query name`. */
-	readonly #turns = new Map<string, Semaphore>();
+	readonly #callLimits = new Map<string, Semaphore>();
 	readonly #batches: Batches;
 
 	/** Without a home, the node neither presents nor accepts the operator's grant. */
@@ -108,20 +108,20 @@ export class Queries {
 		bulkOf?: (response: Response) => object,
 	): void {
 		const { name, callers, isBatched } = query;
-		if (isBatched) this.#batched.add(name);
-		const sent = new WeakMap<object, { readonly response: Response; readonly bytes: Uint8Array }>();
+		if (isBatched) this.#batchableNames.add(name);
+		const encodedByBulk = new WeakMap<object, { readonly response: Response; readonly bytes: Uint8Array }>();
 		const encode = (response: Response): Uint8Array => {
 			const bulk = bulkOf?.(response);
-			const last = bulk && sent.get(bulk);
-			if (last && isDeepStrictEqual(last.response, response)) return last.bytes;
+			const cached = bulk && encodedByBulk.get(bulk);
+			if (cached && isDeepStrictEqual(cached.response, response)) return cached.bytes;
 			const bytes = encodeCbor([valid(name, query.response.safeEncode(response))]);
-			if (bulk) sent.set(bulk, { response, bytes });
+			if (bulk) encodedByBulk.set(bulk, { response, bytes });
 			return bytes;
 		};
 		this.#handlers.set(name, async (value, peer, signal) => {
 			const request = valid(name, query.request.safeParse(value));
 			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#hasGrant(peer, value);
-			const redact = callers === 'members' || !this.#member(peer) ? undefined : callers.redact;
+			const redact = callers !== 'members' && this.#member(peer) ? callers.redact : undefined;
 			if (!isAllowed && redact === undefined) throw refusal(query, request);
 			const response = await handler(request, peer, signal);
 			return encode(isAllowed ? response : (redact?.(response) as Response));
@@ -131,7 +131,8 @@ export class Queries {
 	/** Whether the roster lets the peer send this request. */
 	allows<Request, Response>(peer: NodeId, { callers }: Query<Request, Response>, request: Request): boolean {
 		const member = this.#member(peer);
-		if (member === undefined || callers === 'members') return member !== undefined;
+		if (member === undefined) return false;
+		if (callers === 'members') return true;
 		return callers.roles.some((role) => isGranted(member, role, actorId(callers.miner(request))));
 	}
 
@@ -145,7 +146,7 @@ export class Queries {
 		const value = valid(query.name, query.request.safeEncode(request), 'Check the numbers in the command.');
 		const needsGrant =
 			query.callers !== 'members' && typeof value === 'object' && !this.allows(this.#self, query, request);
-		const bytes = encodeCbor([query.name, needsGrant ? { ...value, ...(await this.#grant()) } : value]);
+		const bytes = encodeCbor([query.name, needsGrant ? { ...value, ...(await this.#signGrant()) } : value]);
 		// The peer would count an oversized request as a protocol violation.
 		if (bytes.length > limits.queryBytes) {
 			throw new PosterError('query-too-long', `the ${query.name} request is too large`, {
@@ -155,9 +156,10 @@ export class Queries {
 		const response = await (peer === this.#self
 			? withTimeout(this.#clock, { signal, timeoutMs }, (late) => this.#answer(peer, bytes, late), 'stream-timeout')
 			: this.#call(peer, query, bytes, { signal, timeoutMs }));
-		const fields = valid(query.name, Reply.safeParse(decodeAnyCbor(response, limits.queryResponseBytes, 'response')));
-		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
-		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
+		const reply = valid(query.name, Reply.safeParse(decodeAnyCbor(response, limits.queryResponseBytes, 'response')));
+		if (reply.length === 1) return valid(query.name, query.response.safeParse(reply[0]));
+		const [code, message, advice] = reply;
+		throw new PosterError(code, message, { advice });
 	}
 
 	async #call(
@@ -168,13 +170,13 @@ export class Queries {
 	): Promise<Uint8Array> {
 		const key = `${peer}/${name}`;
 		const send: Send = (all) => this.ask(peer, BATCH, all, { timeoutMs });
-		const shared = isBatched && (await this.#batches.join(`${key}/${timeoutMs}`, bytes, send, signal));
-		if (shared) return shared;
+		const batchAnswer = isBatched && (await this.#batches.join(`${key}/${timeoutMs}`, bytes, send, signal));
+		if (batchAnswer) return batchAnswer;
 		// Sent at once, the requests for all miners would take all calls to that peer.
-		const turns = this.#turns.get(key) ?? new Semaphore(QUERIES_AT_ONCE);
-		setBounded(this.#turns, key, turns, limits.rosterPeers);
-		if (turns.queued >= limits.rosterMiners) throw new PosterError('stream-busy', 'too many queries are waiting');
-		const release = await turns.acquire(signal).catch((cause: unknown) => {
+		const callLimit = this.#callLimits.get(key) ?? new Semaphore(QUERIES_AT_ONCE);
+		setBounded(this.#callLimits, key, callLimit, limits.rosterPeers);
+		if (callLimit.queued >= limits.rosterMiners) throw new PosterError('stream-busy', 'too many queries are waiting');
+		const release = await callLimit.acquire(signal).catch((cause: unknown) => {
 			throw new PosterError('stream-aborted', 'this node cancelled the request', { cause });
 		});
 		const options = { signal, timeoutMs, maxResponseBytes: limits.queryResponseBytes };
@@ -186,9 +188,11 @@ export class Queries {
 	}
 
 	/** Reads the key on demand, because an operator may keep it off the node between commands. */
-	async #grant(): Promise<z.infer<typeof Granted> | undefined> {
+	async #signGrant(): Promise<z.infer<typeof Granted> | undefined> {
 		try {
-			return this.#home && { grant: (await readSigningKey(this.#home, this.#roster())).sign(grantOf(this.#self)) };
+			if (this.#home === undefined) return undefined;
+			const operatorKey = await readSigningKey(this.#home, this.#roster());
+			return { grant: operatorKey.sign(grantSigningBytes(this.#self)) };
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			return undefined;
@@ -199,7 +203,8 @@ export class Queries {
 		const grant = Granted.safeParse(value).data?.grant;
 		if (grant === undefined || this.#home === undefined) return false;
 		const { identity, operatorId } = this.#home;
-		return operatorKeys(this.#roster(), operatorId).some(({ id }) => identity.verify(id, grantOf(peer), grant));
+		const keys = operatorKeys(this.#roster(), operatorId);
+		return keys.some(({ id }) => identity.verify(id, grantSigningBytes(peer), grant));
 	}
 
 	async #answer(peer: NodeId, bytes: Uint8Array, signal: AbortSignal, isInBatch = false): Promise<Uint8Array> {
@@ -211,7 +216,7 @@ export class Queries {
 		if (handler === undefined) {
 			return encodeCbor(['query-unknown', `the node does not answer ${name} requests`, 'Check its roles and release.']);
 		}
-		if (isInBatch && !this.#batched.has(name))
+		if (isInBatch && !this.#batchableNames.has(name))
 			throw new PosterError('batch-refused', `a batch cannot hold ${name} requests`, {
 				advice: 'Send each by itself.',
 			});

@@ -46,9 +46,9 @@ const RETRACTED = new Uint8Array();
 export class SharedValues {
 	readonly #core: CoreReader;
 	readonly #enqueue: (event: Event) => void;
-	readonly #renewed = new Map<string, OwnValue>();
-	/** By statement body, and by list of statements. */
-	readonly #decoded = new WeakMap<object, unknown>();
+	readonly #toRenew = new Map<string, OwnValue>();
+	/** The decoded value of each statement body, and the result of `list` for each array that the core has returned. */
+	readonly #decodeCache = new WeakMap<object, unknown>();
 
 	constructor(core: CoreReader, tasks: Pick<Tasks, 'onChange'>, enqueue: (event: Event) => void) {
 		this.#core = core;
@@ -62,14 +62,14 @@ export class SharedValues {
 		const data = encodeCbor(schema.encode(value));
 		assert(/^[!-~]+$/.test(key) && key.length <= limits.extensionKeyChars, 'an extension key is short ASCII');
 		assert(data.length <= limits.extensionBytes, 'a shared value fits in one statement');
-		if (equalBytes(data, this.#renewed.get(key)?.data ?? RETRACTED)) return;
+		if (equalBytes(data, this.#toRenew.get(key)?.data ?? RETRACTED)) return;
 		const sent = this.#send(key, data, epochs);
-		if (renew) this.#renewed.set(key, sent);
+		if (renew) this.#toRenew.set(key, sent);
 	}
 
 	/** The key counts towards the author's quota until its statement expires. */
 	retract<T>({ name, epochs }: ValueType<T>, subject: string): void {
-		this.#renewed.delete(`${name}/${subject}`);
+		this.#toRenew.delete(`${name}/${subject}`);
 		this.#send(`${name}/${subject}`, RETRACTED, epochs);
 	}
 
@@ -77,13 +77,13 @@ export class SharedValues {
 	list<T>({ name, schema }: ValueType<T>): readonly SharedValue<T>[] {
 		const prefix = `${name}/`;
 		const statements = this.#core.extensions(prefix);
-		const known = this.#decoded.get(statements) as readonly SharedValue<T>[] | undefined;
-		if (known !== undefined) return known;
+		const cached = this.#decodeCache.get(statements) as readonly SharedValue<T>[] | undefined;
+		if (cached !== undefined) return cached;
 		const values = statements.flatMap(({ from: author, epoch, body }) => {
 			const value = this.#valueOf(schema, body);
 			return value === undefined ? [] : [{ author, subject: body.key.slice(prefix.length), epoch, value }];
 		});
-		this.#decoded.set(statements, values);
+		this.#decodeCache.set(statements, values);
 		return values;
 	}
 
@@ -94,8 +94,8 @@ export class SharedValues {
 	}
 
 	#valueOf<T>(schema: z.ZodType<T>, body: Extension): T | undefined {
-		if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
-		return this.#decoded.get(body) as T | undefined;
+		if (!this.#decodeCache.has(body)) this.#decodeCache.set(body, decode(schema, body.data));
+		return this.#decodeCache.get(body) as T | undefined;
 	}
 
 	#send(key: string, data: Uint8Array, epochs: number): OwnValue {
@@ -110,8 +110,8 @@ export class SharedValues {
 	 */
 	#renew(): void {
 		const now = this.#core.epoch();
-		for (const [key, { data, epochs, publishedAt }] of this.#renewed) {
-			if (now - publishedAt >= epochs / 2) this.#renewed.set(key, this.#send(key, data, epochs));
+		for (const [key, { data, epochs, publishedAt }] of this.#toRenew) {
+			if (now - publishedAt >= epochs / 2) this.#toRenew.set(key, this.#send(key, data, epochs));
 		}
 	}
 }

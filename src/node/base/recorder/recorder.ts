@@ -43,8 +43,8 @@ export interface RecorderPorts {
 
 export function openRecorder({ version }: StartOptions, ports: RecorderPorts, state: State): Recorder {
 	const { self, network } = state.config;
-	const subject = { core: coreVersion(), program: version, node: self, name: nameOf(state, self), network };
-	return new Recorder(ports, state, subject);
+	const headerFields = { core: coreVersion(), program: version, node: self, name: nameOf(state, self), network };
+	return new Recorder(ports, state, headerFields);
 }
 
 export type RecorderSubject = Pick<SegmentHeader, 'core' | 'program' | 'node' | 'name' | 'network'>;
@@ -60,7 +60,7 @@ interface Segment {
 export class Recorder {
 	readonly #ports: RecorderPorts;
 	readonly #state: State;
-	readonly #subject: RecorderSubject;
+	readonly #headerFields: RecorderSubject;
 	#segment: Segment | undefined;
 	/** Number of the next step. */
 	#step = 0;
@@ -70,38 +70,40 @@ export class Recorder {
 	#queuedOperations = 0;
 	#queuedBytes = 0;
 	/** Bytes on disk plus queued bytes. */
-	#kept = 0;
+	#totalBytes = 0;
 	#cancelFlush: (() => void) | undefined;
 	#closed = false;
 
-	constructor(ports: RecorderPorts, state: State, subject: RecorderSubject) {
+	constructor(ports: RecorderPorts, state: State, headerFields: RecorderSubject) {
 		this.#ports = ports;
 		this.#state = state;
-		this.#subject = subject;
+		this.#headerFields = headerFields;
 	}
 
 	/** Starts a new segment if one is due. The core must not step until the promise settles. */
 	rest(): Promise<void> | undefined {
+		return this.#isNewSegmentDue() && !this.#closed ? this.#beginSegment() : undefined;
+	}
+
+	#isNewSegmentDue(): boolean {
 		const now = this.#ports.clock.now();
 		const segment = this.#segment;
-		const due =
-			segment === undefined
-				? now >= this.#resumeAt && this.#queuedOperations === 0
-				: now - segment.startedMs >= RECORDER_SEGMENT_MS || segment.writer.bytes >= RECORDER_SEGMENT_BYTES;
-		return due && !this.#closed ? this.#begin() : undefined;
+		// There is no segment at the start, and after a failure.
+		if (segment === undefined) return now >= this.#resumeAt && this.#queuedOperations === 0;
+		return now - segment.startedMs >= RECORDER_SEGMENT_MS || segment.writer.bytes >= RECORDER_SEGMENT_BYTES;
 	}
 
 	/** Runs and records a step. The event is recorded first, because the core may crash on it. */
 	watch(event: Event, now: number, run: () => Step): Step {
 		this.#step++;
-		this.#guard(({ writer }) => writer.event(event, now));
+		this.#withSegment(({ writer }) => writer.event(event, now));
 		const step = run();
-		this.#guard((segment) => {
+		this.#withSegment((segment) => {
 			segment.writer.outcome(step);
 			const isIdle = event.type === 'tick' && step.persist.length + step.after.length === 0;
 			if (segment.writer.waiting >= RECORDER_BATCH_BYTES) this.#flush(segment);
 			else if (!isIdle)
-				this.#cancelFlush ??= this.#ports.clock.after(RECORDER_FLUSH_MS, () => this.#guard(this.#flush));
+				this.#cancelFlush ??= this.#ports.clock.after(RECORDER_FLUSH_MS, () => this.#withSegment(this.#flush));
 		});
 		return step;
 	}
@@ -109,37 +111,38 @@ export class Recorder {
 	/** Waits a bounded time for the queued writes. */
 	async close(): Promise<void> {
 		this.#closed = true;
-		this.#end();
+		this.#endSegment();
 		await Promise.race([this.#tail, this.#ports.clock.sleep(RECORDER_CLOSE_MS)]);
 	}
 
-	async #begin(): Promise<void> {
-		this.#end();
+	async #beginSegment(): Promise<void> {
+		this.#endSegment();
 		const { clock, folder } = this.#ports;
 		const startedMs = clock.now();
 		const wallMs = clock.wallMs();
-		const header = { ...this.#subject, wallMs, now: startedMs, step: this.#step };
+		const header = { ...this.#headerFields, wallMs, now: startedMs, step: this.#step };
 		const file = folder.create(wallMs);
 		const segment: Segment = { writer: new SegmentWriter(header), startedMs, file, failed: false };
 		this.#segment = segment;
 		// No write awaits the file yet, so handle its rejection here.
 		file.catch((error: unknown) => this.#fail(segment, error));
 		try {
-			let sliceMs = startedMs;
+			// A snapshot can be large, so other work gets a turn between its slices.
+			let sliceStartMs = startedMs;
 			for (const _ of segment.writer.begin(this.#state)) {
-				if (clock.now() - sliceMs < limits.recorderSliceMs) continue;
+				if (clock.now() - sliceStartMs < limits.recorderSliceMs) continue;
 				await clock.nextTurn();
-				sliceMs = clock.now();
+				sliceStartMs = clock.now();
 			}
 		} catch (error) {
 			this.#fail(segment, error);
 		}
-		this.#guard(this.#flush);
+		this.#withSegment(this.#flush);
 		this.#prune();
 	}
 
-	/** Keeps recording errors away from the node. */
-	#guard(record: (segment: Segment) => void): void {
+	/** Runs `record` on the open segment, if there is one. An error pauses the recording, and does not reach the node. */
+	#withSegment(record: (segment: Segment) => void): void {
 		const segment = this.#segment;
 		if (segment === undefined) return;
 		try {
@@ -153,36 +156,36 @@ export class Recorder {
 		this.#cancelFlush?.();
 		this.#cancelFlush = undefined;
 		const bytes = segment.writer.take();
-		this.#kept += bytes.length;
-		this.#queue(segment, bytes.length, (file) => file.append(bytes));
+		this.#totalBytes += bytes.length;
+		this.#queueWrite(segment, bytes.length, (file) => file.append(bytes));
 		if (this.#queuedBytes > RECORDER_QUEUE_BYTES) throw slowDisk(this.#queuedBytes);
-		if (this.#kept > limits.recorderBytes) this.#prune();
+		if (this.#totalBytes > limits.recorderBytes) this.#prune();
 	};
 
-	#end(): void {
-		this.#guard(this.#flush);
+	#endSegment(): void {
+		this.#withSegment(this.#flush);
 		const segment = this.#segment;
 		if (segment === undefined) return;
 		this.#segment = undefined;
-		this.#queue(segment, 0, (file) => file.close());
+		this.#queueWrite(segment, 0, (file) => file.close());
 	}
 
-	#queue(segment: Segment, bytes: number, write: (file: SegmentFile) => Promise<void>): void {
-		this.#enqueue(segment, bytes, async () => {
+	#queueWrite(segment: Segment, bytes: number, write: (file: SegmentFile) => Promise<void>): void {
+		this.#queueOperation(segment, bytes, async () => {
 			if (!segment.failed) await write(await segment.file);
 		});
 	}
 
 	#prune(): void {
 		if (this.#segment === undefined) return;
-		this.#enqueue(this.#segment, 0, async () => {
-			this.#kept = await this.#ports.folder.prune();
-			this.#ports.metrics.gauge('poster_recorder_bytes', this.#kept);
+		this.#queueOperation(this.#segment, 0, async () => {
+			this.#totalBytes = await this.#ports.folder.prune();
+			this.#ports.metrics.gauge('poster_recorder_bytes', this.#totalBytes);
 		});
 	}
 
 	/** Runs file operations in order. An error ends the segment. */
-	#enqueue(segment: Segment, bytes: number, run: () => Promise<void>): void {
+	#queueOperation(segment: Segment, bytes: number, run: () => Promise<void>): void {
 		this.#queuedOperations++;
 		this.#queuedBytes += bytes;
 		this.#tail = this.#tail

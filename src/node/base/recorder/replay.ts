@@ -1,4 +1,9 @@
-/** Replays a recording on this program's core and compares the decisions with the recorded ones. */
+/**
+ * Replays a recording on this program's core and compares the decisions with the recorded ones.
+ *
+ * The core is deterministic, so the same state and events must give the same output. `replaySteps` restores a segment's
+ * snapshot, feeds it the recorded events, and yields each step for the `replay` command to print.
+ */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -86,51 +91,53 @@ async function* replaySteps(reader: SegmentReader): AsyncGenerator<ReplayedStep>
 	const { header } = reader;
 	const state = await reader.state();
 	const digest = new RunningDigest();
-	let number = header.step;
-	let since: Pick<Difference, 'since' | 'sinceEvent'> | null = null;
+	let stepNumber = header.step;
+	let divergence: Pick<Difference, 'since' | 'sinceEvent'> | null = null;
 	for await (const recorded of reader.steps()) {
 		const { event, now, outcome } = recorded;
-		const made = makeStep(state, recorded, digest);
+		const replayed = runStep(state, recorded, digest);
 		// If the very first step crashes now but did not then, the other core version has laid out its state differently.
-		if (number === header.step && made.failure !== null && outcome !== null && header.core !== coreVersion()) {
+		const isNewCrash = replayed.failure !== null && outcome !== null;
+		if (stepNumber === header.step && isNewCrash && header.core !== coreVersion()) {
 			throw new PosterError('recording-core', `this program cannot read the state that core ${header.core} recorded`, {
 				advice: `Run the build of poster-node ${header.program} that recorded it.`,
 			});
 		}
 		// `mark` is a checksum of all writes and effects so far, and `said` lists the step's decisions and alarms. A
 		// checksum cannot show what differs, so the replay goes on until the decisions differ too.
-		if (!isDeepStrictEqual(made.outcome?.mark, outcome?.mark)) since ??= { since: number, sinceEvent: event.type };
-		const differs = since !== null && !isDeepStrictEqual(made.outcome?.said, outcome?.said);
+		if (!isDeepStrictEqual(replayed.outcome?.mark, outcome?.mark))
+			divergence ??= { since: stepNumber, sinceEvent: event.type };
+		const decisionsDiffer = divergence !== null && !isDeepStrictEqual(replayed.outcome?.said, outcome?.said);
 		yield {
-			step: number,
+			step: stepNumber,
 			wallMs: header.wallMs + now - header.now,
 			event: event.type,
-			decisions: made.decisions,
-			failure: made.failure,
-			difference: since && {
-				...since,
-				recorded: differs ? (outcome?.said ?? []).map((said) => describeNotice(state, said)) : null,
+			decisions: replayed.decisions,
+			failure: replayed.failure,
+			difference: divergence && {
+				...divergence,
+				recorded: decisionsDiffer ? (outcome?.said ?? []).map((said) => describeNotice(state, said)) : null,
 				failedThen: outcome === null,
 			},
 		};
-		if (differs || made.failure !== null) return;
-		number++;
+		if (decisionsDiffer || replayed.failure !== null) return;
+		stepNumber++;
 	}
 }
 
-interface MadeStep {
+interface StepResult {
 	readonly outcome: RecordedStep['outcome'];
 	readonly decisions: readonly DescribedDecision[];
 	readonly failure: string | null;
 }
 
 /** Treats a crash as an outcome. It may reproduce a recorded crash, or result from another core's state format. */
-function makeStep(state: State, { event, now }: RecordedStep, digest: RunningDigest): MadeStep {
+function runStep(state: State, { event, now }: RecordedStep, digest: RunningDigest): StepResult {
 	try {
-		const made = step(state, event, now);
-		const said = noticesOf(made);
+		const replayed = step(state, event, now);
+		const said = noticesOf(replayed);
 		return {
-			outcome: { mark: digest.add(made), said },
+			outcome: { mark: digest.add(replayed), said },
 			decisions: said.map((one) => describeNotice(state, one)),
 			failure: null,
 		};

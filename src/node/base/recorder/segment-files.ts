@@ -22,7 +22,7 @@ export interface SegmentFolder {
 	prune(): Promise<number>;
 }
 
-interface Found {
+interface StoredSegment {
 	readonly path: string;
 	readonly startMs: number;
 	readonly endMs: number;
@@ -62,8 +62,9 @@ export class SegmentFiles implements SegmentFolder {
 
 	async prune(): Promise<number> {
 		// A segment dated after the current one predates a backward clock change, so it counts as oldest.
-		const isOlder = ({ startMs }: Found): number => Number(startMs > this.#currentMs);
-		const newestFirst = (await this.#found()).sort((a, b) => isOlder(a) - isOlder(b) || b.startMs - a.startMs);
+		const futureLast = ({ startMs }: StoredSegment): number => Number(startMs > this.#currentMs);
+		const segments = await this.#listSegments();
+		const newestFirst = segments.sort((a, b) => futureLast(a) - futureLast(b) || b.startMs - a.startMs);
 		let bytes = 0;
 		let coveredMs = 0;
 		for (const [i, segment] of newestFirst.entries()) {
@@ -79,9 +80,9 @@ export class SegmentFiles implements SegmentFolder {
 		return bytes;
 	}
 
-	async #found(): Promise<Found[]> {
+	async #listSegments(): Promise<StoredSegment[]> {
 		const names = (await unlessMissing(readdir(this.#folder), this.#folder)) ?? [];
-		const found: Found[] = [];
+		const found: StoredSegment[] = [];
 		for (const name of names) {
 			const startMs = startOf(name);
 			if (startMs === undefined) continue;

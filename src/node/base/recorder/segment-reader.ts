@@ -1,4 +1,10 @@
-/** Reads a segment file frame by frame. Memory is bounded by one frame plus the snapshot, even for a corrupt file. */
+/**
+ * Reads one file of the flight recorder, a segment, for a replay. `FrameFile` splits it into frames (format.ts), and
+ * `SegmentReader` decodes them. A file is torn if it ends in an incomplete frame, as after a crash. The steps before
+ * that frame can still be read.
+ *
+ * Memory is bounded by one frame plus the snapshot, even for a corrupt file.
+ */
 import { type FileHandle, open } from 'node:fs/promises';
 import type { State } from '../../../core/poster.ts';
 import { type RecordedStep, readSnapshot, readSteps, Unpacker } from '../../../core/recording/index.ts';
@@ -14,7 +20,7 @@ export class SegmentReader {
 	readonly #file: FrameFile;
 	readonly #unpacker = new Unpacker();
 	/** The frame after the snapshot. */
-	#next: Frame | undefined;
+	#nextFrame: Frame | undefined;
 
 	private constructor(path: string, file: FrameFile, header: SegmentHeader) {
 		this.#path = path;
@@ -47,25 +53,25 @@ export class SegmentReader {
 		const parts: Uint8Array[] = [];
 		let bytes = 0;
 		for (;;) {
-			this.#next = await this.#file.next();
-			if (this.#next?.kind !== 'snapshot') break;
-			bytes += this.#next.content.length;
+			this.#nextFrame = await this.#file.next();
+			if (this.#nextFrame?.kind !== 'snapshot') break;
+			bytes += this.#nextFrame.content.length;
 			if (bytes > limits.snapshotBytes + limits.recorderFrameBytes)
 				throw badRecording(this.#path, 'its state is too large');
-			parts.push(this.#next.content);
+			parts.push(this.#nextFrame.content);
 		}
 		try {
 			return this.#decoded(() => readSnapshot(this.#unpacker.read(Buffer.concat(parts))));
 		} catch (error) {
-			throw this.#next === undefined ? tornRecording(this.#path, error) : error;
+			throw this.#nextFrame === undefined ? tornRecording(this.#path, error) : error;
 		}
 	}
 
 	/** Rejects with `recording-bad` at the first invalid frame. */
 	async *steps(): AsyncGenerator<RecordedStep> {
 		let { now } = this.header;
-		for (; this.#next !== undefined; this.#next = await this.#file.next()) {
-			const { kind, content } = this.#next;
+		for (; this.#nextFrame !== undefined; this.#nextFrame = await this.#file.next()) {
+			const { kind, content } = this.#nextFrame;
 			if (kind !== 'steps') throw badRecording(this.#path, `a ${kind} where steps are expected`);
 			const steps = readSteps(this.#unpacker.read(content), now);
 			for (;;) {
@@ -95,7 +101,7 @@ class FrameFile {
 	readonly #path: string;
 	readonly #file: FileHandle;
 	readonly #size: number;
-	#at = MAGIC.length;
+	#position = MAGIC.length;
 	tornBytes = 0;
 
 	private constructor(path: string, file: FileHandle, size: number) {
@@ -124,16 +130,22 @@ class FrameFile {
 
 	/** Returns undefined at the end of the file, and from the first incomplete frame on. */
 	async next(): Promise<Frame | undefined> {
-		const left = this.#size - this.#at;
+		const left = this.#size - this.#position;
 		if (left === 0 || this.tornBytes > 0) return undefined;
-		const head = left < FRAME_HEAD_BYTES ? undefined : await this.#read(this.#at, FRAME_HEAD_BYTES);
-		const length = head?.readUInt32BE(0) ?? 0;
-		const isWhole = length > 0 && length <= limits.recorderFrameBytes && length <= left - FRAME_HEAD_BYTES;
-		const payload = isWhole ? await this.#read(this.#at + FRAME_HEAD_BYTES, length) : undefined;
-		const frame = payload && head && decodeFrame(payload, head.readUInt32BE(4));
-		if (frame === undefined) this.tornBytes = left;
-		else this.#at += FRAME_HEAD_BYTES + length;
+		const head = left < FRAME_HEAD_BYTES ? undefined : await this.#read(this.#position, FRAME_HEAD_BYTES);
+		if (head === undefined) return this.#markTorn();
+		const length = head.readUInt32BE(0);
+		const checksum = head.readUInt32BE(4);
+		if (length === 0 || length > limits.recorderFrameBytes || length > left - FRAME_HEAD_BYTES) return this.#markTorn();
+		const payload = await this.#read(this.#position + FRAME_HEAD_BYTES, length);
+		const frame = payload && decodeFrame(payload, checksum);
+		if (frame === undefined) return this.#markTorn();
+		this.#position += FRAME_HEAD_BYTES + length;
 		return frame;
+	}
+
+	#markTorn(): undefined {
+		this.tornBytes = this.#size - this.#position;
 	}
 
 	async close(): Promise<void> {

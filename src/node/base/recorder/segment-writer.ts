@@ -1,4 +1,7 @@
-/** Encodes the core's state and steps as the frames of one segment. Does no I/O. */
+/**
+ * Encodes one file of the flight recorder, a segment, in memory (format.ts). The recorder calls `begin` once for the
+ * snapshot of the core's state, then `event` and `outcome` for each step, and `take` for the bytes to write.
+ */
 import type { Event, Step } from '../../../core/api.ts';
 import type { State } from '../../../core/poster.ts';
 import { noticesOf, Packer, putEvent, putOutcome, putSnapshot } from '../../../core/recording/index.ts';
@@ -11,19 +14,19 @@ export class SegmentWriter {
 	readonly #packer = new Packer();
 	readonly #digest = new RunningDigest();
 	/** The time of the previous event. Each event records only the time since then. */
-	#before: number;
+	#lastEventMs: number;
 	/** Frames that `take` has not returned yet. */
 	#frames: Uint8Array[];
-	#framed = 0;
+	#framedBytes = 0;
 
 	constructor(header: SegmentHeader) {
-		this.#before = header.now;
+		this.#lastEventMs = header.now;
 		this.#frames = [MAGIC, encodeHeader(header)];
 	}
 
 	/** The size of all steps so far. */
 	get bytes(): number {
-		return this.#framed + this.#packer.length;
+		return this.#framedBytes + this.#packer.length;
 	}
 
 	/** Bytes of steps that are not framed yet. */
@@ -34,17 +37,17 @@ export class SegmentWriter {
 	/** Writes the snapshot. The caller may yield to the event loop between iterations but must not step the core. */
 	*begin(state: State): Generator<void> {
 		for (const _ of putSnapshot(this.#packer, state)) {
-			if (this.#packer.length >= limits.recorderSliceBytes) this.#frame('snapshot');
-			if (this.#framed > limits.snapshotBytes) throw tooLarge(this.#framed);
+			if (this.#packer.length >= limits.recorderSliceBytes) this.#finishFrame('snapshot');
+			if (this.#framedBytes > limits.snapshotBytes) throw tooLarge(this.#framedBytes);
 			yield;
 		}
-		this.#frame('snapshot');
-		this.#framed = 0;
+		this.#finishFrame('snapshot');
+		this.#framedBytes = 0;
 	}
 
 	event(event: Event, now: number): void {
-		putEvent(this.#packer, event, now - this.#before);
-		this.#before = now;
+		putEvent(this.#packer, event, now - this.#lastEventMs);
+		this.#lastEventMs = now;
 	}
 
 	outcome(step: Step): void {
@@ -53,16 +56,16 @@ export class SegmentWriter {
 
 	/** Returns the bytes since the last call. Call only between steps or after a crash of the core. */
 	take(): Uint8Array {
-		if (this.#packer.length > 0) this.#frame('steps');
+		if (this.#packer.length > 0) this.#finishFrame('steps');
 		const bytes = Buffer.concat(this.#frames);
 		this.#frames = [];
 		return bytes;
 	}
 
-	#frame(kind: 'snapshot' | 'steps'): void {
+	#finishFrame(kind: 'snapshot' | 'steps'): void {
 		const frame = encodeFrame(kind, this.#packer.take());
 		this.#frames.push(frame);
-		this.#framed += frame.length;
+		this.#framedBytes += frame.length;
 	}
 }
 

@@ -64,11 +64,11 @@ export class NodeAlarms {
 	list(): readonly Alarm[] {
 		return [...this.#active].flatMap(([code, bySubject]) => {
 			const omitted = this.#omitted.get(code);
-			return [...bySubject.values()].map((alarm, index) =>
-				omitted && index === 0
-					? alarmOf(code, alarm.subject, { ...alarm.facts, omitted: omitted + (alarm.facts.omitted ?? 0) })
-					: alarm,
-			);
+			const alarms = [...bySubject.values()];
+			const [first] = alarms;
+			if (!omitted || first === undefined) return alarms;
+			const facts = { ...first.facts, omitted: omitted + (first.facts.omitted ?? 0) };
+			return alarms.with(0, alarmOf(code, first.subject, facts));
 		});
 	}
 }

@@ -47,13 +47,16 @@ export function decisionText(
 	item: WorkItem | RecoveryItem | undefined,
 	member = 'another member',
 ): string {
-	const isRecovery = item?.kind === 'recovery' || 'declarations' in facts;
-	const content = isRecovery ? 'the recovery declaration' : item ? 'the proof' : 'a message';
-	const sentence = SENTENCES[name]({ reason, facts, content, member });
+	const sentence = SENTENCES[name]({ reason, facts, content: contentOf(item, facts), member });
 	return item === undefined ? sentence : `${minerAddress(item.miner)} ${placeOf(item)}: ${sentence}`;
 }
 
-/** A caller's request does not name its deadline. */
+function contentOf(item: WorkItem | RecoveryItem | undefined, facts: Words['facts']): string {
+	if (item?.kind === 'recovery' || 'declarations' in facts) return 'the recovery declaration';
+	return item ? 'the proof' : 'a message';
+}
+
+/** The miner software's request does not name its deadline. */
 function placeOf(item: WorkItem | RecoveryItem): string {
 	if (item.kind === 'request') return 'requested partition';
 	if (item.kind === 'recovery') return `deadline ${item.deadline}`;

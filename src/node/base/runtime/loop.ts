@@ -104,8 +104,8 @@ export class Loop {
 		}
 		if (this.#writingSince !== undefined) this.#dropSuperseded(event);
 		this.#queue.push(event);
-		this.#running ??= this.#pump().catch((error: unknown) => {
-			this.#end();
+		this.#running ??= this.#drainQueue().catch((error: unknown) => {
+			this.#halt();
 			this.#options.failed(error);
 		});
 	}
@@ -127,7 +127,7 @@ export class Loop {
 		this.#cancelTick = this.#ports.clock.after(limits.tickMs, () => this.#tick());
 	}
 
-	async #pump(): Promise<void> {
+	async #drainQueue(): Promise<void> {
 		// Yield first, so that the core never runs inside a libp2p callback. A tick comes from the loop's own timer.
 		if (this.#queue[0]?.type !== 'tick') await this.#ports.clock.sleep(0);
 		while (this.#queue.length > 0) {
@@ -153,8 +153,8 @@ export class Loop {
 		for (const event of batch) {
 			if (isFromPeer(event)) this.#peerEvents--;
 			if (event.type === 'tick') this.#tickQueued = false;
-			const isWatched = isInput(event) && this.#options.safeMode();
-			const events: readonly Event[] = isWatched ? [{ type: 'tick' }, event, { type: 'tick' }] : [event];
+			const runsAlone = isInput(event) && this.#options.safeMode();
+			const events: readonly Event[] = runsAlone ? [{ type: 'tick' }, event, { type: 'tick' }] : [event];
 			// Use one timestamp, so that no timer expires between these steps.
 			const now = this.#ports.clock.now();
 			for (const each of events) {
@@ -175,14 +175,14 @@ export class Loop {
 			if (event.type === 'tick') this.#suspects = [];
 			return step;
 		} catch (error) {
-			this.#end();
+			this.#halt();
 			this.#options.crashed(event, error, this.#suspects);
 			return undefined;
 		}
 	}
 
 	/** Discards queued and future events. */
-	#end(): void {
+	#halt(): void {
 		this.#stopped = true;
 		this.#queue = [];
 	}

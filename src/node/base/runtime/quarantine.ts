@@ -1,9 +1,11 @@
 /**
- * Records the inputs that crashed the core. The process exits after such a crash, because the state is no longer
- * reliable. An input that caused two crashes is dropped, so one bad statement cannot keep a node down.
+ * Keeps one bad input from crashing a node again and again. An input is an event with outside data: a peer's statement
+ * or sync request, or a view of the chain. When the core throws, the process exits, because its state is no longer
+ * reliable. Before that, `blame` records the crash in a file. An input that has caused two crashes is dropped.
  *
- * Rules run on ticks, so a crash may follow several inputs. Then none is blamed and the next start uses safe mode,
- * which runs the rules after every input and tests the stored entries first (stored-entries.ts).
+ * The core runs its rules on ticks, so a crash may follow several inputs, and then none is blamed. After any crash, the
+ * next start uses safe mode: it runs the rules after every input (loop.ts), and tests the stored entries first
+ * (stored-entries.ts). `survived` ends safe mode.
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -25,16 +27,16 @@ const Content = z.object({
 });
 type Content = z.infer<typeof Content>;
 
-const NOTHING: Content = { failures: {}, crashes: 0, unexplained: 0, epoch: null };
+const NO_CRASHES: Content = { failures: {}, crashes: 0, unexplained: 0, epoch: null };
 const CRASHES_TO_QUARANTINE = 2;
 /** An input's kind and hash. */
-const NAME = /^(statement|questions|view)\/[0-9a-f]{64}$/;
+const INPUT_NAME = /^(statement|questions|view)\/[0-9a-f]{64}$/;
 const STATEMENT = 'statement/';
 
 export class Quarantine {
 	readonly #path: string;
 	/** How many crashes each input has caused, by its `inputName`. */
-	readonly #failures: Map<string, number>;
+	readonly #crashesByInput: Map<string, number>;
 	#crashes: number;
 	#unexplained: number;
 	#epoch: number | null;
@@ -42,7 +44,7 @@ export class Quarantine {
 	private constructor(path: string, { failures, crashes, unexplained, epoch }: Content) {
 		this.#path = path;
 		// Ignore names in the format of older versions.
-		this.#failures = new Map(Object.entries(failures).filter(([name]) => NAME.test(name)));
+		this.#crashesByInput = new Map(Object.entries(failures).filter(([name]) => INPUT_NAME.test(name)));
 		this.#crashes = crashes;
 		this.#unexplained = unexplained;
 		this.#epoch = epoch;
@@ -51,11 +53,11 @@ export class Quarantine {
 	/** A damaged file counts as empty. */
 	static async load(path: string): Promise<Quarantine> {
 		const bytes = await readSmallFile(path, QUARANTINE_FILE_BYTES);
-		const content = Content.safeParse(bytes === undefined ? NOTHING : parseJson(bytes.toString('utf8')));
-		return new Quarantine(path, content.success ? content.data : NOTHING);
+		const content = Content.safeParse(bytes === undefined ? NO_CRASHES : parseJson(bytes.toString('utf8')));
+		return new Quarantine(path, content.success ? content.data : NO_CRASHES);
 	}
 
-	/** Crashes of the core since the node last ran for `CAREFUL_MS`. */
+	/** Crashes of the core since the node last ran long enough to call `survived` (compose/start-node.ts). */
 	get crashes(): number {
 		return this.#crashes;
 	}
@@ -77,7 +79,7 @@ export class Quarantine {
 
 	/** Whether the input is quarantined. */
 	holds(event: Event): boolean {
-		if (this.#failures.size === 0) return false;
+		if (this.#crashesByInput.size === 0) return false;
 		const name = inputName(event);
 		return name !== undefined && this.#isQuarantined(name);
 	}
@@ -87,7 +89,7 @@ export class Quarantine {
 		const [only, ...others] = suspects;
 		const name = only === undefined || others.length > 0 ? undefined : inputName(only);
 		if (name === undefined) this.#unexplained++;
-		else setBounded(this.#failures, name, (this.#failures.get(name) ?? 0) + 1, MAX_QUARANTINED);
+		else setBounded(this.#crashesByInput, name, (this.#crashesByInput.get(name) ?? 0) + 1, MAX_QUARANTINED);
 		this.#crashes++;
 		this.#epoch = epoch < 0 ? null : epoch;
 		await this.#save();
@@ -95,7 +97,8 @@ export class Quarantine {
 
 	/** Quarantines stored statements that crashed the core, so that peers cannot deliver them again. */
 	async condemn(hashes: readonly string[]): Promise<void> {
-		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, CRASHES_TO_QUARANTINE, MAX_QUARANTINED);
+		for (const hash of hashes)
+			setBounded(this.#crashesByInput, STATEMENT + hash, CRASHES_TO_QUARANTINE, MAX_QUARANTINED);
 		if (hashes.length > 0) await this.#save();
 	}
 
@@ -104,21 +107,21 @@ export class Quarantine {
 	 * peer or miner must not stay blocked.
 	 */
 	async survived(): Promise<void> {
-		const temporary = [...this.#failures.keys()].filter((name) => !name.startsWith(STATEMENT));
+		const temporary = [...this.#crashesByInput.keys()].filter((name) => !name.startsWith(STATEMENT));
 		if (this.#crashes === 0 && temporary.length === 0) return;
-		for (const name of temporary) this.#failures.delete(name);
+		for (const name of temporary) this.#crashesByInput.delete(name);
 		this.#crashes = 0;
 		this.#unexplained = 0;
 		await this.#save();
 	}
 
 	#isQuarantined(name: string): boolean {
-		return (this.#failures.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
+		return (this.#crashesByInput.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
 	}
 
 	async #save(): Promise<void> {
 		const content: Content = {
-			failures: Object.fromEntries(this.#failures),
+			failures: Object.fromEntries(this.#crashesByInput),
 			crashes: this.#crashes,
 			unexplained: this.#unexplained,
 			epoch: this.#epoch,

@@ -1,6 +1,9 @@
 /**
  * Restores the core from the store. An entry that crashes the core would do so on every start, so it is set aside, and
  * peers supply its data again. Such entries are found by bisection on throwaway states.
+ *
+ * Setting an entry aside moves it under the key prefix `x/`, where the core does not see it. If the node keeps crashing
+ * although no entry or input is to blame, it sets aside whole kinds of entries (`isTrustedAfter`).
  */
 
 import type { Statement } from '../../../codec/mesh/envelope.ts';
@@ -59,28 +62,28 @@ export async function startCore(
 	for await (const entry of store.entries('')) {
 		if (!NON_CORE_PREFIXES.some((prefix) => entry[0].startsWith(prefix))) all.push(entry);
 	}
-	const trial = (entries: readonly Entry[]): unknown => failureOf(core, config, entries, quarantine);
-	const { kept, aside, failure } = bisect(all.filter(isWanted(quarantine.unexplained)), trial);
+	const trial = (entries: readonly Entry[]): unknown => trialRun(core, config, entries, quarantine);
+	const { kept, culprits, failure } = bisect(all.filter(isTrustedAfter(quarantine.unexplained)), trial);
 	const state = core.createState(config, kept);
-	const stay = new Set(kept);
-	const gone = all.filter((entry) => !stay.has(entry));
-	if (gone.length > 0) {
-		const names = gone.slice(0, MAX_SET_ASIDE).map(([key]) => key);
-		log.error({ error: failure, entries: gone.length, keys: names }, 'stored entries are set aside');
-		await setAside(store, gone);
-		await quarantine.condemn(aside.flatMap(hashOf));
+	const keptSet = new Set(kept);
+	const dropped = all.filter((entry) => !keptSet.has(entry));
+	if (dropped.length > 0) {
+		const names = dropped.slice(0, MAX_SET_ASIDE).map(([key]) => key);
+		log.error({ error: failure, entries: dropped.length, keys: names }, 'stored entries are set aside');
+		await setAside(store, dropped);
+		await quarantine.condemn(culprits.flatMap(peerStatementHash));
 	}
-	return { state, aside: gone.map(([key]) => key) };
+	return { state, aside: dropped.map(([key]) => key) };
 }
 
-function isWanted(unexplained: number): (entry: Entry) => boolean {
+function isTrustedAfter(unexplained: number): (entry: Entry) => boolean {
 	if (unexplained >= UNEXPLAINED_TO_DROP_ALL) return ([key]) => COUNTERS.includes(key);
-	if (unexplained >= UNEXPLAINED_TO_DROP_OTHERS) return (entry) => hashOf(entry).length === 0;
+	if (unexplained >= UNEXPLAINED_TO_DROP_OTHERS) return (entry) => peerStatementHash(entry).length === 0;
 	return () => true;
 }
 
 /** Runs a throwaway core with these entries and returns its error, if any. */
-function failureOf(
+function trialRun(
 	core: Core,
 	config: CoreConfig,
 	entries: readonly Entry[],
@@ -101,7 +104,7 @@ function failureOf(
 
 interface Bisected {
 	readonly kept: readonly Entry[];
-	readonly aside: readonly Entry[];
+	readonly culprits: readonly Entry[];
 	/** The last error. */
 	readonly failure: unknown;
 }
@@ -113,23 +116,23 @@ interface Bisected {
 function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) => unknown): Bisected {
 	let kept = entries;
 	let failure: unknown;
-	const aside: Entry[] = [];
+	const culprits: Entry[] = [];
 	for (;;) {
-		const found = trial(kept);
-		if (found === undefined) return { kept, aside, failure };
-		failure = found;
-		// The core runs with the first `runs` entries, and crashes with the first `fails`.
-		let runs = 0;
-		let fails = kept.length;
-		while (fails - runs > 1) {
-			const middle = (runs + fails) >> 1;
-			if (trial(kept.slice(0, middle)) === undefined) runs = middle;
-			else fails = middle;
+		const crash = trial(kept);
+		if (crash === undefined) return { kept, culprits, failure };
+		failure = crash;
+		// The core runs with the first `goodLength` entries, and crashes with the first `badLength`.
+		let goodLength = 0;
+		let badLength = kept.length;
+		while (badLength - goodLength > 1) {
+			const middle = (goodLength + badLength) >> 1;
+			if (trial(kept.slice(0, middle)) === undefined) goodLength = middle;
+			else badLength = middle;
 		}
-		const culprit = kept[fails - 1];
+		const culprit = kept[badLength - 1];
 		const isBlameless = culprit === undefined || COUNTERS.includes(culprit[0]) || trial([]) !== undefined;
-		if (isBlameless || aside.length >= MAX_SET_ASIDE) return { kept, aside, failure };
-		aside.push(culprit);
+		if (isBlameless || culprits.length >= MAX_SET_ASIDE) return { kept, culprits, failure };
+		culprits.push(culprit);
 		kept = kept.filter((entry) => entry !== culprit);
 	}
 }
@@ -139,16 +142,17 @@ function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) =>
  * messages are kept longer, because no peer may have a copy.
  */
 async function setAside(store: Store, entries: readonly Entry[]): Promise<void> {
-	const before: string[] = [];
-	const own: string[] = [];
+	const outdatedKeys: string[] = [];
+	const ownWorkKeys: string[] = [];
 	for await (const [key, value] of store.entries(ASIDE)) {
-		(isOwnWork([key.slice(ASIDE.length), value]) ? own : before).push(key);
+		(isOwnWork([key.slice(ASIDE.length), value]) ? ownWorkKeys : outdatedKeys).push(key);
 	}
-	const kept = new Set(own.slice(-MAX_OWN_ASIDE));
-	before.push(...own.filter((key) => !kept.has(key)));
-	const copied = entries.filter((entry) => isOwnWork(entry) || !kept.has(ASIDE + entry[0]));
+	const keptKeys = new Set(ownWorkKeys.slice(-MAX_OWN_ASIDE));
+	outdatedKeys.push(...ownWorkKeys.filter((key) => !keptKeys.has(key)));
+	// Only other work of this node may overwrite a copy that is kept.
+	const copied = entries.filter((entry) => isOwnWork(entry) || !keptKeys.has(ASIDE + entry[0]));
 	await store.write([
-		...before.map((key) => ({ type: 'del', key }) as const),
+		...outdatedKeys.map((key) => ({ type: 'del', key }) as const),
 		...copied.map(([key, value]) => ({ type: 'put', key: ASIDE + key, value }) as const),
 		...entries.map(([key]) => ({ type: 'del', key }) as const),
 	]);
@@ -160,7 +164,7 @@ function isOwnWork([key, value]: Entry): boolean {
 }
 
 /** The hash of a peer's statement. Empty for any other entry. */
-function hashOf([, value]: Entry): readonly string[] {
+function peerStatementHash([, value]: Entry): readonly string[] {
 	const raw = statementOf(value)?.raw ?? null;
 	return raw === null ? [] : [sha256Hex(raw)];
 }

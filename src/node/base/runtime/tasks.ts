@@ -1,4 +1,12 @@
-/** Runs the node's background tasks. A failing task raises `task-failed` and runs again. It never stops the node. */
+/**
+ * Runs the node's background tasks. A failing task raises `task-failed` and runs again. It never stops the node.
+ *
+ * A feature picks one of these:
+ * - `every` repeats a task with a pause.
+ * - `onChange` repeats it after someone has called `changed`, so that an idle node does little work.
+ * - `run` runs it once.
+ * - `guard` and `optional` contain the errors of a listener and of a feature's start.
+ */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -24,7 +32,7 @@ export class Tasks implements Disposable {
 	/** When each task with an alarm last failed. */
 	readonly #failedAt = new Map<string, number>();
 	#nextChange = Promise.withResolvers<void>();
-	#wokeMs = -Infinity;
+	#lastWakeMs = -Infinity;
 	#cancelRefresh: (() => void) | undefined;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal = this.#stopping.signal;
@@ -42,7 +50,7 @@ export class Tasks implements Disposable {
 				await this.#ports.clock.sleep(this.#pauseOf(name, pauseMs), signal).catch(() => undefined);
 			}
 		};
-		repeat().catch((error: unknown) => this.#report(name, error));
+		repeat().catch((error: unknown) => this.#reportFailure(name, error));
 	}
 
 	/**
@@ -55,15 +63,17 @@ export class Tasks implements Disposable {
 			// The first task starts the refresh timer.
 			if (this.#cancelRefresh === undefined) this.changed();
 			while (!this.signal.aborted) {
+				// Taken before the run, so that a change during the run causes another one.
 				const change = this.#nextChange.promise;
 				await this.run(name, task);
 				const endedMs = clock.now();
-				if (!this.#failedAt.has(name) && !this.#ask(name, () => isWaiting?.(), true)) await change;
+				const mustRunAgain = this.#failedAt.has(name) || this.#callSafely(name, () => isWaiting?.(), true);
+				if (!mustRunAgain) await change;
 				const leftMs = endedMs + this.#pauseOf(name, pauseMs) - clock.now();
 				if (leftMs > 0) await clock.sleep(leftMs, this.signal).catch(() => undefined);
 			}
 		};
-		repeat().catch((error: unknown) => this.#report(name, error));
+		repeat().catch((error: unknown) => this.#reportFailure(name, error));
 	}
 
 	/**
@@ -72,12 +82,14 @@ export class Tasks implements Disposable {
 	 */
 	changed(gapMs = 0): void {
 		const { clock } = this.#ports;
-		const waitMs = Math.max(0, this.#wokeMs + Math.min(gapMs, limits.refreshMs) - clock.now());
+		const earliestMs = this.#lastWakeMs + Math.min(gapMs, limits.refreshMs);
+		const waitMs = Math.max(0, earliestMs - clock.now());
 		if (waitMs === 0) {
-			this.#wokeMs = clock.now();
+			this.#lastWakeMs = clock.now();
 			this.#nextChange.resolve();
 			this.#nextChange = Promise.withResolvers();
 		}
+		// One timer serves both the postponed wake-up and the next refresh.
 		this.#cancelRefresh?.();
 		if (!this.signal.aborted) this.#cancelRefresh = clock.after(waitMs || limits.refreshMs, () => this.changed());
 	}
@@ -122,11 +134,14 @@ export class Tasks implements Disposable {
 		}
 	}
 
-	/** Reports a rejection that nothing handles. No later run can end its alarm, so time does. */
+	/**
+	 * Reports a rejection that nothing handles. Only a successful run clears `task-failed`, so this starts a task of the
+	 * same name, which just waits until the rejections have stopped.
+	 */
 	reportUnhandled(error: unknown): void {
 		const name = 'unhandled-rejection';
 		const { clock } = this.#ports;
-		this.#report(name, error);
+		this.#reportFailure(name, error);
 		void this.run(name, async (signal) => {
 			while (clock.now() - (this.#failedAt.get(name) ?? -Infinity) < TASK_ALARM_MS)
 				await clock.sleep(TASK_ALARM_MS, signal);
@@ -134,20 +149,20 @@ export class Tasks implements Disposable {
 	}
 
 	#pauseOf(name: string, pauseMs: number | (() => number)): number {
-		return typeof pauseMs === 'number' ? pauseMs : this.#ask(name, pauseMs, limits.alertTickMs);
+		return typeof pauseMs === 'number' ? pauseMs : this.#callSafely(name, pauseMs, limits.alertTickMs);
 	}
 
 	/** A throw between two runs must not end the task. */
-	#ask<T>(name: string, question: () => T, fallback: T): T {
+	#callSafely<T>(name: string, callback: () => T, fallback: T): T {
 		try {
-			return question();
+			return callback();
 		} catch (error) {
-			this.#report(name, error);
+			this.#reportFailure(name, error);
 			return fallback;
 		}
 	}
 
-	#report(task: string, error: unknown): void {
+	#reportFailure(task: string, error: unknown): void {
 		if (this.signal.aborted) return;
 		const { alarms, clock, log } = this.#ports;
 		log[this.#failedAt.has(task) ? 'debug' : 'error']({ task, error }, 'a background task failed');
@@ -169,7 +184,7 @@ export class Tasks implements Disposable {
 		try {
 			await run();
 		} catch (error) {
-			return this.#report(name, error);
+			return this.#reportFailure(name, error);
 		}
 		const failedAt = this.#failedAt.get(name);
 		if (failedAt === undefined || this.#ports.clock.now() - failedAt < TASK_ALARM_MS) return;

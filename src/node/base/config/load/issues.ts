@@ -1,4 +1,11 @@
-/** Turns schema violations into messages that name the option. They never quote a value, which could be a secret. */
+/**
+ * Turns the errors that zod finds in a config into messages that name the option, such as:
+ *
+ *     prover: unknown option "slot"; did you mean "slots"?
+ *
+ * A message never quotes a value, which could be a secret. The valid names come from the schema, which `unwrap` helps
+ * to walk.
+ */
 import { z } from 'zod';
 import { configSchema } from '../schema/schema.ts';
 
@@ -10,19 +17,20 @@ export function explainIssues(issues: readonly Issue[]): string[] {
 
 function explain(issue: Issue): string[] {
 	if (issue.code !== 'unrecognized_keys') return [`${z.core.toDotPath(issue.path)}: ${issue.message}`];
-	const known = knownKeys(issue.path);
-	return issue.keys.map((key) => {
-		const near = nearest(key, known);
-		// The sections that have an option of this name. The operator may have left out the section's header.
-		const homes = knownKeys([]).filter((section) => knownKeys([section]).includes(key));
-		let hint = `expected one of ${known.join(', ')}`;
-		if (near !== undefined) hint = `did you mean "${near}"?`;
-		else if (homes.length === 1) hint = `it belongs under [${homes[0]}]; add that line above it`;
-		else if (knownKeys([]).includes(key)) hint = 'it belongs above the first section';
-		const what =
-			issue.path.length === 0 ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
-		return `${what} "${redact(key)}"; ${hint}`;
-	});
+	const isTopLevel = issue.path.length === 0;
+	const problem = isTopLevel ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
+	return issue.keys.map((key) => `${problem} "${redact(key)}"; ${hintFor(key, validKeysAt(issue.path))}`);
+}
+
+/** An unknown key may be misspelled, or may stand in the wrong section. */
+function hintFor(key: string, validKeys: readonly string[]): string {
+	const similarKey = nearest(key, validKeys);
+	if (similarKey !== undefined) return `did you mean "${similarKey}"?`;
+	const topLevelKeys = validKeysAt([]);
+	const sectionsWithKey = topLevelKeys.filter((section) => validKeysAt([section]).includes(key));
+	if (sectionsWithKey.length === 1) return `it belongs under [${sectionsWithKey[0]}]; add that line above it`;
+	if (topLevelKeys.includes(key)) return 'it belongs above the first section';
+	return `expected one of ${validKeys.join(', ')}`;
 }
 
 /** The message for a violation that the schema has no text for. */
@@ -55,7 +63,7 @@ export function redact(text: string): string {
 	return /[^/]{32}|[{=]|:\//.test(text) ? '(hidden: looks like a secret)' : text;
 }
 
-function knownKeys(path: readonly PropertyKey[]): string[] {
+function validKeysAt(path: readonly PropertyKey[]): string[] {
 	let schema: unknown = configSchema;
 	for (const key of path) {
 		const inner = unwrap(schema);
@@ -66,19 +74,9 @@ function knownKeys(path: readonly PropertyKey[]): string[] {
 	return inner instanceof z.ZodObject ? Object.keys(inner.shape) : [];
 }
 
-/**
- * Strips defaults, optionals and transforms from a schema. Of a union, it returns the array option, or else the table
- * option if `value` is a table. `prover.slots` is a count or an array, so a numeric `value` selects the number option.
- */
+/** Strips defaults, optionals and transforms from a schema. Of a union, it returns the alternative for `value`. */
 export function unwrap(schema: unknown, value?: unknown): unknown {
-	if (schema instanceof z.ZodUnion) {
-		const list = schema.options.find((option) => option instanceof z.ZodArray);
-		const isNumber = typeof value === 'number' || (typeof value === 'string' && /^\s*\d+\s*$/.test(value));
-		const number = list && isNumber ? schema.options.find((option) => option instanceof z.ZodNumber) : undefined;
-		const table =
-			typeof value === 'object' ? schema.options.find((option) => option instanceof z.ZodObject) : undefined;
-		return number ?? list ?? table ?? schema;
-	}
+	if (schema instanceof z.ZodUnion) return alternativeFor(schema, value) ?? schema;
 	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
 		return unwrap(schema.unwrap(), value);
 	}
@@ -86,9 +84,18 @@ export function unwrap(schema: unknown, value?: unknown): unknown {
 	return unwrap(schema.in instanceof z.ZodTransform ? schema.out : schema.in, value);
 }
 
-/** The closest known name, if at most a third of its letters differ. */
-export function nearest(text: string, known: readonly string[]): string | undefined {
-	const ranked = known
+/** Prefers the array. `prover.slots` is a count or an array, so a numeric `value` selects the count. */
+function alternativeFor({ options }: z.ZodUnion, value: unknown): unknown {
+	const ofType = (type: new (...args: never[]) => unknown): unknown => options.find((option) => option instanceof type);
+	const array = ofType(z.ZodArray);
+	if (array === undefined) return typeof value === 'object' ? ofType(z.ZodObject) : undefined;
+	const isNumeric = typeof value === 'number' || (typeof value === 'string' && /^\s*\d+\s*$/.test(value));
+	return isNumeric ? (ofType(z.ZodNumber) ?? array) : array;
+}
+
+/** The closest name, if at most a third of its letters differ. */
+export function nearest(text: string, names: readonly string[]): string | undefined {
+	const ranked = names
 		.map((item) => ({ item, distance: editDistance(text, item) }))
 		.sort((a, b) => a.distance - b.distance);
 	const best = ranked[0];

@@ -1,4 +1,9 @@
-/** Config files as layers. A file can extend another, so that many nodes share one config. */
+/**
+ * A config file can extend another, its base, so that many nodes share one config. Each parsed file is a layer.
+ * config.ts reads the node's file with `readLayer`, merges it with its bases in `withBases`, and validates the result.
+ *
+ * Example: the base sets `url` under [chain], and the node's file sets `token_file` there. The result has both.
+ */
 
 import { dirname, resolve } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
@@ -40,22 +45,22 @@ export interface Layer {
 export async function withBases(layer: Table, file: string): Promise<{ table: Table; layers: readonly Layer[] }> {
 	const layers = [{ file, table: layer }];
 	let table = layer;
-	for (let next = baseOf(layer); next !== undefined; ) {
-		if (layers.some((one) => one.file === next)) {
-			throw new PosterError('config-invalid', `${next} extends itself`, {
+	for (let baseFile = baseOf(layer); baseFile !== undefined; ) {
+		if (layers.some((one) => one.file === baseFile)) {
+			throw new PosterError('config-invalid', `${baseFile} extends itself`, {
 				advice: 'Remove `extends` from the shared file.',
 			});
 		}
-		const bytes = await readSmallFile(next, limits.configFileBytes, mounts);
+		const bytes = await readSmallFile(baseFile, limits.configFileBytes, mounts);
 		if (bytes === undefined) {
-			throw new PosterError('config-path', `the shared config ${next} does not exist`, {
+			throw new PosterError('config-path', `the shared config ${baseFile} does not exist`, {
 				advice: `Check that it is mounted, and check --conf-dir or \`extends\` in ${layers.at(-1)?.file}.`,
 			});
 		}
-		const base = parseLayer(decodeText(bytes), next);
-		layers.push({ file: next, table: base });
+		const base = parseLayer(decodeText(bytes), baseFile);
+		layers.push({ file: baseFile, table: base });
 		table = overlay(base, table);
-		next = baseOf(base);
+		baseFile = baseOf(base);
 	}
 	return { table, layers };
 }
@@ -103,8 +108,9 @@ export function parseToml(text: string, file: string): Table {
 function syntaxAdvice(lines: string[]): string {
 	const line = lines.pop() ?? '';
 	const header = /^\s*(\[\w+\])/.exec(line)?.[1];
-	const first = lines.findIndex((other) => header !== undefined && other.trim().startsWith(header));
-	if (first >= 0) return `${header} is already on line ${first + 1}. Move these keys there and delete this header.`;
+	const earlierIndex = lines.findIndex((other) => header !== undefined && other.trim().startsWith(header));
+	if (earlierIndex >= 0)
+		return `${header} is already on line ${earlierIndex + 1}. Move these keys there and delete this header.`;
 	if (line.startsWith('```')) return 'This line is a Markdown fence. Delete it.';
 	if (/[“”‘’]/.test(line)) return 'This line has typographic quotes. Use straight ones, as in "32 GiB".';
 	if (/[^\S \t]|\u200b/.test(line)) return 'This line has a non-breaking or invisible space. Type the line again.';
@@ -119,11 +125,10 @@ function syntaxAdvice(lines: string[]): string {
 function splitFullNodes(layer: Table): Table {
 	const { chain } = layer;
 	if (!isTable(chain)) return layer;
-	const [url = chain['url'], ...others] = [chain['url']]
-		.flat()
-		.flatMap((item) => (typeof item === 'string' ? splitApiInfos(item) : [item]));
-	const fallback = [others, chain['fallback'] ?? []]
-		.flat()
-		.map((item) => (typeof item === 'string' ? { url: item } : item));
+	const split = (item: unknown): readonly unknown[] => (typeof item === 'string' ? splitApiInfos(item) : [item]);
+	const asTable = (item: unknown): unknown => (typeof item === 'string' ? { url: item } : item);
+	// The layer is not validated yet, so a value of the wrong type must survive for the schema to report it.
+	const [url = chain['url'], ...otherUrls] = [chain['url']].flat().flatMap(split);
+	const fallback = [otherUrls, chain['fallback'] ?? []].flat().map(asTable);
 	return { ...layer, chain: { ...chain, url, ...(fallback.length > 0 && { fallback }) } };
 }

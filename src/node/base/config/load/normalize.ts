@@ -1,6 +1,8 @@
 /**
  * Rewrites a parsed file into the spelling that the schema expects: letter case, quoted numbers, single values and comma
  * lists for arrays, and absolute paths. Anything else stays as it is, for the schema to report.
+ *
+ * Example: under [storage], `Paths = "/mnt/a, /mnt/b"` becomes `paths = ["/mnt/a", "/mnt/b"]`.
  */
 import { z } from 'zod';
 import { isPosterError } from '../../../../domain/errors.ts';
@@ -32,10 +34,11 @@ export function normalize(schema: unknown, value: unknown, folder: string): unkn
 
 function normalizeTable({ shape }: z.ZodObject, table: Table, folder: string): Table {
 	const result = new Map<string, unknown>();
-	for (const [typed, value] of Object.entries(table)) {
-		const known = findChoice(typed, Object.keys(shape));
+	for (const [typedKey, value] of Object.entries(table)) {
+		const schemaKey = findChoice(typedKey, Object.keys(shape));
 		// A second spelling of the same key must not replace the first.
-		const key = known === undefined || known in table || result.has(known) ? typed : known;
+		const canRename = schemaKey !== undefined && !(schemaKey in table) && !result.has(schemaKey);
+		const key = canRename ? schemaKey : typedKey;
 		result.set(key, normalize(shape[key], value, folder));
 	}
 	return Object.fromEntries(result);
@@ -60,7 +63,6 @@ function absolute(text: string, folder: string): string {
 /** Drops undefined values and empty tables. An empty section would enable its role. */
 export function compact(table: Table): Table {
 	const entries = Object.entries(table).map(([key, value]) => [key, isTable(value) ? compact(value) : value] as const);
-	return Object.fromEntries(
-		entries.filter(([, value]) => (isTable(value) ? Object.keys(value).length > 0 : value !== undefined)),
-	);
+	const isSet = (value: unknown): boolean => (isTable(value) ? Object.keys(value).length > 0 : value !== undefined);
+	return Object.fromEntries(entries.filter(([, value]) => isSet(value)));
 }

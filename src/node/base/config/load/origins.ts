@@ -1,4 +1,10 @@
-/** Where each setting comes from. A flag wins over the files, and the files win over a variable or a default. */
+/**
+ * Finds out where each setting comes from, so that the operator can see why an edit of config.toml has no effect. A
+ * flag wins over the files, and the files win over an environment variable or a default.
+ *
+ * Example: config.toml sets `network.listen`, and the node runs with another --listen. The key's source is then `flag`,
+ * its origin is `--listen`, and it overrides config.toml.
+ */
 import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/compat.ts';
 import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from '../schema/fields.ts';
 import { endpointsFromEnv, fromEnv } from '../values/environment.ts';
@@ -53,36 +59,34 @@ export function tomlKey(camelKey: string): string {
 export function originsOf(config: Table, layers: readonly Layer[], flags: Table, env: NodeJS.ProcessEnv): Origin[] {
 	const origins = new Map<string, Origin>();
 	const values = new Map<string, unknown>();
+	const setOrigin = (key: string, source: Origin['source'], origin: string, overrides: string | null = null): void => {
+		origins.set(key, { key, source, origin, overrides });
+	};
 	for (const { file, table } of layers.toReversed()) {
 		for (const [key, value] of optionsOf(table)) {
-			origins.set(key, { key, source: 'file', origin: file, overrides: null });
+			setOrigin(key, 'file', file);
 			values.set(key, value);
 		}
 	}
 	for (const [key, value] of optionsOf(flags)) {
-		const isOther = JSON.stringify(value) !== JSON.stringify(values.get(key));
-		const overrides = (isOther && origins.get(key)?.origin) || null;
-		origins.set(key, { key, source: 'flag', origin: flagOf(key), overrides });
+		const differsFromFile = JSON.stringify(value) !== JSON.stringify(values.get(key));
+		setOrigin(key, 'flag', flagOf(key), differsFromFile ? origins.get(key)?.origin : null);
 		values.set(key, value);
 	}
-	// The files of Lotus and Damocles add to the paths.
+	// The files of Lotus and Damocles add storage paths, so they are named after the config file.
 	const options = optionsOf(config);
-	const files = ['storage.lotusStorage', 'storage.damoclesConfig'].flatMap((key) => options.get(key) ?? []);
-	const { source = 'file', origin: given = [] } = origins.get('storage.paths') ?? {};
-	if (files.length > 0 && source === 'file')
-		origins.set('storage.paths', {
-			key: 'storage.paths',
-			source,
-			origin: [given, files].flat().map(String).join(', '),
-			overrides: null,
-		});
-	for (const [key, origin] of variablesOf(config, values, env))
-		origins.set(key, { key, source: 'variable', origin, overrides: null });
+	const pathFiles = ['storage.lotusStorage', 'storage.damoclesConfig'].flatMap((key) => options.get(key) ?? []);
+	const pathsOrigin = origins.get('storage.paths');
+	if (pathFiles.length > 0 && pathsOrigin?.source !== 'flag') {
+		const files = pathsOrigin === undefined ? pathFiles : [pathsOrigin.origin, ...pathFiles];
+		setOrigin('storage.paths', 'file', files.map(String).join(', '));
+	}
+	for (const [key, variables] of keysFromEnvironment(config, values, env)) setOrigin(key, 'variable', variables);
 	return [...origins.values()];
 }
 
 /** The keys whose value comes from the environment, wholly or in part. `given` has the values of the files and flags. */
-function* variablesOf(
+function* keysFromEnvironment(
 	config: Table,
 	given: ReadonlyMap<string, unknown>,
 	env: NodeJS.ProcessEnv,
@@ -95,8 +99,8 @@ function* variablesOf(
 	if (!given.has('proofs.params') && isSet('FIL_PROOFS_PARAMETER_CACHE'))
 		yield ['proofs.params', 'FIL_PROOFS_PARAMETER_CACHE'];
 	const sources: unknown[] = [given.get('proofs.sources') ?? PUBLIC_GATEWAYS].flat();
-	if ([...PUBLIC_GATEWAYS, RETIRED_GATEWAY].some((gateway) => sources.includes(gateway)) && isSet('IPFS_GATEWAY'))
-		yield ['proofs.sources', 'IPFS_GATEWAY'];
+	const usesPublicGateway = [...PUBLIC_GATEWAYS, RETIRED_GATEWAY].some((gateway) => sources.includes(gateway));
+	if (usesPublicGateway && isSet('IPFS_GATEWAY')) yield ['proofs.sources', 'IPFS_GATEWAY'];
 	for (const [key, references] of Map.groupBy(variableReferences(config), (one) => one.key))
 		yield [key, references.map(({ name }) => name).join(', ')];
 }

@@ -32,7 +32,7 @@ export interface Changes {
 
 export class LiveConfig {
 	#current: Config;
-	readonly #keys: ReloadableKey[] = [];
+	readonly #followedKeys: ReloadableKey[] = [];
 	readonly #prepares: Prepare[] = [];
 
 	constructor(config: Config) {
@@ -46,7 +46,7 @@ export class LiveConfig {
 
 	/** Declares the keys or sections that a feature applies. One that reads `current` at each use needs no `prepare`. */
 	follow(keys: readonly ReloadableKey[], prepare?: Prepare): void {
-		this.#keys.push(...keys);
+		this.#followedKeys.push(...keys);
 		if (prepare !== undefined) this.#prepares.push(prepare);
 	}
 
@@ -66,25 +66,27 @@ export class LiveConfig {
 	}
 
 	#canApply(key: string, wanted: Config): boolean {
-		return covers(this.#keys, key) && (reloadCondition(key)?.holds(this.#current, wanted, key) ?? true);
+		return covers(this.#followedKeys, key) && (reloadCondition(key)?.holds(this.#current, wanted, key) ?? true);
 	}
 
 	/** `next` has the wanted value of each option that a reload can apply, and the current value of all others. */
 	#merge(wanted: Config): { readonly next: Config; readonly changes: Changes } {
 		const applied: string[] = [];
 		const needsRestart: string[] = [];
-		const choose = (key: string, old: unknown, value: unknown): unknown => {
+		const mergeValue = (key: string, old: unknown, value: unknown): unknown => {
 			if (isDeepStrictEqual(old, value)) return old;
-			const isSection = !key.includes('.') && (isTable(old) || isTable(value));
-			if (isSection && isTable(old) && isTable(value)) return mergeTables(`${key}.`, old, value);
+			const isTopLevel = !key.includes('.');
+			if (isTopLevel && isTable(old) && isTable(value)) return mergeTables(`${key}.`, old, value);
 			// A section that appears or disappears starts or ends a role. Only the submitter can start in a running node.
-			const isApplied = (!isSection || (key === 'submitter' && old === undefined)) && this.#canApply(key, wanted);
+			const addsOrRemovesSection = isTopLevel && (isTable(old) || isTable(value));
+			const addsSubmitter = key === 'submitter' && old === undefined;
+			const isApplied = (!addsOrRemovesSection || addsSubmitter) && this.#canApply(key, wanted);
 			(isApplied ? applied : needsRestart).push(key);
 			return isApplied ? value : old;
 		};
 		const mergeTables = (prefix: string, old: Table, table: Table): Table => {
 			const names = Object.keys({ ...old, ...table });
-			const entries = names.map((name) => [name, choose(prefix + tomlKey(name), old[name], table[name])] as const);
+			const entries = names.map((name) => [name, mergeValue(prefix + tomlKey(name), old[name], table[name])] as const);
 			return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 		};
 		const next = mergeTables('', this.#current, wanted) as Config;

@@ -1,6 +1,9 @@
 /**
  * A target is the URL and token of a server of the miner software. The adapters create their clients once, at the
  * start, so a reload writes a new token into the target that a client already holds.
+ *
+ * The callback of `settings.follow` only reads the new value. The function that it returns puts the value into force,
+ * once every feature has accepted the new config (live-config.ts).
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -49,17 +52,19 @@ export function lotusWorkerMiners(settings: LiveConfig): readonly RpcTarget[] {
  */
 export async function followClusterSecret(settings: LiveConfig): Promise<(() => Uint8Array) | undefined> {
 	const key = 'storage.curio_secret_file';
-	const read = async ({ storage, remoteVanilla }: Config): Promise<Uint8Array | undefined> =>
-		(storage?.proxy ?? remoteVanilla) && readClusterSecret(storage?.curioSecretFile);
-	const first = await read(settings.current);
-	let secret = first;
+	const read = async ({ storage, remoteVanilla }: Config): Promise<Uint8Array | undefined> => {
+		const isNeeded = storage?.proxy !== undefined || remoteVanilla !== undefined;
+		return isNeeded ? readClusterSecret(storage?.curioSecretFile) : undefined;
+	};
+	const atStart = await read(settings.current);
+	let secret = atStart;
 	settings.follow([key], async (next) => {
 		const before = secret;
-		const fresh = await read(next);
+		const reloaded = await read(next);
 		return () => {
-			secret = fresh;
-			return isDeepStrictEqual(before, fresh) ? [] : [key];
+			secret = reloaded;
+			return isDeepStrictEqual(before, reloaded) ? [] : [key];
 		};
 	});
-	return first && (() => secret ?? first);
+	return atStart && (() => secret ?? atStart);
 }

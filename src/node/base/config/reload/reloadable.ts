@@ -1,4 +1,10 @@
-/** The options that a reload applies. `LiveConfig` applies only these, and docs/config.md marks them. */
+/**
+ * Lists the options that can change while the node runs. `LiveConfig` applies only these in a reload, and
+ * docs/config.md marks them.
+ *
+ * Some have a condition. For example, a reload applies a new token in `storage.proxy`, but a new server there needs a
+ * restart.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Config } from '../config.ts';
 import { rpcTargets } from '../resolve/compat-targets.ts';
@@ -16,8 +22,10 @@ const HAS_LOCAL_PATHS: Condition = {
 };
 
 function onlyTokens(entriesOf: (config: Config) => readonly EndpointEntry[] | undefined): Condition {
-	const servers = (config: Config, key: string): unknown =>
-		entriesOf(config) && rpcTargets(key, entriesOf(config) ?? []).map(({ href }) => href);
+	const servers = (config: Config, key: string): readonly string[] | undefined => {
+		const entries = entriesOf(config);
+		return entries && rpcTargets(key, entries).map(({ href }) => href);
+	};
 	return {
 		text: 'if only tokens change',
 		holds: (current, wanted, key) => isDeepStrictEqual(servers(current, key), servers(wanted, key)),

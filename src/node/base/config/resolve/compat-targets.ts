@@ -1,4 +1,8 @@
-/** Resolves the addresses and secrets that the adapters' config refers to. */
+/**
+ * The config can name a server of the miner software by an API info string, by `{ url, token_file }`, or by a variable
+ * such as "$MINER_API_INFO". This file turns such entries into targets: the URL and token that an `RpcClient` needs. It
+ * also reads the secret from which the tokens for Curio are made.
+ */
 
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { minerPaths } from '../../../../compat/storage/store-paths.ts';
@@ -22,16 +26,16 @@ export function rpcTargets(
 ): RpcTarget[] {
 	const targets = entries.map((given) => {
 		const entry = typeof given === 'string' ? given : given.url;
-		const name = ENV_REFERENCE.exec(entry)?.[1];
-		const text = name === undefined ? entry : process.env[name];
+		const variable = ENV_REFERENCE.exec(entry)?.[1];
+		const text = variable === undefined ? entry : process.env[variable];
 		if (text === undefined || text === '') {
-			const dropped = `. A command of root passes it on only once the service has it: run the command as ${process.env['USER']}, or \`sudo --preserve-env=${name} poster-node service --install\` first`;
-			throw invalid(option, `${name} is not set in the node's environment${isSeparated() ? dropped : ''}`);
+			const sudoHint = `. A command of root passes it on only once the service has it: run the command as ${process.env['USER']}, or \`sudo --preserve-env=${variable} poster-node service --install\` first`;
+			throw invalid(option, `${variable} is not set in the node's environment${isSeparated() ? sudoHint : ''}`);
 		}
 		try {
 			return parseApiInfo(text, version);
 		} catch (error) {
-			throw isPosterError(error) ? invalid(option, `${name ?? 'an entry'} is not valid: ${error.message}`) : error;
+			throw isPosterError(error) ? invalid(option, `${variable ?? 'an entry'} is not valid: ${error.message}`) : error;
 		}
 	});
 	return [...new Map(targets.map((target) => [target.href, target])).values()];
@@ -65,22 +69,20 @@ export async function readClusterSecret(file: string | undefined): Promise<Uint8
 		bytes && /^(?:StorageRPCSecret\s*=\s*)?"?([A-Za-z0-9+/]{16,}={0,2})"?$/.exec(decodeText(bytes).trim())?.[1];
 	if (secret !== undefined) return Buffer.from(secret, 'base64');
 	// The path is not quoted, because it may be the secret itself.
-	throw new PosterError(
-		'config-path',
-		`storage.curio_secret_file ${bytes ? 'contains no base64 secret' : 'does not exist'}`,
-		{
-			advice: 'Save the StorageRPCSecret of the base layer in a file, and set this option to its path.',
-		},
-	);
+	const problem = bytes ? 'contains no base64 secret' : 'does not exist';
+	throw new PosterError('config-path', `storage.curio_secret_file ${problem}`, {
+		advice: 'Save the StorageRPCSecret of the base layer in a file, and set this option to its path.',
+	});
+}
+
+function expectedValue(option: string): string {
+	if (option.startsWith('damocles')) return "the manager's address, such as /ip4/127.0.0.1/tcp/1789";
+	if (option.startsWith('miner_software')) return "the server's address";
+	return 'the output of `lotus-miner auth api-info --perm admin`';
 }
 
 function invalid(option: string, problem: string): PosterError {
-	const source = option.startsWith('damocles')
-		? "the manager's address, such as /ip4/127.0.0.1/tcp/1789"
-		: option.startsWith('miner_software')
-			? "the server's address"
-			: 'the output of `lotus-miner auth api-info --perm admin`';
 	return new PosterError('config-invalid', `${option}: ${problem}`, {
-		advice: `Set ${option}, or the variable that it names, to ${source}.`,
+		advice: `Set ${option}, or the variable that it names, to ${expectedValue(option)}.`,
 	});
 }

@@ -1,4 +1,9 @@
-/** Says what the node's tokens permit, in the same words for `init`, `doctor` and `--borrow`. */
+/**
+ * An API token on a node can often do more than proving needs, such as spend funds or remove sectors. This file words
+ * the warnings about that, and the way to a weaker token, for `init`, `doctor` and `--borrow`.
+ *
+ * "Power" here means what a token permits. It has nothing to do with storage power.
+ */
 
 import { type FullNodeProgram, tokenCommand } from '../../../../domain/setup.ts';
 import { isStronger, type Permission } from '../../../../io/chain/permissions.ts';
@@ -29,15 +34,15 @@ export function tokenPower({ label, program, granted }: TokenFacts): string | un
  * The sentence of `tokenPower`. If the token has more than the `needed` permission, it adds how to get a weaker one.
  */
 export function signingPower(facts: TokenFacts, needed: Permission): string | undefined {
-	const power = tokenPower(facts);
-	if (power === undefined || !facts.granted.some((held) => isStronger(held, needed))) return power;
+	const warning = tokenPower(facts);
+	if (warning === undefined || !facts.granted.some((held) => isStronger(held, needed))) return warning;
 	const { program, tokenFile } = facts;
-	const step =
+	const remedy =
 		needed === 'read' && program !== 'venus'
 			? "This node needs no token: remove that full node's token or token_file from the config"
 			: `A ${needed} token suffices. ${weakTokenSource(program, needed)} Save it in a new file with mode 0600, name that as the full node's token_file`;
-	const copy = tokenFile === undefined ? '' : ` If ${tokenFile} is only a copy, delete it afterwards.`;
-	return `${power} ${step}, and run \`poster-node reload\`.${copy}`;
+	const cleanup = tokenFile === undefined ? '' : ` If ${tokenFile} is only a copy, delete it afterwards.`;
+	return `${warning} ${remedy}, and run \`poster-node reload\`.${cleanup}`;
 }
 
 /** Venus itself has only an admin token. Weaker ones come from sophon-auth. */
@@ -55,11 +60,11 @@ export function minerPower({ lotusWorker, storage }: Config): string | undefined
 		'storage.lotus_miner': storage?.lotusMiner,
 	}).flatMap(([option, value]) => (value ? option : []));
 	if (options.length === 0) return undefined;
-	const power = `This node holds an admin token of your miner software, because no weaker one works for ${options.join(' and ')}. That token gives full control, including the removal of sectors.`;
-	if (lotusWorker !== undefined) return power;
+	const warning = `This node holds an admin token of your miner software, because no weaker one works for ${options.join(' and ')}. That token gives full control, including the removal of sectors.`;
+	if (lotusWorker !== undefined) return warning;
 	const replacements = [
 		storage?.proxy?.length ? 'run a storage node on each machine that has sectors' : [],
 		storage?.lotusMiner ? "list this machine's directories in storage.paths" : [],
 	].flat();
-	return `${power} To get rid of it, ${replacements.join(', and ')}. Then remove ${options.join(' and ')} from the config, restart the node, and delete the miner-token files in its home (docs/guides/watch.md#remove-the-proxy).`;
+	return `${warning} To get rid of it, ${replacements.join(', and ')}. Then remove ${options.join(' and ')} from the config, restart the node, and delete the miner-token files in its home (docs/guides/watch.md#remove-the-proxy).`;
 }

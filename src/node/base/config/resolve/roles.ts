@@ -116,62 +116,72 @@ export function missingRoles(
 	running: ReadonlyMap<NodeId, Enabled> = new Map(),
 	watched: readonly ActorId[] = [],
 ): Map<string, Facts<'role-missing'>> {
-	const submits = minerIds(roster).filter((miner) => walletsOf(config.submitter, miner).length > 0);
-	const window = Boolean(config.damoclesWorker || config.curio) || config.lotusWorker?.window !== false;
-	const adapters = config.lotusWorker || config.damoclesWorker || config.curio ? [{ miners: null, window }] : [];
-	const enabled = new Map<NodeId, Enabled>([[self, { roles: publishedRoles(config), submits, adapters }], ...running]);
+	const enabled = new Map<NodeId, Enabled>([[self, enabledBy(config, roster)], ...running]);
 	const missing = new Map<string, Facts<'role-missing'>>();
-	for (const { miner, sender } of roster.miners) {
-		const isRequested = takesRequests(roster.peers, miner, ({ id }) => enabled.get(id)?.adapters);
-		for (const role of requiredRoles({ miner, sender }, watched.includes(miner), isRequested)) {
-			const enables = ({ id }: RosterPeer): boolean | undefined => {
-				const own = enabled.get(id);
-				return own && (role === 'submitter' ? own.submits.includes(miner) : own.roles.includes(role));
-			};
-			const granted = grantedPeers(roster.peers, role, miner);
-			if (granted.some((peer) => enables(peer) !== false)) continue;
-			// The role is missing. The advice depends on which members come close to having it:
-			// - `keyless`: submitters by roster and config, which cannot sign for this miner.
-			// - `demoted`: a member whose config enables the role, but to which the roster does not grant it.
-			// - `configurable`: members to which the roster grants the role, but whose config lacks it.
-			const keyless = granted.filter(({ id }) => role === 'submitter' && enabled.get(id)?.roles.includes(role));
-			const demoted = roster.peers.find((peer) => enables(peer) && isAssigned(peer, miner));
-			const configurable = granted.filter(
-				({ id }) => role !== 'prover' || !enabled.get(id)?.roles.includes(WINNING_ONLY),
-			);
-			let facts = notGranted(role, miner, demoted ?? roster.peers.find(enables));
-			if (keyless.length > 0) facts = noKey(miner, sender, keyless);
-			else if (configurable.length > 0)
-				facts = { ...notConfigured(role, miner, configurable), ...(demoted && { advice: facts.advice }) };
-			else if (granted.length > 0)
-				facts = { ...facts, reason: `the provers of ${minerAddress(miner)} prove only WinningPoSt` };
+	for (const entry of roster.miners) {
+		const miner = minerAddress(entry.miner);
+		const isRequested = takesRequests(roster.peers, entry.miner, ({ id }) => enabled.get(id)?.adapters);
+		for (const role of requiredRoles(entry, watched.includes(entry.miner), isRequested)) {
+			const fault = findRoleFault(roster, enabled, entry, role);
 			const component = role === 'submitter' ? 'signers' : 'roles';
-			missing.set(`${minerAddress(miner)}/${role}`, {
-				...facts,
-				...(role === 'storage' && demoted && { node: demoted.name }),
-				component,
-				miner: minerAddress(miner),
-			});
+			if (fault !== undefined) missing.set(`${miner}/${role}`, { ...fault, component, miner });
 		}
 	}
 	return missing;
 }
 
-/** `ready` is a member whose config enables the role. */
-export function notGranted(role: Role, miner: ActorId, ready: RosterPeer | undefined): RoleFault {
+function enabledBy(config: Config, roster: Roster): Enabled {
+	const { submitter, lotusWorker, damoclesWorker, curio } = config;
+	const submits = minerIds(roster).filter((miner) => walletsOf(submitter, miner).length > 0);
+	// Only the Lotus adapter can turn WindowPoSt off.
+	const window = Boolean(damoclesWorker || curio) || lotusWorker?.window !== false;
+	const adapters = lotusWorker || damoclesWorker || curio ? [{ miners: null, window }] : [];
+	return { roles: publishedRoles(config), submits, adapters };
+}
+
+/** Undefined if a member has the role for the miner. Otherwise the fix names the members that come closest to it. */
+function findRoleFault(
+	{ peers }: Roster,
+	enabled: ReadonlyMap<NodeId, Enabled>,
+	{ miner, sender }: RosterMiner,
+	role: Role,
+): (RoleFault & { readonly node?: string }) | undefined {
+	const reports = ({ id }: RosterPeer, name: string): boolean => enabled.get(id)?.roles.includes(name) === true;
+	const canSign = ({ id }: RosterPeer): boolean => enabled.get(id)?.submits.includes(miner) === true;
+	const isConfigured = (peer: RosterPeer): boolean => (role === 'submitter' ? canSign(peer) : reports(peer, role));
+	const granted = grantedPeers(peers, role, miner);
+	if (granted.some((peer) => enabled.get(peer.id) === undefined || isConfigured(peer))) return undefined;
+
+	const withoutKey = granted.filter((peer) => role === 'submitter' && reports(peer, role));
+	if (withoutKey.length > 0) return noKey(miner, sender, withoutKey);
+
+	// If one of the miner's members already has the role in its config, the advice is always to grant it.
+	const withoutGrant = peers.find((peer) => isConfigured(peer) && isAssigned(peer, miner));
+	const blamed = role === 'storage' && withoutGrant && { node: withoutGrant.name };
+	const rosterFault = { ...notGranted(role, miner, withoutGrant ?? peers.find(isConfigured)), ...blamed };
+	if (granted.length === 0) return rosterFault;
+
+	const withoutSection = granted.filter((peer) => role !== 'prover' || !reports(peer, WINNING_ONLY));
+	if (withoutSection.length === 0)
+		return { ...rosterFault, reason: `the provers of ${minerAddress(miner)} prove only WinningPoSt` };
+	const configFault = notConfigured(role, miner, withoutSection);
+	return withoutGrant === undefined ? configFault : { ...rosterFault, reason: configFault.reason };
+}
+
+/** `candidate` is a member whose config enables the role. */
+export function notGranted(role: Role, miner: ActorId, candidate: RosterPeer | undefined): RoleFault {
 	const reason = `the roster has no ${role} node for ${minerAddress(miner)}`;
-	if (ready === undefined) {
-		return {
-			reason,
-			advice: `Add a ${role} node for it with \`poster-node roster invite --name ${role}-${minerAddress(miner)} --roles ${role === 'submitter' ? 'chain,submitter' : role}\`.`,
-		};
+	if (candidate === undefined) {
+		const roles = role === 'submitter' ? 'chain,submitter' : role;
+		const invite = `poster-node roster invite --name ${role}-${minerAddress(miner)} --roles ${roles}`;
+		return { reason, advice: `Add a ${role} node for it with \`${invite}\`.` };
 	}
 	const flags = [
-		!ready.roles.includes(role) && `--add-roles ${role}`,
-		!isAssigned(ready, miner) && `--add-miners ${minerAddress(miner)}`,
-		role === 'prover' && ready.slots === 0 && '--slots 1',
+		!candidate.roles.includes(role) && `--add-roles ${role}`,
+		!isAssigned(candidate, miner) && `--add-miners ${minerAddress(miner)}`,
+		role === 'prover' && candidate.slots === 0 && '--slots 1',
 	];
-	const command = `poster-node roster set ${ready.name} ${flags.filter(Boolean).join(' ')}`;
+	const command = `poster-node roster set ${candidate.name} ${flags.filter(Boolean).join(' ')}`;
 	return { reason, advice: `Run \`${command}\` on the operator's machine.` };
 }
 

@@ -1,4 +1,9 @@
-/** Field types and documentation registries that the sections of the config schema share. */
+/**
+ * The field types that the sections of the config schema share. Most wrap a parser that the flags use too: `parsed`
+ * yields its result, so "2 GiB" becomes a number, and `checked` only validates the text.
+ *
+ * Each option and section also registers its documentation here, from which docs/config.md is generated.
+ */
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { isPosterError } from '../../../../domain/errors.ts';
@@ -53,10 +58,12 @@ export function parsed<T>(parse: (text: string) => T): z.ZodType<T, string | num
 		.union([z.string(), z.number()], {
 			error: ({ input }) => (input === undefined ? 'is missing' : 'expected a string'),
 		})
-		.transform((value, context) => attempt(parse, typeof value === 'number' ? decimal(value) : value, context));
+		.transform((value, context) =>
+			parseOrReport(parse, typeof value === 'number' ? withoutExponent(value) : value, context),
+		);
 }
 
-function attempt<T>(parse: (text: string) => T, text: string, context: z.RefinementCtx): T {
+function parseOrReport<T>(parse: (text: string) => T, text: string, context: z.RefinementCtx): T {
 	try {
 		return parse(text);
 	} catch (error) {
@@ -67,14 +74,14 @@ function attempt<T>(parse: (text: string) => T, text: string, context: z.Refinem
 }
 
 /** `String` writes small and large numbers with an exponent. */
-function decimal(value: number): string {
+function withoutExponent(value: number): string {
 	if (Number.isSafeInteger(value)) return String(value);
 	return value.toLocaleString('en-US', { useGrouping: false, maximumFractionDigits: 30 });
 }
 
 /** A string that `parse` accepts. It stays a string. */
 function checked(parse: (text: string) => unknown): z.ZodString {
-	return z.string().superRefine((text, context) => void attempt(parse, text, context));
+	return z.string().superRefine((text, context) => void parseOrReport(parse, text, context));
 }
 
 export function byteSize(min: number, max: number): z.ZodType<number, string | number> {

@@ -29,17 +29,16 @@ function isAscending(cores: string): boolean {
 	});
 }
 
+/** Takes a name such as "window-32GiB", and gives the number of that proof type. */
+function proofType(byName: Readonly<Record<string, PoStProofType>>): z.ZodType<PoStProofType, string> {
+	const names = Object.keys(byName);
+	const name = z.enum(names, { error: `expected one of ${names.join(', ')}` });
+	return name.transform((chosen) => byName[chosen] as PoStProofType);
+}
+
 /** Restricts the jobs that a slot accepts. The default is all jobs. */
 const jobFilter = {
-	proof_types: z
-		.array(
-			z
-				.enum(Object.keys(WINDOW_TYPES), { error: `expected one of ${Object.keys(WINDOW_TYPES).join(', ')}` })
-				.transform((name) => WINDOW_TYPES[name] as PoStProofType),
-		)
-		.min(1)
-		.max(8)
-		.optional(),
+	proof_types: z.array(proofType(WINDOW_TYPES)).min(1).max(8).optional(),
 	miners: z.array(miner).min(1).max(1024).optional(),
 };
 
@@ -64,13 +63,11 @@ const slot = z.strictObject({
 });
 
 /** A slot holds `bellman.gpu.lock` for the whole GPU part of a proof. */
-function haveOwnLocks(slots: number | readonly z.infer<typeof slot>[]): boolean {
+function hasOneDevicePerLock(slots: number | readonly z.infer<typeof slot>[]): boolean {
 	if (typeof slots === 'number') return true;
-	const users = Map.groupBy(
-		slots.filter(({ lock_dir }) => lock_dir !== undefined),
-		({ lock_dir }) => lock_dir,
-	);
-	return users.values().every((sharing) => new Set(sharing.map(({ device }) => device)).size === 1);
+	const lockingSlots = slots.filter(({ lock_dir }) => lock_dir !== undefined);
+	const byLockDir = Map.groupBy(lockingSlots, ({ lock_dir }) => lock_dir);
+	return byLockDir.values().every((sharing) => new Set(sharing.map(({ device }) => device)).size === 1);
 }
 
 /** Converted to a list so that the camel-case conversion leaves variable names alone. */
@@ -136,7 +133,7 @@ export const prover = z
 				'list the reserve slots after the other slots',
 			)
 			.refine(
-				haveOwnLocks,
+				hasOneDevicePerLock,
 				'two GPUs must not share a lock_dir: the lock is not per device, so their proofs would run one at a time',
 			)
 			.transform((slots) => (typeof slots === 'number' ? Array.from({ length: slots }, () => slot.parse({})) : slots))
@@ -172,21 +169,12 @@ export const prover = z
 
 export const winning = z
 	.strictObject({
-		proof_types: z
-			.array(
-				z
-					.enum(Object.keys(WINNING_TYPES), { error: `expected one of ${Object.keys(WINNING_TYPES).join(', ')}` })
-					.transform((name) => WINNING_TYPES[name] as PoStProofType),
-			)
-			.min(1)
-			.max(5)
-			.optional()
-			.register(optionDocs, {
-				what: 'Sector sizes for which this node computes WinningPoSt. Needs [prover].',
-				unit: '["winning-32GiB"] (default: every size whose WinningPoSt parameters are installed)',
-				trade: 'The parameters of each size stay in memory.',
-				example: '["winning-32GiB"]',
-			}),
+		proof_types: z.array(proofType(WINNING_TYPES)).min(1).max(5).optional().register(optionDocs, {
+			what: 'Sector sizes for which this node computes WinningPoSt. Needs [prover].',
+			unit: '["winning-32GiB"] (default: every size whose WinningPoSt parameters are installed)',
+			trade: 'The parameters of each size stay in memory.',
+			example: '["winning-32GiB"]',
+		}),
 		miners: z.array(miner).min(1).max(1024).optional().register(optionDocs, {
 			what: 'Miners whose WinningPoSt this node serves.',
 			unit: '[miner addresses] (default: all that the roster assigns to this node)',

@@ -3,6 +3,9 @@
  *
  * Pass the config through `option` first, which hides its secrets and remembers them. `json` then removes the same
  * texts wherever a report quotes them.
+ *
+ * Example: the webhook https://hooks.example.net/T0123456789 is shown with its server alone. If an error in the report
+ * quotes T0123456789, that is hidden too.
  */
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../../text/safe-text.ts';
@@ -45,23 +48,31 @@ export class Redaction {
 
 	/** Returns the value of a `Config` option without its secrets, and hides those in all later text. */
 	option(name: string, value: unknown): unknown {
-		if (name === 'env' && Array.isArray(value))
-			return Object.fromEntries(value.map(([variable, text]) => [variable, this.#opaque(text)]));
-		if (/^(gpuW|w)orker$/.test(name) && Array.isArray(value))
-			return value.map((word, index) => (index === 0 ? word : this.#opaque(word)));
-		if (Array.isArray(value)) return value.map((item) => this.option(name, item));
-		if (isTable(value) && ENDPOINT_OPTIONS.includes(name))
+		if (Array.isArray(value)) return this.#listOption(name, value);
+		if (typeof value === 'string') return this.#textOption(name, value);
+		if (!isTable(value)) return value;
+		if (ENDPOINT_OPTIONS.includes(name))
 			return { url: this.option(name, value['url']), tokenFile: this.option('tokenFile', value['tokenFile']) };
-		if (isTable(value))
-			return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.option(key, item)]));
-		if (typeof value !== 'string') return value;
-		if (name === 'args') return this.#opaque(value);
+		return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.option(key, item)]));
+	}
+
+	#listOption(name: string, items: readonly unknown[]): unknown {
+		if (name === 'env')
+			return Object.fromEntries((items as [string, string][]).map(([key, text]) => [key, this.#hideWhole(text)]));
+		// Of a command, only the program is shown.
+		const isCommand = name === 'worker' || name === 'gpuWorker';
+		if (isCommand) return items.map((word, index) => (index === 0 ? word : this.#hideWhole(word as string)));
+		return items.map((item) => this.option(name, item));
+	}
+
+	#textOption(name: string, value: string): string {
+		if (name === 'args') return this.#hideWhole(value);
 		// The secret itself is sometimes pasted in place of its file.
 		if (/(token|Secret)File$/.test(name)) return redact(value);
 		if (ENDPOINT_OPTIONS.includes(name) && !ENV_REFERENCE.test(value)) return this.#endpoint(name, value);
 		if (!URL_OPTIONS.includes(name) || !value.includes('://')) return safeLines(value);
 		this.addUrl(value);
-		return urlText(value);
+		return redactUrl(value);
 	}
 
 	/** Cleans every string of a JSON value. */
@@ -69,7 +80,7 @@ export class Redaction {
 		// The longest first, because one secret can contain another.
 		const secrets = [...this.#secrets].sort((a, b) => b.length - a.length);
 		const text = (raw: string): string =>
-			secrets.reduce((shown, secret) => shown.replaceAll(secret, HIDDEN), safeLines(raw.replace(URLS, urlText)));
+			secrets.reduce((shown, secret) => shown.replaceAll(secret, HIDDEN), safeLines(raw.replace(URLS, redactUrl)));
 		const clean = (item: unknown): unknown => {
 			if (typeof item === 'string') return text(item);
 			if (Array.isArray(item)) return item.map(clean);
@@ -82,18 +93,18 @@ export class Redaction {
 		const { href, token } = parseApiInfo(value, ['url', 'fullNodes'].includes(name) ? 'v1' : 'v0');
 		this.addUrl(href);
 		this.add(token ?? '');
-		return `${token === undefined ? '' : `${HIDDEN}:`}${urlText(href)}`;
+		return `${token === undefined ? '' : `${HIDDEN}:`}${redactUrl(href)}`;
 	}
 
 	/** Nothing tells which arguments and variables of another program are secret. */
-	#opaque(text: string): string {
+	#hideWhole(text: string): string {
 		for (const part of text.split('=')) if (KEY_LIKE.test(part) && !/^[-/]/.test(part)) this.add(part);
 		return HIDDEN;
 	}
 }
 
 /** Keeps the server. Webhooks and hosted full nodes have their keys in the path or the query. */
-function urlText(text: string): string {
+function redactUrl(text: string): string {
 	const url = URL.parse(text);
 	if (url === null) return HIDDEN;
 	const isPlain = STANDARD_PATH.test(url.pathname) && url.search + url.hash === '';

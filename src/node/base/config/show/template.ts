@@ -1,4 +1,7 @@
-/** Generates the config file of a new home from the schema. */
+/**
+ * Writes the config.toml of a new home. The schema gives the order of the sections and the comment above each. The
+ * generator of docs/config.md uses the same list of `sections`.
+ */
 import { z } from 'zod';
 import { unwrap } from '../load/issues.ts';
 import { isTable, type Table } from '../load/normalize.ts';
@@ -57,27 +60,20 @@ export function optionLine(key: string, value: unknown): string {
 }
 
 export function sections(): Section[] {
-	const top: Record<string, z.ZodType> = {};
+	const topLevelOptions: Record<string, z.ZodType> = {};
 	const named: Section[] = [];
 	for (const [name, schema] of Object.entries(configSchema.shape)) {
-		const outer = unwrap(schema);
-		const inner = outer instanceof z.ZodArray ? outer.element : outer;
-		const isSection = inner instanceof z.ZodObject;
-		if (!isSection) top[name] = schema;
-		else named.push(sectionOf(name, schema, inner));
+		const unwrapped = unwrap(schema);
+		const isList = unwrapped instanceof z.ZodArray;
+		const table = isList ? unwrapped.element : unwrapped;
+		if (table instanceof z.ZodObject) {
+			const { what } = registered(table, sectionDocs);
+			named.push({ name, what, isOptional: schema instanceof z.ZodOptional, isList, options: table.shape });
+		} else {
+			topLevelOptions[name] = schema;
+		}
 	}
-	return [{ name: '', what: '', isOptional: false, isList: false, options: top }, ...named];
-}
-
-function sectionOf(name: string, schema: z.ZodType, inner: z.ZodObject): Section {
-	const what = registered(inner, sectionDocs).what;
-	return {
-		name,
-		what,
-		isOptional: schema instanceof z.ZodOptional,
-		isList: unwrap(schema) instanceof z.ZodArray,
-		options: inner.shape,
-	};
+	return [{ name: '', what: '', isOptional: false, isList: false, options: topLevelOptions }, ...named];
 }
 
 export function registered<Doc extends object>(schema: z.ZodType, registry: z.core.$ZodRegistry<Doc>): Doc {

@@ -30,11 +30,8 @@ export function parsePeerAddress(text: string): string {
 
 /** Also accepts a port alone, which means all interfaces. */
 export function parseListenAddress(text: string): string {
-	return parsePeerAddress(
-		unquote(text)
-			.replace(/^:?(?=\d+$)/, '0.0.0.0:')
-			.replace(/^localhost:/i, '127.0.0.1:'),
-	);
+	const withHost = unquote(text).replace(/^:?(?=\d+$)/, '0.0.0.0:');
+	return parsePeerAddress(withHost.replace(/^localhost:/i, '127.0.0.1:'));
 }
 
 /** The peer that an address names, if any. */
@@ -43,16 +40,21 @@ export function namedPeer(address: string): NodeId | undefined {
 	return id === undefined ? undefined : nodeId(id);
 }
 
+/** For example, `node1:4101` becomes `/dns/node1/tcp/4101`. The result is not validated. */
+function multiaddrText(text: string): string {
+	const protocolOf = (host: string): string => (isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`);
+	if (isIP(text) !== 0) return `/${protocolOf(text)}/${text}/tcp/${DEFAULT_PORT}`;
+	const [, host, port] = /^(?:tcp:\/\/)?\[?([\w.:-]+?)\]?:(\d+)$/i.exec(text) ?? [];
+	if (host !== undefined) return `/${protocolOf(host)}/${host}/tcp/${port}`;
+	// It is meant as a multiaddr, but may have a final slash or protocol names in capitals.
+	return text.replace(/\/$/, '').replace(/\/(ip[46]|dns[46]?|tcp|p2p)(?=\/)/gi, (name) => name.toLowerCase());
+}
+
 function toMultiaddr(text: string): multiaddrs.Multiaddr | undefined {
 	// Every command loads this file, but few parse an address, and the library loads slowly.
 	const { multiaddr }: typeof multiaddrs = require('@multiformats/multiaddr');
-	const [, host, port] =
-		isIP(text) === 0 ? (/^(?:tcp:\/\/)?\[?([\w.:-]+?)\]?:(\d+)$/i.exec(text) ?? []) : [text, text, DEFAULT_PORT];
 	try {
-		if (host !== undefined) return multiaddr(`/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}`);
-		return multiaddr(
-			text.replace(/\/$/, '').replace(/\/(ip[46]|dns[46]?|tcp|p2p)(?=\/)/gi, (name) => name.toLowerCase()),
-		);
+		return multiaddr(multiaddrText(text));
 	} catch (error) {
 		if (error instanceof Error) return undefined;
 		throw error;
