@@ -40,27 +40,27 @@ export const ACCEPT_LOSS = `${LAST_RESORT} if the sectors are lost for good, acc
 
 const WORK_ID_CHARS = 8;
 
-const run = (...words: readonly (string | number | undefined)[]): string =>
+const command = (...words: readonly (string | number | undefined)[]): string =>
 	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
 
 /** Puts the advice of the check, if there is any, before a text of the catalogue. */
-const after = ({ advice }: { readonly advice?: string }, text: string): string => joinFixes(advice, text);
+const afterAdvice = ({ advice }: { readonly advice?: string }, text: string): string => joinFixes(advice, text);
 
 /**
  * Builds a fix that gives the advice and then points to `doctor`. Advice with a step (setup.ts) already ends in a
  * command, so it gets no second one.
  */
-const doctor =
+const thenDoctor =
 	(purpose: string) =>
 	(alarm: Names & Step & { readonly advice?: string }): string =>
-		(alarm.step && alarm.advice) || after(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
+		(alarm.step && alarm.advice) || afterAdvice(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
 
 /** Appends a step (setup.ts) to the advice, for a code whose alarms all need the same command. */
-const ending = (step: Step, advice: string | undefined, { setup }: Names): string =>
+const withStep = (step: Step, advice: string | undefined, { setup }: Names): string =>
 	adviceOf({ ...step, advice }, setup);
 
-const badSectors = ({ miners, deadline }: Names & { readonly deadline?: number }): string =>
-	run('check', '--miner', miners, '--deadline', deadline, '--only-bad');
+const checkCommand = ({ miners, deadline }: Names & { readonly deadline?: number }): string =>
+	command('check', '--miner', miners, '--deadline', deadline, '--only-bad');
 
 const skips = ({ skipped, sectors, first }: Facts<'many-skips'>): string =>
 	`The proof skips ${skipped} of ${sectors} sectors (${first})`;
@@ -79,18 +79,18 @@ function unreadCause(a: Facts<'miner-unread'> & Names): string {
 function unreadFix(a: Facts<'miner-unread'> & Names): string {
 	if (a.error?.startsWith(UNKNOWN_PROOF_TYPE))
 		return 'Upgrade poster-node on every member. Until then, your miner software must prove without the mesh.';
-	return `Check that ${a.miner} is your miner's address on this network. If it is, repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.`;
+	return `Check that ${a.miner} is your miner's address on this network. If it is, repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the address is wrong, run ${command('roster', 'miner', 'remove', a.miner)}.`;
 }
 
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
-	return `Start the poster-node service on ${subject}, or run \`poster-node start\` there if it has no service. If the node hangs, restart it. If it runs, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
+	return `Start the poster-node service on ${subject}, or run \`poster-node start\` there if it has no service. If the node hangs, restart it. If it runs, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${command('roster', 'remove', subject)}.`;
 }
 
 function miningFix({ miner, setup }: Facts<'blocks-missing'> & Names): string {
 	const unknown = `Check that the program that mines for ${miner} runs, and read its log. ${UNKNOWN_SOFTWARE}`;
-	return `${setup.software?.miningAdvice(miner) ?? unknown} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
+	return `${setup.software?.miningAdvice(miner) ?? unknown} ${command('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
 }
 
 // biome-ignore format: one row per alarm
@@ -106,78 +106,78 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Full nodes and submitters
 	'chain-permission': { title: 'A full node rejects its API token' },
 	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}. If it runs, check the network and firewall between them, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
-	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, `${LAST_RESORT} if it cannot be repaired, remove it from [chain].`) }) },
-	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
-	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
+	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => thenDoctor('tests it')({ ...a, advice: afterAdvice(a, `${LAST_RESORT} if it cannot be repaired, remove it from [chain].`) }) },
+	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => withStep({ step: 'sync' }, a.advice, a) },
+	'chain-stalled': { title: 'A full node has stalled', fix: (a) => withStep({ step: 'sync' }, a.advice, a) },
 	'miner-unread': { title: "A member cannot read a miner's state", cause: unreadCause, fix: unreadFix },
-	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
-	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : doctor('tests the sender')(a)) },
-	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },
+	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => withStep({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
+	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : thenDoctor('tests the sender')(a)) },
+	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: thenDoctor('tests the wallet and the full node') },
 
 	// Provers
-	'params-unusable': { title: 'A parameter file is unusable', fix: doctor('tests the file') },
-	'rehearsal-failed': { title: 'A step of proving fails its test', fix: doctor('repeats the test') },
+	'params-unusable': { title: 'A parameter file is unusable', fix: thenDoctor('tests the file') },
+	'rehearsal-failed': { title: 'A step of proving fails its test', fix: thenDoctor('repeats the test') },
 	'verifier-unavailable': { title: 'A node cannot verify proofs', cause: (a) => `The verify worker of ${a.reporter} fails, so the node can neither accept nor submit a proof.`, fix: (a) => `Run \`poster-node params verify\` on ${a.reporter}, and free memory.` },
 	'keys-differ': { title: 'A member uses different verifying keys', cause: (a) => `The verifying keys of ${a.subject} have another digest than those of ${a.reporter}.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject} and on ${a.reporter}.` },
-	'slot-out-of-service': { title: 'A proving slot is out of service', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows the slot's state.`) },
+	'slot-out-of-service': { title: 'A proving slot is out of service', fix: (a) => afterAdvice(a, `\`poster-node status\` on ${a.reporter} shows the slot's state.`) },
 	'own-prover': { title: 'The built-in prover failed' },
-	'slot-fails': { title: 'Proofs fail in a slot', cause: (a) => ('reason' in a ? a.reason : `${countOf(a.failures, 'proof')} failed in ${a.subject} since its last valid one, the latest with ${a.code}.`), fix: (a) => after(a, `Run \`poster-node params verify\` on ${a.reporter}, and check its memory and GPU.`) },
-	'crashing-partition': { title: 'Workers crash on a partition', cause: (a) => `The workers of ${a.reporter} crashed ${a.crashes} times on it.`, fix: (a) => `Look for out-of-memory kills in \`dmesg\` on ${a.reporter} and free memory. Then run ${run('claims', 'reset', a.work?.slice(0, WORK_ID_CHARS))}.` },
+	'slot-fails': { title: 'Proofs fail in a slot', cause: (a) => ('reason' in a ? a.reason : `${countOf(a.failures, 'proof')} failed in ${a.subject} since its last valid one, the latest with ${a.code}.`), fix: (a) => afterAdvice(a, `Run \`poster-node params verify\` on ${a.reporter}, and check its memory and GPU.`) },
+	'crashing-partition': { title: 'Workers crash on a partition', cause: (a) => `The workers of ${a.reporter} crashed ${a.crashes} times on it.`, fix: (a) => `Look for out-of-memory kills in \`dmesg\` on ${a.reporter} and free memory. Then run ${command('claims', 'reset', a.work?.slice(0, WORK_ID_CHARS))}.` },
 	'bad-result': { title: 'A member produced an invalid proof', cause: (a) => `The proof that ${a.subject} made does not verify.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject}, and test its memory and GPU.` },
-	'prover-resources': { title: 'A prover lacks memory, disk speed or a working driver', fix: (a) => after(a, `\`free -h\`, \`iostat -x 5\` and \`nvidia-smi\` on ${a.reporter} show its state.`) },
+	'prover-resources': { title: 'A prover lacks memory, disk speed or a working driver', fix: (a) => afterAdvice(a, `\`free -h\`, \`iostat -x 5\` and \`nvidia-smi\` on ${a.reporter} show its state.`) },
 	'reserve-in-use': { title: 'A reserve slot proves what the other slots cannot finish in time', fix: () => 'Restore or add a GPU. `poster-node plan` shows the deadlines that depend on the reserve slot.' },
-	'winning-slow': { title: 'WinningPoSt is too slow for a block', fix: doctor('shows the engine') },
-	'spool-unusable': { title: 'A prover cannot use its spool directory', fix: doctor('tests the spool') },
+	'winning-slow': { title: 'WinningPoSt is too slow for a block', fix: thenDoctor('shows the engine') },
+	'spool-unusable': { title: 'A prover cannot use its spool directory', fix: thenDoctor('tests the spool') },
 
 	// Storage, links and adapters
-	'storage-unavailable': { title: 'A storage path is unavailable', fix: doctor('tests each path') },
+	'storage-unavailable': { title: 'A storage path is unavailable', fix: thenDoctor('tests each path') },
 	'storage-slow': { title: 'A storage path is slow' },
-	'storage-unreachable': { title: 'A prover cannot fetch from a storage node', fix: (a) => doctor(`tests the connection to ${a.node}`)(a) },
-	'member-unreachable': { title: 'A chain node cannot connect to a running member', fix: (a) => doctor(`tests the connection to ${a.node}`)(a) },
-	'adapter-disconnected': { title: 'An adapter is disconnected', fix: doctor('tests the adapter') },
+	'storage-unreachable': { title: 'A prover cannot fetch from a storage node', fix: (a) => thenDoctor(`tests the connection to ${a.node}`)(a) },
+	'member-unreachable': { title: 'A chain node cannot connect to a running member', fix: (a) => thenDoctor(`tests the connection to ${a.node}`)(a) },
+	'adapter-disconnected': { title: 'An adapter is disconnected', fix: thenDoctor('tests the adapter') },
 
 	// The stages of a miner
-	'role-missing': { title: 'A miner lacks a required role', fix: (a) => after(a, '`poster-node nodes` shows the roles of each member.') },
+	'role-missing': { title: 'A miner lacks a required role', fix: (a) => afterAdvice(a, '`poster-node nodes` shows the roles of each member.') },
 	'sender-blocked': { title: "Another program's message blocks the sender" },
 	'low-balance': { title: 'The sender is low on funds' },
 	'low-fee-limit': { title: 'The fee limit is too low for a coming proof' },
-	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
+	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => withStep({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
 	// `check` reads with the mesh, so it shows nothing about sectors that only the miner software cannot read.
-	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' || a.outage !== undefined ? a.advice : after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
-	'miner-software-down': { title: 'Your miner software cannot work', fix: (a) => after(a, `If [[miner_software]] on ${a.reporter} lists an address that you no longer use, correct it and run \`poster-node reload\`.`) },
-	'requests-missing': { title: 'Your miner software does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
+	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' || a.outage !== undefined ? a.advice : afterAdvice(a, `Then run ${command('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
+	'miner-software-down': { title: 'Your miner software cannot work', fix: (a) => afterAdvice(a, `If [[miner_software]] on ${a.reporter} lists an address that you no longer use, correct it and run \`poster-node reload\`.`) },
+	'requests-missing': { title: 'Your miner software does not request its proofs', fix: (a) => afterAdvice(a, '`poster-node status` shows the last request of each adapter.') },
 	'plan-does-not-fit': { title: 'A coming deadline will fail unless something changes' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
-	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${badSectors(a)} names the causes.` },
-	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `${LAST_RESORT} if the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
-	'unbacked-skip': { title: 'A proof skips sectors whose storage did not answer', cause: (a) => `${skips(a)}, and their storage node has not confirmed that they are lost.`, fix: (a) => `Restore the offline storage node or hung mount before the message is sent. ${badSectors(a)} names it.` },
-	'many-skips': { title: 'A proof skips many sectors', cause: (a) => `${skips(a)}.`, fix: (a) => `Restore the disks or mounts before the message is sent. ${badSectors(a)} lists the sectors.` },
+	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${checkCommand(a)} names the causes.` },
+	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => afterAdvice(a, `${LAST_RESORT} if the sectors are lost, send the proof now with ${command('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
+	'unbacked-skip': { title: 'A proof skips sectors whose storage did not answer', cause: (a) => `${skips(a)}, and their storage node has not confirmed that they are lost.`, fix: (a) => `Restore the offline storage node or hung mount before the message is sent. ${checkCommand(a)} names it.` },
+	'many-skips': { title: 'A proof skips many sectors', cause: (a) => `${skips(a)}.`, fix: (a) => `Restore the disks or mounts before the message is sent. ${checkCommand(a)} lists the sectors.` },
 	'submission-stuck': { title: 'A message is stuck in the mpool' },
-	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => doctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
+	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => thenDoctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
 	'deadline-at-risk': { title: 'A deadline is about to be missed', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
-	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} In active mode the mesh declares the recovery, unless [recovery] is off. Otherwise your miner software must. ${run('faults', '--miner', a.miners)} follows the recovery.` },
-	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors. ${ACCEPT_LOSS}`) },
-	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
+	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} In active mode the mesh declares the recovery, unless [recovery] is off. Otherwise your miner software must. ${command('faults', '--miner', a.miners)} follows the recovery.` },
+	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => afterAdvice(a, `${command('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors. ${ACCEPT_LOSS}`) },
+	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => afterAdvice(a, `${command('blocks', '--miner', a.miner)} shows the times of each request.`) },
 	'blocks-missing': { title: 'A miner has stopped producing blocks', many: (count) => `${count} miners have stopped producing blocks`, fix: miningFix },
 	'precheck-behind': { title: 'Pre-checks do not reach every sector' },
-	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => after(a, '`poster-node status` says what the mesh could not test.') },
+	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => afterAdvice(a, '`poster-node status` says what the mesh could not test.') },
 
 	// Beside the path
 	'alert-delivery': { title: 'Notifications are not delivered', fix: (a) => `Repair the receiver, or correct its URL and run \`poster-node reload\`. Then run \`poster-node alerts test\` on ${a.reporter}.` },
-	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. ${LAST_RESORT} if its key may be stolen, run ${run('roster', 'remove', a.subject)}.` },
+	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. ${LAST_RESORT} if its key may be stolen, run ${command('roster', 'remove', a.subject)}.` },
 	'double-submission': { title: 'A partition was paid for twice', cause: (a) => a.reason ?? 'Two messages for it landed on chain.', fix: (a) => a.advice ?? `If this repeats, repair the network between the submitters. \`poster-node doctor\` on ${a.reporter} shows its connections.` },
 	'entries-set-aside': { title: 'Database entries could not be loaded', cause: (a) => `${a.reporter} started without stored entries that it cannot load (${a.entries} in all).`, fix: (a) => `Look for disk errors in \`dmesg\` on ${a.reporter}, then restart the node.` },
-	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${run('sectors', '--miner', a.miners)} lists them.` },
-	'key-file-unusable': { title: 'A key file would fail the next start', fix: doctor('tests the file') },
-	'network-version-unknown': { title: 'The network is newer than this release', fix: (a) => after(a, '`poster-node claims` shows them.') },
-	'recovery-undeclared': { title: 'Healthy sectors stay faulty unless you declare them recovered', fix: (a) => after(a, `${run('faults', '--miner', a.miners)} lists the faults of all deadlines.`) },
+	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${command('sectors', '--miner', a.miners)} lists them.` },
+	'key-file-unusable': { title: 'A key file would fail the next start', fix: thenDoctor('tests the file') },
+	'network-version-unknown': { title: 'The network is newer than this release', fix: (a) => afterAdvice(a, '`poster-node claims` shows them.') },
+	'recovery-undeclared': { title: 'Healthy sectors stay faulty unless you declare them recovered', fix: (a) => afterAdvice(a, `${command('faults', '--miner', a.miners)} lists the faults of all deadlines.`) },
 	'reload-failed': { title: 'A reload refused the config' },
 	'roster-conflict': { title: 'Members have different rosters', cause: () => 'Two different rosters have the same version.', fix: () => 'If it stays, compare `poster-node roster show` on the members, and look for a roster that is refused or cannot be saved in their logs.' },
-	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => after(a, '`poster-node roster show` prints the roster in force.') },
-	'standby-sending': { title: 'Your miner software missed a proof, and may be losing blocks', fix: (a) => a.advice ?? `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${run('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
-	'task-failed': { title: 'A background task fails', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows whether the task still fails.`) },
+	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => afterAdvice(a, '`poster-node roster show` prints the roster in force.') },
+	'standby-sending': { title: 'Your miner software missed a proof, and may be losing blocks', fix: (a) => a.advice ?? `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${command('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
+	'task-failed': { title: 'A background task fails', fix: (a) => afterAdvice(a, `\`poster-node status\` on ${a.reporter} shows whether the task still fails.`) },
 };
 
 export function textsOf<C extends Code>(

@@ -1,4 +1,9 @@
-/** An immutable set of non-negative integers, stored as runs like Filecoin's bitfields. */
+/**
+ * An immutable set of non-negative integers, stored as runs like Filecoin's bitfields.
+ *
+ * Example: the set {1, 2, 3, 7} has two runs, and its `bounds` are [1, 4, 7, 8]. An index into `bounds` is even at the
+ * start of a run, so the loops below step by two.
+ */
 import { assert } from './errors.ts';
 
 /** `start` inclusive, `end` exclusive. */
@@ -28,21 +33,21 @@ export class Bitfield {
 	/** Accepts numbers in any order, with duplicates. */
 	static of(numbers: Iterable<number>): Bitfield {
 		const bounds: number[] = [];
-		for (const value of Float64Array.from(numbers).sort()) append(bounds, value, value + 1);
+		for (const value of Float64Array.from(numbers).sort()) appendRun(bounds, value, value + 1);
 		return Bitfield.wrap(bounds);
 	}
 
 	/** Accepts runs ordered by start. Merges overlapping and adjacent runs and drops empty ones. */
 	static ofRuns(runs: Iterable<Run>): Bitfield {
 		const bounds: number[] = [];
-		for (const { start, end } of runs) append(bounds, start, end);
+		for (const { start, end } of runs) appendRun(bounds, start, end);
 		return Bitfield.wrap(bounds);
 	}
 
 	/** Like `ofRuns`, for a flat list of starts and ends. */
 	static ofBounds(flat: ArrayLike<number>): Bitfield {
 		const bounds: number[] = [];
-		for (let i = 0; i < flat.length; i += 2) append(bounds, flat[i] as number, flat[i + 1] as number);
+		for (let i = 0; i < flat.length; i += 2) appendRun(bounds, flat[i] as number, flat[i + 1] as number);
 		return Bitfield.wrap(bounds);
 	}
 
@@ -73,17 +78,17 @@ export class Bitfield {
 	/** Allocates on every call. Use `bounds` for large sets. */
 	get runs(): readonly Run[] {
 		const runs: Run[] = [];
-		for (let i = 0; i < this.bounds.length; i += 2) runs.push({ start: this.#at(i), end: this.#at(i + 1) });
+		for (let i = 0; i < this.bounds.length; i += 2) runs.push({ start: this.#bound(i), end: this.#bound(i + 1) });
 		return runs;
 	}
 
 	has(value: number): boolean {
-		return this.#at(this.#seek(value)) <= value;
+		return this.#bound(this.#findRun(value)) <= value;
 	}
 
 	*[Symbol.iterator](): Generator<number> {
 		for (let i = 0; i < this.bounds.length; i += 2) {
-			for (let value = this.#at(i); value < this.#at(i + 1); value++) yield value;
+			for (let value = this.#bound(i); value < this.#bound(i + 1); value++) yield value;
 		}
 	}
 
@@ -96,9 +101,10 @@ export class Bitfield {
 		if (other.size === 0) return this;
 		if (this.runCount < other.runCount) return other.union(this);
 		return this.rewrite(other, (from, to, bounds) => {
+			// Merges the two lists of runs by their starts.
 			for (let i = from, j = 0; i < to || j < other.bounds.length; ) {
-				if (this.#at(i) <= other.#at(j)) append(bounds, this.#at(i++), this.#at(i++));
-				else append(bounds, other.#at(j++), other.#at(j++));
+				if (this.#bound(i) <= other.#bound(j)) appendRun(bounds, this.#bound(i++), this.#bound(i++));
+				else appendRun(bounds, other.#bound(j++), other.#bound(j++));
 			}
 		});
 	}
@@ -107,12 +113,12 @@ export class Bitfield {
 	intersect(other: Bitfield): Bitfield {
 		if (other.runCount < this.runCount) return other.intersect(this);
 		const bounds: number[] = [];
-		for (let i = 0, first = 0; i < this.bounds.length; i += 2) {
-			const start = this.#at(i);
-			const end = this.#at(i + 1);
-			first = other.#seek(start, first);
-			for (let j = first; other.#at(j) < end; j += 2) {
-				bounds.push(Math.max(start, other.#at(j)), Math.min(end, other.#at(j + 1)));
+		for (let i = 0, cursor = 0; i < this.bounds.length; i += 2) {
+			const start = this.#bound(i);
+			const end = this.#bound(i + 1);
+			cursor = other.#findRun(start, cursor);
+			for (let j = cursor; other.#bound(j) < end; j += 2) {
+				bounds.push(Math.max(start, other.#bound(j)), Math.min(end, other.#bound(j + 1)));
 			}
 		}
 		return Bitfield.wrap(bounds);
@@ -121,13 +127,13 @@ export class Bitfield {
 	subtract(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
 		return this.rewrite(other, (from, to, bounds) => {
-			for (let i = from, first = 0; i < to; i += 2) {
-				let start = this.#at(i);
-				const end = this.#at(i + 1);
-				first = other.#seek(start, first);
-				for (let j = first; other.#at(j) < end; j += 2) {
-					if (other.#at(j) > start) bounds.push(start, other.#at(j));
-					start = other.#at(j + 1);
+			for (let i = from, cursor = 0; i < to; i += 2) {
+				let start = this.#bound(i);
+				const end = this.#bound(i + 1);
+				cursor = other.#findRun(start, cursor);
+				for (let j = cursor; other.#bound(j) < end; j += 2) {
+					if (other.#bound(j) > start) bounds.push(start, other.#bound(j));
+					start = other.#bound(j + 1);
 				}
 				if (start < end) bounds.push(start, end);
 			}
@@ -143,10 +149,13 @@ export class Bitfield {
 		return this.size <= other.size && this.subtract(other).size === 0;
 	}
 
-	/** Lets `fill` replace the runs that touch the range of `other`, and copies the rest in bulk. */
+	/**
+	 * Only the runs near the range of `other` can change, so the rest are copied in bulk. `fill` gets the indexes of the
+	 * former in `this.bounds`, and appends their replacement to `bounds`.
+	 */
 	private rewrite(other: Bitfield, fill: (from: number, to: number, bounds: number[]) => void): Bitfield {
-		const from = this.#seek(other.#at(0) - 1);
-		const to = Math.min(this.bounds.length, this.#seek(other.#at(other.bounds.length - 1), from) + 2);
+		const from = this.#findRun(other.#bound(0) - 1);
+		const to = Math.min(this.bounds.length, this.#findRun(other.#bound(other.bounds.length - 1), from) + 2);
 		const middle: number[] = [];
 		fill(from, to, middle);
 		const bounds = this.bounds.slice(0, from).concat(middle, this.bounds.slice(to));
@@ -154,23 +163,23 @@ export class Bitfield {
 	}
 
 	/** Infinity past the last run, which ends every walk. */
-	#at(index: number): number {
+	#bound(index: number): number {
 		return index < this.bounds.length ? (this.bounds[index] as number) : Number.POSITIVE_INFINITY;
 	}
 
 	/** The index in `bounds` of the first run that ends after `value`. An exponential search from index `from`. */
-	#seek(value: number, from = 0): number {
+	#findRun(value: number, from = 0): number {
 		let index = from;
 		let step = 2;
 		// A run takes two entries, so steps are even and `index + step - 1` is the end of a run. The step doubles until it
 		// overshoots, and then halves.
-		for (; this.#at(index + step - 1) <= value && index < this.bounds.length; step *= 2) index += step;
-		for (step >>= 1; step >= 2; step >>= 1) if (this.#at(index + step - 1) <= value) index += step;
+		for (; this.#bound(index + step - 1) <= value && index < this.bounds.length; step *= 2) index += step;
+		for (step >>= 1; step >= 2; step >>= 1) if (this.#bound(index + step - 1) <= value) index += step;
 		return index;
 	}
 }
 
-function append(bounds: number[], start: number, end: number): void {
+function appendRun(bounds: number[], start: number, end: number): void {
 	assert(Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0, 'run bounds are u53');
 	if (end <= start) return;
 	const last = bounds.length - 1;

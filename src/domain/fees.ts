@@ -1,4 +1,11 @@
-/** How a fee limit or a balance falls short of what a message costs. Signing, alarms and `doctor` share these figures. */
+/**
+ * A sender can fail to pay for a message in two ways: the configured fee limit is too low, or its balance is.
+ * `findShortfall` checks both and words the alarm, so that signing, alarms and `doctor` give the same figures. The rest
+ * of the file formats amounts, which are all in attoFIL.
+ *
+ * Example: a proof costs 0.8 FIL, and the limit is 0.5 FIL. The advice is a limit of 2 FIL, which leaves room for
+ * rising prices.
+ */
 
 import { limits } from './limits.ts';
 import type { Step } from './setup.ts';
@@ -55,31 +62,31 @@ export function marketPrice({ baseFee, marketPremium = limits.postPremium }: Pri
 export function findShortfall(expense: Expense, prices: Prices, { address, maxFee, actor }: Budget): Shortfall | null {
 	const { what, gas, totalGas = gas, room = 1n, otherwise = '' } = expense;
 	const price = marketPrice(prices);
-	const isCapped = maxFee !== undefined && maxFee < room * BigInt(gas) * price;
-	const isPoor = actor !== undefined && actor.balance < room * BigInt(totalGas) * price;
-	if (!isCapped && !isPoor) return null;
+	const isLimitLow = maxFee !== undefined && maxFee < room * BigInt(gas) * price;
+	const isBalanceLow = actor !== undefined && actor.balance < room * BigInt(totalGas) * price;
+	if (!isLimitLow && !isBalanceLow) return null;
 	// The advice covers `feeRoom` times the cost, which recoveries and held proofs need. It adds a quarter, so that the
 	// amount still suffices after prices have risen a little.
 	const advised = (gasLimit: number): bigint => roundUp((limits.feeRoom * BigInt(gasLimit) * price * 5n) / 4n);
-	const limit = filText(advised(gas));
-	const funds = filText(max(advised(totalGas), ONE_FIL));
+	const advisedLimit = filText(advised(gas));
+	const advisedFunds = filText(max(advised(totalGas), ONE_FIL));
 	const fixes = [
-		isCapped &&
-			`Set max_fee_fil under [submitter] to at least "${limit}" on each submitter, and run \`poster-node reload\` there.`,
-		isPoor && `Fund the sender with ${funds} FIL.`,
+		isLimitLow &&
+			`Set max_fee_fil under [submitter] to at least "${advisedLimit}" on each submitter, and run \`poster-node reload\` there.`,
+		isBalanceLow && `Fund the sender with ${advisedFunds} FIL.`,
 	];
-	const cost = filText(roundUp(BigInt(isCapped ? gas : totalGas) * price));
-	const bound = isCapped
+	const cost = filText(roundUp(BigInt(isLimitLow ? gas : totalGas) * price));
+	const lowAmount = isLimitLow
 		? `The fee limit of ${filText(maxFee)} FIL`
 		: `The balance of ${address}, ${filText(actor?.balance ?? 0n)} FIL,`;
-	const verdict = room > 1n ? `must be ${room} times that, because prices can rise` : 'does not pay for that';
+	const complaint = room > 1n ? `must be ${room} times that, because prices can rise` : 'does not pay for that';
 	return {
-		code: isCapped ? 'wallet-fee-cap' : 'not-enough-funds',
-		reason: `At ${pricesText(prices)}, ${what} costs up to ${cost} FIL. ${bound} ${verdict}.${otherwise && ` ${otherwise}`}`,
+		code: isLimitLow ? 'wallet-fee-cap' : 'not-enough-funds',
+		reason: `At ${pricesText(prices)}, ${what} costs up to ${cost} FIL. ${lowAmount} ${complaint}.${otherwise && ` ${otherwise}`}`,
 		advice: fixes.filter(Boolean).join(' '),
-		...(isPoor && { step: 'send', target: address, amountFil: funds }),
+		...(isBalanceLow && { step: 'send', target: address, amountFil: advisedFunds }),
 		baseFee: String(prices.baseFee),
-		neededFil: isCapped ? limit : funds,
+		neededFil: isLimitLow ? advisedLimit : advisedFunds,
 	};
 }
 

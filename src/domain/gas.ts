@@ -3,7 +3,7 @@
  * docs/development/benchmarks.md has the measurements that the constants cover.
  *
  * A proof that changes no sector costs about `limits.postGas`. The rest is for sectors that it skips or recovers. In
- * the tables of gas below, `first` is paid once, and the other fields for each sector, day or tree node.
+ * the tables of gas below, `base` is paid once, and the other fields for each sector, day or tree node.
  */
 
 import { Bitfield } from './bitfield.ts';
@@ -24,11 +24,11 @@ const PARTITIONS_PER_NODE = 8;
 /** The actor loads sectors from a tree of width 32. */
 const LOAD = { leaf: 1_200_000, branch: 500_000, sector: 20_000 };
 /** Skipping a sector that was declared recovered retracts that declaration. */
-const RETRACTION = { first: 1_000_000, sector: 35_000 };
+const RETRACTION = { base: 1_000_000, sector: 35_000 };
 /** A sector that loses or regains its power moves in the expiration queue, which has one entry per day. */
-const POWER_CHANGE = { first: 16_000_000, day: 3_800_000, sector: 90_000 };
+const POWER_CHANGE = { base: 16_000_000, day: 3_800_000, sector: 90_000 };
 /** The FVM's price of verifying a WindowPoSt (ref-fvm `price_list.rs`). */
-const VERIFICATION = { first: 117_680_921, sector: 43_780 };
+const VERIFICATION = { base: 117_680_921, sector: 43_780 };
 
 /** What the gas of a partition's proof depends on, besides its sector numbers. */
 export interface PartitionShape {
@@ -58,16 +58,14 @@ export interface ProofEffects {
 export function proofGas(sectors: Bitfield, shape: PartitionShape, effects: ProofEffects = {}): number {
 	const { size, expiryDays, recoveryDays = expiryDays, runs = 0 } = shape;
 	const { faults = 0, retracted = Bitfield.empty, recovered = Bitfield.empty } = effects;
-	const powerChange = (count: number, days: number): number =>
-		count === 0 ? 0 : POWER_CHANGE.first + POWER_CHANGE.day * Math.min(count, days) + POWER_CHANGE.sector * count;
-	let gas =
-		RUN_GAS * Math.max(runs, sectors.runCount) +
-		powerChange(typeof faults === 'number' ? faults : faults.size, expiryDays);
-	if (retracted.size > 0) gas += RETRACTION.first + RETRACTION.sector * retracted.size;
+	const powerChangeGas = (count: number, days: number): number =>
+		count === 0 ? 0 : POWER_CHANGE.base + POWER_CHANGE.day * Math.min(count, days) + POWER_CHANGE.sector * count;
+	const faultCount = typeof faults === 'number' ? faults : faults.size;
+	let gas = RUN_GAS * Math.max(runs, sectors.runCount) + powerChangeGas(faultCount, expiryDays);
+	if (retracted.size > 0) gas += RETRACTION.base + RETRACTION.sector * retracted.size;
 	// To verify a proof with recoveries, the actor loads all its sectors. Otherwise it loads only the skipped ones.
-	if (recovered.size > 0)
-		gas +=
-			loadGas(sectors) + powerChange(recovered.size, recoveryDays) + VERIFICATION.first + VERIFICATION.sector * size;
+	const verificationGas = VERIFICATION.base + VERIFICATION.sector * size;
+	if (recovered.size > 0) gas += loadGas(sectors) + powerChangeGas(recovered.size, recoveryDays) + verificationGas;
 	else if (typeof faults === 'number') gas += loadGas(sectors, faults) + loadGas(retracted);
 	else gas += loadGas(faults.union(retracted));
 	return Math.min(BLOCK_GAS_LIMIT, limits.postGas + Math.ceil(OVERESTIMATION * gas));
@@ -110,11 +108,11 @@ function loadGas(sectors: Bitfield, count: number = sectors.size): number {
 /** The number of tree nodes that hold the sectors, if each node covers `width` sector numbers. */
 function countNodes({ runs }: Bitfield, width: number): number {
 	let count = 0;
-	let counted = 0;
+	let firstUncounted = 0;
 	for (const { start, end } of runs) {
-		const until = Math.ceil(end / width);
-		count += until - Math.max(counted, Math.floor(start / width));
-		counted = until;
+		const endNode = Math.ceil(end / width);
+		count += endNode - Math.max(firstUncounted, Math.floor(start / width));
+		firstUncounted = endNode;
 	}
 	return count;
 }

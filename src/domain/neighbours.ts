@@ -31,14 +31,16 @@ export function isLargeMesh(peers: readonly unknown[]): boolean {
 export function neighboursOf(self: NodeId, peers: readonly Placed[]): ReadonlySet<NodeId> {
 	const own = peers.find(({ id }) => id === self);
 	if (own === undefined || !isLargeMesh(peers)) return othersIn(peers, self);
-	const around = (ring: readonly Placed[], distance: number): Placed[] =>
-		[distance, -distance].flatMap((offset) => ring.at((ring.indexOf(own) + offset) % ring.length) ?? []);
+	const bothSides = (ring: readonly Placed[], distance: number): Placed[] => {
+		const position = ring.indexOf(own);
+		return [position + distance, position - distance].flatMap((index) => ring.at(index % ring.length) ?? []);
+	};
 	// With 200 members the step is 6, so the distant neighbours are 6 and 37 places away in both directions.
 	const step = Math.round(Math.cbrt(peers.length));
-	const site = peers.filter((peer) => peer.site === own.site);
+	const sameSite = peers.filter((peer) => peer.site === own.site);
 	// The two distances are coprime, so they connect all members.
-	const distant = [step, step * step + 1].flatMap((distance) => around(peers, distance));
-	return othersIn([...around(site, 1), ...distant], self);
+	const distant = [step, step * step + 1].flatMap((distance) => bothSides(peers, distance));
+	return othersIn([...bothSides(sameSite, 1), ...distant], self);
 }
 
 function othersIn(peers: readonly Placed[], self: NodeId): ReadonlySet<NodeId> {

@@ -87,23 +87,23 @@ export function wayBack(
 	earlier: readonly EarlierSetting[],
 	spell: Spell,
 ): { readonly commands: readonly string[]; readonly advice: string } {
-	const set = (group: readonly EarlierSetting[], mode: string): string =>
+	const modeCommand = (group: readonly EarlierSetting[], mode: string): string =>
 		spell(`mode ${group.map(({ miner }) => miner).join()} ${mode}`);
 	const quoted = (commands: readonly string[]): string => commands.map((command) => `\`${command}\``).join(' and ');
 	const { standby = [], ...others } = Object.groupBy(earlier, ({ mode }) => mode);
-	const first = set(earlier, 'standby');
-	const modes = Object.entries(others).map(([mode, group]) => set(group, mode));
+	const toStandby = modeCommand(earlier, 'standby');
+	const toEarlierModes = Object.entries(others).map(([mode, group]) => modeCommand(group, mode));
 	// Watch and shadow mode need no sender, so setting them gives a borrowed key back. A miner that stays in standby mode
 	// keeps that key until a further command restores the mesh's own sender.
-	const senders = standby.flatMap(({ miner, ownSender }) =>
+	const toOwnSenders = standby.flatMap(({ miner, ownSender }) =>
 		ownSender === undefined ? [] : spell(`roster miner sender ${miner} ${ownSender}`),
 	);
 	const advice = [
 		earlier.some(({ hasSkipped }) => hasSkipped)
-			? `The way back: only when you have repaired the cause of the skips, run \`${spell('sectors forget', 'unsigned')}\` and \`${first}\`. Your miner software then sends the proofs again.`
-			: `The way back: when your miner software proves again, run \`${first}\`, or both may pay for a proof.`,
-		modes.length > 0 ? `Once its log shows that it sends them, run ${quoted(modes)}.` : [],
-		senders.length > 0 ? `Once the mesh's own sender is repaired, run ${quoted(senders)}.` : [],
+			? `The way back: only when you have repaired the cause of the skips, run \`${spell('sectors forget', 'unsigned')}\` and \`${toStandby}\`. Your miner software then sends the proofs again.`
+			: `The way back: when your miner software proves again, run \`${toStandby}\`, or both may pay for a proof.`,
+		toEarlierModes.length > 0 ? `Once its log shows that it sends them, run ${quoted(toEarlierModes)}.` : [],
+		toOwnSenders.length > 0 ? `Once the mesh's own sender is repaired, run ${quoted(toOwnSenders)}.` : [],
 	];
-	return { commands: [first, ...modes, ...senders], advice: advice.flat().join(' ') };
+	return { commands: [toStandby, ...toEarlierModes, ...toOwnSenders], advice: advice.flat().join(' ') };
 }

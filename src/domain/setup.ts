@@ -64,20 +64,21 @@ export type Step = {
 /** `nonce` is that of a waiting message, and `next` is the nonce that the chain expects. */
 type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number; readonly next?: number };
 
+/** The text of every step. The caller picks one, so the others may lack their facts. */
 function stepTexts(facts: StepFacts, { fullNode = 'lotus', software, pathLists = [] }: Setup) {
 	const { target, amountFil, miner = '', nonce, next } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
-	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
+	const messageArgs = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
 	// Without a limit, Lotus and Forest spend at most their default of 0.07 FIL. That of Venus is 10 FIL.
-	const limit = amountFil !== undefined && fullNode !== 'venus' ? `--fee-limit ${amountFil} ` : '';
-	const replace = `\`${cli} mpool replace --auto ${limit}${position}\``;
+	const feeFlag = amountFil !== undefined && fullNode !== 'venus' ? `--fee-limit ${amountFil} ` : '';
+	const replace = `\`${cli} mpool replace --auto ${feeFlag}${messageArgs}\``;
 	const fill =
 		fullNode === 'forest'
 			? `${cli} mpool nonce-fix --addr ${target} --auto`
 			: `${send} --from ${target} --nonce ${next} ${target} 0`;
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
 	const paths = `The paths are listed in ${lists || 'the [storage] section'}.`;
-	const proxy =
+	const proxyHint =
 		software?.canProxy === false || pathLists.includes('proxy')
 			? ''
 			: ' Or read them through your miner software: set storage.proxy and restart the node (docs/adapters.md#sectors).';
@@ -98,16 +99,17 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', software, pathLists =
 			: `Set the control addresses of ${miner} to ${target}, which keeps the others. ${UNKNOWN_SOFTWARE}`,
 		attach: software ? software.attachAdvice(shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
 		paths,
-		unseen: `${paths} If the sectors are on another machine, your miner software may still prove them. To check them, run a storage node there.${proxy}`,
+		unseen: `${paths} If the sectors are on another machine, your miner software may still prove them. To check them, run a storage node there.${proxyHint}`,
 	};
 }
 
 /** The advice, followed by its step. The step of a later release is left out. */
 export function adviceOf(facts: Step & StepFacts & { readonly advice?: string | undefined }, setup: Setup): string {
 	const step = facts.step && stepTexts(facts, setup)[facts.step];
-	// The advice of the Rust worker is a lowercase phrase.
-	const advice = facts.advice?.replace(/^[a-z](?=[a-z]+ )/, (letter) => letter.toUpperCase()).replace(/[\w)]$/, '$&.');
-	return [advice, step].filter(Boolean).join(' ');
+	// The advice of the Rust worker is a lowercase phrase, which needs a capital and a full stop.
+	const capitalized = facts.advice?.replace(/^[a-z](?=[a-z]+ )/, (letter) => letter.toUpperCase());
+	const sentence = capitalized?.replace(/[\w)]$/, '$&.');
+	return [sentence, step].filter(Boolean).join(' ');
 }
 
 /** The command that prints a token. */

@@ -1,10 +1,16 @@
-/** When standby mode sends a proof. `standbyEpoch` in the core chooses the turn, and can end the last one's wait earlier. */
+/**
+ * In standby mode, both the mesh and the miner software prove a partition, and the chain keeps only the first proof. So
+ * it matters when the mesh sends. `standbyEpoch` in the core chooses one of three turns, and can end the last one's
+ * wait earlier.
+ *
+ * Example: a deadline opens at epoch 100 and closes at 160. By default, the turns begin at 101, 140 and 157.
+ */
 import { limits } from './limits.ts';
 
 /**
- * - `first`: the miner software may skip sectors that the mesh has proven, and the chain keeps only the first proof.
- *   Or the mesh has already voided that software's batch.
- * - `usual`: the miner software has had its time.
+ * - `first`: the miner software may skip sectors that the mesh has proven. Or the mesh has already sent one partition
+ *   of that software's batch, so the chain will refuse the whole batch.
+ * - `usual`: the mesh sends only what the miner software has not sent in time.
  * - `last`: the mesh's message could make the chain refuse a better one from the miner software.
  */
 export type StandbyTurn = 'first' | 'usual' | 'last';
