@@ -11,8 +11,8 @@ import { limits } from '../domain/limits.ts';
 import type { SignedMessage } from '../domain/message.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';
-import { resolve, resolveId } from './actor/apply.ts';
-import type { Account, StateTree } from './actor/state.ts';
+import { resolve } from './actor/apply.ts';
+import type { Account } from './actor/state.ts';
 import { Chain, type ChainOptions } from './chain/chain.ts';
 import type { TipSetNode } from './chain/tipset.ts';
 import { type Key, signMessage } from './keys.ts';
@@ -173,24 +173,21 @@ export class FullNode {
 	}
 
 	#keyOf(address: string): Key | undefined {
-		const world: StateTree = this.chain.head.after;
-		const key = world.accounts.get(resolveId(world, address) ?? (-1 as never))?.key ?? address;
+		const key = resolve(this.chain.head.after, address)?.key ?? address;
 		return this.#deletedKeys.has(key) ? undefined : this.#keys.get(key);
 	}
 
 	async #checkSignature(signed: SignedMessage, account: Account): Promise<void> {
 		const { protocol, payload } = parseAddress(account.key);
 		const { signatureType, signature, message } = signed;
-		const fits = (signatureType === 1 && protocol === 1) || (signatureType === 2 && protocol === 3);
+		const typeMatches = (signatureType === 1 && protocol === 1) || (signatureType === 2 && protocol === 3);
 		const bytes = signingBytes(message);
-		const verification = fits
+		const verification = typeMatches
 			? await this.#verifier.verifySignature(signatureType, payload, bytes, signature)
 			: { ok: false, detail: 'signature type does not match the address' };
 		if (verification.ok) return;
-		const why =
-			fits && signatureType === 2
-				? 'bls signature failed to verify'
-				: (verification.detail ?? 'signature did not match');
+		const isBadBls = typeMatches && signatureType === 2;
+		const why = isBadBls ? 'bls signature failed to verify' : (verification.detail ?? 'signature did not match');
 		throw new RpcError(
 			`signature verification failed: failed to validate signature: invalid signature for message ${messageCid(message)} (type ${signatureType}): ${why}`,
 		);

@@ -3,7 +3,8 @@
  * in the totals.
  */
 import { exitCode } from './actor/abort.ts';
-import type { ChainEvent, DisputeEvent, RecoveryEvent } from './actor/events.ts';
+import type { MissedPartition } from './actor/cron.ts';
+import type { ChainEvent, DisputeEvent, PostEvent, RecoveryEvent } from './actor/events.ts';
 import { ancestry, type TipSetNode } from './chain/tipset.ts';
 
 export interface PartitionStatistics {
@@ -54,38 +55,27 @@ export class Statistics {
 	}
 }
 
+type Counters = { -readonly [Key in keyof PartitionStatistics]: PartitionStatistics[Key] };
+
 function countPartitions(events: readonly ChainEvent[]): readonly PartitionStatistics[] {
-	const counted = new Map<string, PartitionStatistics>();
-	const count = (
-		of: { readonly miner: number; readonly periodStart: number; readonly deadline: number },
-		partition: number,
-		change: (before: PartitionStatistics) => Partial<PartitionStatistics>,
-	): void => {
-		const { miner, periodStart, deadline } = of;
+	const byPartition = new Map<string, Counters>();
+	const countersOf = ({ miner, periodStart, deadline }: PostEvent | MissedPartition, partition: number): Counters => {
 		const key = `${miner}/${periodStart}/${deadline}/${partition}`;
-		const before = counted.get(key) ?? {
-			miner: `f0${miner}`,
-			periodStart,
-			deadline,
-			partition,
-			messages: 0,
-			accepted: 0,
-			missed: false,
-		};
-		counted.set(key, { ...before, ...change(before) });
+		const place = { miner: `f0${miner}`, periodStart, deadline, partition };
+		const counters = byPartition.get(key) ?? { ...place, messages: 0, accepted: 0, missed: false };
+		byPartition.set(key, counters);
+		return counters;
 	};
 	for (const event of events) {
-		if (event.kind === 'missed') count(event, event.partition, () => ({ missed: true }));
+		if (event.kind === 'missed') countersOf(event, event.partition).missed = true;
 		if (event.kind !== 'post') continue;
-		const accepted = event.exitCode === exitCode.ok ? 1 : 0;
 		for (const partition of event.partitions) {
-			count(event, partition, (before) => ({
-				messages: before.messages + 1,
-				accepted: before.accepted + accepted,
-			}));
+			const counters = countersOf(event, partition);
+			counters.messages++;
+			if (event.exitCode === exitCode.ok) counters.accepted++;
 		}
 	}
-	return [...counted.values()];
+	return [...byPartition.values()];
 }
 
 function totals(partitions: readonly PartitionStatistics[], events: readonly ChainEvent[]): Totals {

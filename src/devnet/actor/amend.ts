@@ -1,8 +1,7 @@
 /** State changes that stand in for the actor methods that the embedded chain does not implement. */
 import type { Bitfield } from '../../domain/bitfield.ts';
-import { actorId } from '../../domain/ids.ts';
 import { RpcError } from '../rpc-error.ts';
-import { resolve, resolveId } from './apply.ts';
+import { findMiner, resolve } from './apply.ts';
 import { addFaults, terminate } from './partition.ts';
 import {
 	type Account,
@@ -50,10 +49,8 @@ export function setAddresses(
 	return (world) => {
 		const { id } = accountAt(world, worker);
 		const changed = { ...minerAt(world, miner), control: control.map((address) => accountAt(world, address).id) };
-		return withMiner(
-			world,
-			effectiveAt === undefined ? withWorker(changed, id) : { ...changed, pendingWorker: { id, effectiveAt } },
-		);
+		if (effectiveAt === undefined) return withMiner(world, withWorker(changed, id));
+		return withMiner(world, { ...changed, pendingWorker: { id, effectiveAt } });
 	};
 }
 
@@ -66,7 +63,7 @@ function amendPartitions(address: string, change: (partition: Partition) => Part
 }
 
 function minerAt(world: StateTree, address: string): Miner {
-	const miner = world.miners.get(resolveId(world, address) ?? actorId(-1));
+	const miner = findMiner(world, address);
 	if (miner === undefined) throw new RpcError(`miner ${address} not found`);
 	return miner;
 }

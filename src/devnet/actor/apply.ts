@@ -14,7 +14,7 @@ import type { ChainEvent } from './events.ts';
 import { gasOf, overestimationGas } from './gas.ts';
 import { eventOf, type Invoked, invalidMethod, invokeMiner } from './invoke.ts';
 import { fil, minBigInt } from './monies.ts';
-import { type Account, type StateTree, withAccount, withMiner } from './state.ts';
+import { type Account, type Miner, type StateTree, withAccount, withMiner } from './state.ts';
 
 export interface Receipt {
 	readonly exitCode: number;
@@ -44,21 +44,18 @@ export async function applyMessage(
 ): Promise<Applied> {
 	const sender = resolve(world, message.from);
 	assert(sender !== undefined, 'the sender was checked before');
-	const counted = withAccount(world, { ...sender, nonce: message.nonce + 1 });
-	const outcome = await run({ ...context, caller: sender.id }, counted, message);
+	const withNonceUsed = withAccount(world, { ...sender, nonce: message.nonce + 1 });
+	const outcome = await runCall({ ...context, caller: sender.id }, withNonceUsed, message);
 	const gas = gasOf(outcome.gas, message, outcome.sectors);
 	const outOfGas = fees !== undefined && gas > message.gasLimit;
 	const failure = outOfGas ? new Abort(exitCode.outOfGas, 'out of gas') : outcome.failure;
 	const receipt = { exitCode: failure?.exitCode ?? exitCode.ok, gasUsed: outOfGas ? message.gasLimit : gas };
-	const miner = world.miners.get(resolveId(world, message.to) ?? actorId(-1));
+	const miner = findMiner(world, message.to);
 	return {
-		world: charge(failure === undefined ? outcome.world : counted, sender.id, message, receipt, fees),
+		world: chargeFees(failure === undefined ? outcome.world : withNonceUsed, sender.id, message, receipt, fees),
 		receipt,
 		error: failure === undefined ? undefined : backtrace(message, failure),
-		event:
-			miner === undefined
-				? undefined
-				: eventOf(miner, message, { cid: fees?.cid ?? messageCid(message), gas: outcome.gas, failure }),
+		event: miner && eventOf(miner, message, { cid: fees?.cid ?? messageCid(message), gas: outcome.gas, failure }),
 	};
 }
 
@@ -68,19 +65,24 @@ export function resolve(world: StateTree, address: string): Account | undefined 
 	return id === undefined ? undefined : world.accounts.get(id);
 }
 
+export function findMiner(world: StateTree, address: string): Miner | undefined {
+	const id = resolveId(world, address);
+	return id === undefined ? undefined : world.miners.get(id);
+}
+
 /** Resolves an address to an actor ID. Does not check that an f0 address exists. */
 export function resolveId(world: StateTree, address: string): ActorId | undefined {
 	return address.startsWith('f0') ? actorId(Number(address.slice(2))) : world.idOfKey.get(address);
 }
 
-async function run(
+async function runCall(
 	context: CallContext,
 	world: StateTree,
 	message: Message,
 ): Promise<Invoked & { readonly failure?: Abort }> {
 	try {
 		const funded = transfer(world, context.caller, message);
-		const miner = funded.miners.get(resolveId(funded, message.to) ?? actorId(-1));
+		const miner = findMiner(funded, message.to);
 		if (miner !== undefined) return await invokeMiner(context, funded, miner, message);
 		if (message.method !== 0) throw invalidMethod(message);
 		return { world: funded, gas: 'send' };
@@ -116,7 +118,7 @@ function nextId({ accounts, miners }: StateTree): ActorId {
 }
 
 /** Burns the base fee of the gas used and of the overestimation, and pays the premium of the gas limit. */
-function charge(
+function chargeFees(
 	world: StateTree,
 	sender: ActorId,
 	message: Message,

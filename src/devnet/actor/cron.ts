@@ -32,14 +32,8 @@ export function endEpoch(policy: Policy, world: StateTree, epoch: number): Epoch
 		const { pendingWorker } = miner;
 		const isChangeDue = pendingWorker !== undefined && epoch >= pendingWorker.effectiveAt;
 		const closed = closeDeadline(policy, isChangeDue ? withWorker(miner, pendingWorker.id) : miner, epoch);
-		missed.push(
-			...closed.missed.map((partition) => ({
-				miner: miner.id,
-				deadline: info.index,
-				partition,
-				periodStart: info.periodStart,
-			})),
-		);
+		const { index: deadline, periodStart } = info;
+		for (const partition of closed.missed) missed.push({ miner: miner.id, deadline, partition, periodStart });
 		next = { ...withMiner(next, closed.miner), burnt: next.burnt + closed.burnt };
 	}
 	return { world: next, missed };

@@ -12,7 +12,7 @@ import { declareFaults as addFaults, declareRecovered as addRecoveries } from '.
 import { type Deadline, type Miner, withDeadline } from './state.ts';
 
 export function declareFaults(context: CallContext, miner: Miner, declared: readonly SectorDeclaration[]): Miner {
-	const byDeadline = grouped(context, declared);
+	const byDeadline = groupByDeadline(context, declared);
 	requireControl(context, miner);
 	return declare(context, miner, byDeadline, { kind: 'fault', verb: 'declare faults', act: addFaults });
 }
@@ -23,7 +23,7 @@ export function declareFaultsRecovered(
 	miner: Miner,
 	declared: readonly SectorDeclaration[],
 ): { readonly miner: Miner; readonly burnt: bigint } {
-	const byDeadline = grouped(context, declared);
+	const byDeadline = groupByDeadline(context, declared);
 	const repaid = repayDebtsOrAbort(miner);
 	requireControl(context, miner);
 	const how = { kind: 'recovery', verb: 'declare recoveries', act: addRecoveries };
@@ -32,7 +32,7 @@ export function declareFaultsRecovered(
 
 type ByDeadline = ReadonlyMap<number, ReadonlyMap<number, Bitfield>>;
 
-function grouped({ policy }: CallContext, declared: readonly SectorDeclaration[]): ByDeadline {
+function groupByDeadline({ policy }: CallContext, declared: readonly SectorDeclaration[]): ByDeadline {
 	const byDeadline = new Map<number, Map<number, Bitfield>>();
 	for (const { deadline, partition, sectors } of declared) {
 		within(`failed to process deadline ${deadline}, partition ${partition}`, () =>
@@ -72,11 +72,10 @@ function declare(context: CallContext, miner: Miner, declared: ByDeadline, { kin
 			exitCode.illegalArgument,
 			`failed ${kind} declaration at deadline ${index}: late fault or recovery declaration`,
 		);
-		const deadline = within(`failed to ${verb} for deadline ${index}`, () =>
-			[...partitions]
-				.sort(([a], [b]) => a - b)
-				.reduce((changed, [partition, sectors]) => act(changed, partition, sectors), next.deadlines[index] as Deadline),
-		);
+		let deadline = next.deadlines[index] as Deadline;
+		for (const [partition, sectors] of [...partitions].sort(([a], [b]) => a - b)) {
+			deadline = within(`failed to ${verb} for deadline ${index}`, () => act(deadline, partition, sectors));
+		}
 		next = withDeadline(next, index, deadline);
 	}
 	return next;

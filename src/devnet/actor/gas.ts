@@ -45,20 +45,20 @@ const GAS_PER_BYTE = 1300;
 const ENVELOPE_BYTES = 200;
 /**
  * Gas for each run of consecutive sector numbers, because the partition's bitfields are decoded and written run by run.
- * `first` is the base, `bit` is for each bit that the gap between runs takes, and `changed` is added if the call names
+ * `base` is always paid, `bit` is for each bit that the gap between runs takes, and `changed` is added if the call names
  * sectors.
  */
-const RUN = { first: 4_700, bit: 680, changed: 1_000 };
+const RUN = { base: 4_700, bit: 680, changed: 1_000 };
 /** Gas to load sectors from their tree of width 32: for each leaf, further branch and sector. */
 const LOAD = { leaf: 1_120_000, branch: 500_000, sector: 17_500 };
 /** Gas to move sectors in the expiration queue, which has one entry per day in a tree of width 16. */
 const QUEUE = { day: 2_720_000, leaf: 3_300_000, sharedDay: 800_000, run: 200 };
 /**
- * Gas to declare or retract recoveries: once (`first`), and per sector. `run` is per run of marked or faulted sectors.
+ * Gas to declare or retract recoveries: once (`base`), and per sector. `run` is per run of marked or faulted sectors.
  */
-const MARK = { first: 900_000, sector: 15_500, run: 18_000 };
-/** Gas for new faults: once (`first`), which includes the call to the power actor, and per sector. */
-const FAULT = { first: 11_800_000, sector: 38_000 };
+const MARK = { base: 900_000, sector: 15_500, run: 18_000 };
+/** Gas for new faults: once (`base`), which includes the call to the power actor, and per sector. */
+const FAULT = { base: 11_800_000, sector: 38_000 };
 const RECOVERED_SECTOR_GAS = 85_000;
 /** ref-fvm price list, `verify_post_lookup`. */
 const VERIFIED_SECTOR_GAS = 43_780;
@@ -70,11 +70,12 @@ export function gasOf(kind: GasClass, message: Pick<Message, 'params'>, work?: S
 function sectorGas(work: SectorWork): number {
 	const { sectors, faults = Bitfield.empty, marked = Bitfield.empty, recovered = Bitfield.empty } = work;
 	const named = faults.union(marked);
-	const gapBits = Math.log2((sectors.bounds.at(-1) ?? 1) - (sectors.bounds[0] ?? 0)) - Math.log2(sectors.size || 1);
-	let gas = Math.round(RUN.first + RUN.bit * gapBits) * sectors.runCount + MARK.run * named.runCount;
+	const numberSpan = (sectors.bounds.at(-1) ?? 1) - (sectors.bounds[0] ?? 0);
+	const gapBits = Math.log2(numberSpan) - Math.log2(sectors.size || 1);
+	let gas = Math.round(RUN.base + RUN.bit * gapBits) * sectors.runCount + MARK.run * named.runCount;
 	if (named.size > 0) gas += RUN.changed * sectors.runCount;
-	if (marked.size > 0) gas += MARK.first + MARK.sector * marked.size;
-	if (faults.size > 0) gas += FAULT.first + FAULT.sector * faults.size + queueGas(faults, work, 0);
+	if (marked.size > 0) gas += MARK.base + MARK.sector * marked.size;
+	if (faults.size > 0) gas += FAULT.base + FAULT.sector * faults.size + queueGas(faults, work, 0);
 	if (recovered.size === 0) return gas + loadGas(named);
 	gas += RECOVERED_SECTOR_GAS * recovered.size + queueGas(recovered, work, QUEUE.sharedDay);
 	return gas + loadGas(sectors) + VERIFIED_SECTOR_GAS * sectors.size;
@@ -82,20 +83,16 @@ function sectorGas(work: SectorWork): number {
 
 function loadGas(sectors: Bitfield): number {
 	const leaves = parentsOf(sectors, 32);
-	return (
-		LOAD.sector * sectors.size + LOAD.leaf * leaves.size + LOAD.branch * Math.max(0, parentsOf(leaves, 32).size - 1)
-	);
+	const furtherBranches = Math.max(0, parentsOf(leaves, 32).size - 1);
+	return LOAD.sector * sectors.size + LOAD.leaf * leaves.size + LOAD.branch * furtherBranches;
 }
 
 /** `sharedDayGas` is the extra cost of a day that has several of the moved sectors. */
 function queueGas(moved: Bitfield, { sectors, dayOf }: SectorWork, sharedDayGas: number): number {
 	const days = new Set([...moved].map(dayOf));
-	const shared = Math.min(days.size, moved.size - days.size);
-	return (
-		(QUEUE.day + QUEUE.run * sectors.runCount) * days.size +
-		QUEUE.leaf * parentsOf(days, 16).size +
-		sharedDayGas * shared
-	);
+	const sharedDays = Math.min(days.size, moved.size - days.size);
+	const dayGas = QUEUE.day + QUEUE.run * sectors.runCount;
+	return dayGas * days.size + QUEUE.leaf * parentsOf(days, 16).size + sharedDayGas * sharedDays;
 }
 
 function parentsOf(children: Iterable<number>, width: number): ReadonlySet<number> {

@@ -102,11 +102,14 @@ export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEv
 				const before = miner.deadlines[deadline]?.partitions[partition];
 				return before !== undefined && sectors.isSubsetOf(before.faults.subtract(before.recoveries));
 			});
-			return { kind: 'recovery', outcome: failure !== undefined ? 'failed' : isNew ? 'declared' : 'repeated' };
+			if (failure !== undefined) return { kind: 'recovery', outcome: 'failed' };
+			return { kind: 'recovery', outcome: isNew ? 'declared' : 'repeated' };
 		}
 		if (message.method === minerMethod.disputeWindowedPoSt) {
 			const { deadline, postIndex } = decodeDisputeWindowedPoSt(message.params);
-			const outcome = failure === undefined ? 'lost' : failure.message === VALID_POST ? 'survived' : 'refused';
+			// The outcome is the miner's: it has lost if the dispute succeeds.
+			const ifFailed = failure?.message === VALID_POST ? 'survived' : 'refused';
+			const outcome = failure === undefined ? 'lost' : ifFailed;
 			return { kind: 'dispute', outcome, message: cid, miner: miner.id, deadline, postIndex, exitCode: code };
 		}
 		return undefined;
@@ -136,19 +139,19 @@ const EPOCHS_PER_DAY = 2_880;
 
 /** Compares the partitions that a call has replaced with their earlier state. */
 function sectorWork(before: Miner, after: Miner): SectorWork {
-	const pairs = after.deadlines.flatMap(({ partitions }, deadline) =>
-		partitions.flatMap((now, index) => {
-			const then = before.deadlines[deadline]?.partitions[index] ?? now;
-			return then === now ? [] : { then, now };
+	const changed = after.deadlines.flatMap(({ partitions }, deadline) =>
+		partitions.flatMap((updated, index) => {
+			const old = before.deadlines[deadline]?.partitions[index] ?? updated;
+			return old === updated ? [] : { old, updated };
 		}),
 	);
 	const added = (set: 'faults' | 'recoveries'): Bitfield =>
-		unionOf(pairs.map(({ then, now }) => now[set].subtract(then[set])));
+		unionOf(changed.map(({ old, updated }) => updated[set].subtract(old[set])));
 	const removed = (set: 'faults' | 'recoveries'): Bitfield =>
-		unionOf(pairs.map(({ then, now }) => then[set].subtract(now[set])));
+		unionOf(changed.map(({ old, updated }) => old[set].subtract(updated[set])));
 	const recovered = removed('faults');
 	return {
-		sectors: unionOf(pairs.map(({ now }) => now.sectors)),
+		sectors: unionOf(changed.map(({ updated }) => updated.sectors)),
 		faults: added('faults'),
 		marked: added('recoveries').union(removed('recoveries').subtract(recovered)),
 		recovered,

@@ -73,7 +73,12 @@ export class Chain {
 
 	constructor(options: ChainOptions) {
 		this.#options = options;
-		this.genesis = this.#seal({ parent: undefined, height: options.startEpoch, executed: [], world: options.world });
+		this.genesis = this.#finishTipSet({
+			parent: undefined,
+			height: options.startEpoch,
+			executed: [],
+			world: options.world,
+		});
 		this.#head = this.genesis;
 	}
 
@@ -134,15 +139,15 @@ export class Chain {
 		const ticket = ticketOf(this.seed, parent.header.ticket, height, this.#fork);
 		const context = this.#context(height, (at) => (at > parent.height ? ticket : this.ticket(parent, at)));
 		const baseFee = this.baseFeeAfter(parent);
-		const started = this.worldAfter(parent, nulls);
-		const events = [...started.events];
+		const afterNullRounds = this.worldAfter(parent, nulls);
+		const events = [...afterNullRounds.events];
 		const executed: Executed[] = [];
 		const deferred: { cid: CidText; cause: unknown }[] = [];
-		let world = this.#amendments.splice(0).reduce((before, amendment) => amendment(before), started.world);
-		const waiting = new Set<string>();
+		let world = this.#amendments.splice(0).reduce((before, amendment) => amendment(before), afterNullRounds.world);
+		const deferredSenders = new Set<string>();
 		for (const { signed, cid } of messages) {
 			// A deferred message also defers its sender's later nonces.
-			if (waiting.has(signed.message.from)) continue;
+			if (deferredSenders.has(signed.message.from)) continue;
 			try {
 				const applied = await applyMessage(context, world, signed.message, { baseFee, cid });
 				world = applied.world;
@@ -151,11 +156,11 @@ export class Chain {
 			} catch (cause) {
 				if (!isPosterError(cause, 'verifier-no-key', 'verifier-unavailable')) throw cause;
 				deferred.push({ cid, cause });
-				waiting.add(signed.message.from);
+				deferredSenders.add(signed.message.from);
 			}
 		}
 		assert(this.#head === parent, 'tipsets are built one after another');
-		return { node: this.#seal({ parent, height, executed, world, ticket, events }), deferred };
+		return { node: this.#finishTipSet({ parent, height, executed, world, ticket, events }), deferred };
 	}
 
 	/** Builds the next tipset as a full node sees it before the blocks with messages arrive. */
@@ -163,7 +168,7 @@ export class Chain {
 		const parent = this.#head;
 		const height = parent.height + nulls + 1;
 		const ticket = ticketOf(this.seed, parent.header.ticket, height, this.#fork);
-		return this.#seal({ parent, height, executed: [], ticket, ...this.worldAfter(parent, nulls) });
+		return this.#finishTipSet({ parent, height, executed: [], ticket, ...this.worldAfter(parent, nulls) });
 	}
 
 	/** Makes a built tipset the head. Returns any pruned tipsets, oldest first. */
@@ -211,7 +216,7 @@ export class Chain {
 	}
 
 	/** Completes a tipset whose messages have run: builds its header, and runs the cron of its epoch. */
-	#seal(content: {
+	#finishTipSet(content: {
 		readonly parent: TipSetNode | undefined;
 		readonly height: number;
 		readonly executed: readonly Executed[];
@@ -275,13 +280,13 @@ export class Chain {
 	/** Drops the oldest tipsets to bound memory. */
 	#prune(): readonly TipSetNode[] {
 		if (this.#byCid.size <= DEVNET_TIP_SETS) return [];
-		const line = [...ancestry(this.#head)];
-		const kept = line.slice(0, DEVNET_TIP_SETS_KEPT);
+		const newestFirst = [...ancestry(this.#head)];
+		const kept = newestFirst.slice(0, DEVNET_TIP_SETS_KEPT);
 		const oldest = kept.at(-1) as TipSetNode;
 		oldest.parent = undefined;
 		this.#byCid.clear();
 		for (const node of kept) this.#byCid.set(node.cid, node);
 		this.#byCid.set(this.genesis.cid, this.genesis);
-		return line.slice(DEVNET_TIP_SETS_KEPT).reverse();
+		return newestFirst.slice(DEVNET_TIP_SETS_KEPT).reverse();
 	}
 }

@@ -46,11 +46,9 @@ export function competingBids({ executed, competingPremium }: TipSetNode): reado
 /** Finds the ancestor of `from` at a height. For a null round, `nullRound` selects the next or the previous tipset. */
 export function tipSetAt(from: TipSetNode, height: number, nullRound: 'after' | 'before'): TipSetNode {
 	let node = from;
-	while (
-		node.parent !== undefined &&
-		node.height > height &&
-		(nullRound === 'before' || node.parent.height >= height)
-	) {
+	while (node.parent !== undefined && node.height > height) {
+		const isNullRound = node.parent.height < height;
+		if (isNullRound && nullRound === 'after') break;
 		node = node.parent;
 	}
 	return node;

@@ -10,7 +10,7 @@ import type { StateTree } from '../actor/state.ts';
 import { type Bid, BLOCK_GAS_LIMIT, highestFirst } from '../chain/base-fee.ts';
 import { competingBids, type TipSetNode } from '../chain/tipset.ts';
 import type { FullNode } from '../full-node.ts';
-import { RpcError, rpcCode } from '../rpc-error.ts';
+import { RpcError, rpcCode, wrapped } from '../rpc-error.ts';
 import type { MessagePool } from './mpool.ts';
 
 /** Lotus `MinGasPremium`, attoFIL per gas. */
@@ -53,7 +53,9 @@ export function estimatePremium(at: TipSetNode, epochs: number): AttoFil {
 	}
 	const premium = premiumAtDepth(blocks.flat(), ESTIMATE_DEPTH_GAS * blocks.length);
 	if (premium >= MIN_PREMIUM) return attoFil(premium);
-	return attoFil(epochs <= 1 ? 2n * MIN_PREMIUM : epochs === 2 ? (3n * MIN_PREMIUM) / 2n : MIN_PREMIUM);
+	// The minimum is higher for a message that should land soon.
+	if (epochs <= 1) return attoFil(2n * MIN_PREMIUM);
+	return attoFil(epochs === 2 ? (3n * MIN_PREMIUM) / 2n : MIN_PREMIUM);
 }
 
 /**
@@ -93,7 +95,7 @@ async function estimateLimit(node: FullNode, message: Message, pool: MessagePool
 	try {
 		applied = await tryNext(node, message, at, world);
 	} catch (error) {
-		throw error instanceof RpcError ? new RpcError(`gas estimation failed: ${error.message}`) : error;
+		throw wrapped('gas estimation failed', error);
 	}
 	if (applied.error !== undefined) throw new RpcError(applied.error, rpcCode.executionReverted, '0x');
 	return Math.floor(applied.receipt.gasUsed * OVERESTIMATION);

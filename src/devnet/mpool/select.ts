@@ -1,6 +1,8 @@
 /**
  * Message selection. A sender's messages qualify in nonce order while the balance covers their fees. The highest reward
  * per gas goes first, up to the block gas limit. Source: Lotus `chain/messagepool/selection.go`, the greedy selection.
+ *
+ * Example: a sender's nonce 7 pays 1 per gas, and its nonce 8 pays 9 for as much gas. They form one chain that pays 5.
  */
 import { assert } from '../../domain/errors.ts';
 import type { Message } from '../../domain/message.ts';
@@ -37,12 +39,12 @@ export function selectMessages(
 		.sort(byReward);
 	const selected: PendingMessage[] = [];
 	const blockedSenders = new Set<string | undefined>();
-	let room = BLOCK_GAS_LIMIT;
+	let gasLeft = BLOCK_GAS_LIMIT;
 	for (const next of chains.flatMap(({ messages }) => messages)) {
 		const { gasLimit } = next.signed.message;
-		if (gasLimit > room) blockedSenders.add(senderOf(next));
+		if (gasLimit > gasLeft) blockedSenders.add(senderOf(next));
 		if (blockedSenders.has(senderOf(next))) continue;
-		room -= gasLimit;
+		gasLeft -= gasLimit;
 		selected.push(next);
 	}
 	return selected;
@@ -60,7 +62,9 @@ function chainsOf(queue: readonly PendingMessage[], baseFee: bigint): readonly M
 	for (const pooled of queue) {
 		const { message } = pooled.signed;
 		let last: MessageChain = { messages: [pooled], gas: BigInt(message.gasLimit), reward: rewardOf(message, baseFee) };
-		for (let before = chains.at(-1); before !== undefined && paysLess(before, last) >= 0; before = chains.at(-1)) {
+		// A chain absorbs the earlier ones that pay no more per gas, because it cannot land without them.
+		for (let before = chains.at(-1); before !== undefined; before = chains.at(-1)) {
+			if (byRewardPerGas(before, last) < 0) break;
 			chains.pop();
 			last = {
 				messages: [...before.messages, ...last.messages],
@@ -73,30 +77,29 @@ function chainsOf(queue: readonly PendingMessage[], baseFee: bigint): readonly M
 	return chains;
 }
 
-/** Positive if `a` pays less per gas than `b`. */
-function paysLess(a: MessageChain, b: MessageChain): number {
-	const difference = b.reward * a.gas - a.reward * b.gas;
-	return difference === 0n ? 0 : difference > 0n ? 1 : -1;
+/** Negative if `a` pays more per gas than `b`, so the best chain sorts first. */
+function byRewardPerGas(a: MessageChain, b: MessageChain): number {
+	return Math.sign(Number(b.reward * a.gas - a.reward * b.gas));
 }
 
 function byReward(a: MessageChain, b: MessageChain): number {
-	return (
-		paysLess(a, b) || Number(b.reward - a.reward) || ((a.messages[0]?.cid ?? '') < (b.messages[0]?.cid ?? '') ? -1 : 1)
-	);
+	const firstCid = ({ messages }: MessageChain): string => messages[0]?.cid ?? '';
+	return byRewardPerGas(a, b) || Number(b.reward - a.reward) || (firstCid(a) < firstCid(b) ? -1 : 1);
 }
 
+/** One sender's messages, up to the first that follows a nonce gap, exceeds the balance, or would not be relayed. */
 function includable(messages: readonly PendingMessage[], world: StateTree, baseFee: bigint): PendingMessage[] {
 	const account = resolve(world, messages[0]?.signed.message.from ?? '');
 	assert(account !== undefined, 'the sender was resolved before');
 	const queue: PendingMessage[] = [];
-	let left = account.balance;
+	let balanceLeft = account.balance;
 	for (const pooled of messages.toSorted((a, b) => a.signed.message.nonce - b.signed.message.nonce)) {
 		const { message } = pooled.signed;
-		left -= requiredFunds(message);
-		if (message.nonce !== account.nonce + queue.length || left < 0n) break;
+		balanceLeft -= requiredFunds(message);
+		if (message.nonce !== account.nonce + queue.length || balanceLeft < 0n) break;
 		if (message.gasFeeCap < baseFee / RELAY_DIVISOR) break;
 		queue.push(pooled);
-		left -= message.value;
+		balanceLeft -= message.value;
 	}
 	return queue;
 }

@@ -18,12 +18,12 @@ export interface RpcResponse {
 }
 
 export interface RpcRequest {
-	readonly id: string | number | null | undefined;
+	readonly id: string | number | null;
 	readonly method: string;
 	readonly params: unknown;
 }
 
-const NOTHING: RpcResponse = { status: 200, body: undefined };
+const NO_RESPONSE: RpcResponse = { status: 200, body: undefined };
 
 export function parseRequest(value: unknown): RpcRequest {
 	const { id, method, params } = (typeof value === 'object' && value !== null ? value : {}) as Record<string, unknown>;
@@ -74,12 +74,10 @@ export class Dispatcher {
 				throw new RpcError(`missing permission to invoke '${name}' (need '${found.permission}')`);
 			}
 			const result = await found.call(caller, args);
-			return id === null || id === undefined
-				? NOTHING
-				: { status: 200, body: { id, jsonrpc: '2.0', result: result ?? null } };
+			return id === null ? NO_RESPONSE : { status: 200, body: { id, jsonrpc: '2.0', result: result ?? null } };
 		} catch (error) {
-			const known = this.#asRpcError(error, method);
-			return id === null ? NOTHING : failed(known.code < 0 ? 500 : 200, id, known);
+			const rpcError = this.#asRpcError(error, method);
+			return id === null ? NO_RESPONSE : failed(rpcError.code < 0 ? 500 : 200, id, rpcError);
 		}
 	}
 
@@ -94,5 +92,5 @@ export class Dispatcher {
 
 function failed(status: number, id: RpcRequest['id'], { code, message, data }: RpcError): RpcResponse {
 	const error = data === undefined ? { code, message } : { code, message, data };
-	return { status, body: { error, id: id ?? null, jsonrpc: '2.0' } };
+	return { status, body: { error, id, jsonrpc: '2.0' } };
 }

@@ -1,7 +1,6 @@
 /** Loads the tipset, actor or miner that a call names. Error texts match Lotus's. */
 import type { TipSetKey } from '../../domain/chain.ts';
-import { actorId } from '../../domain/ids.ts';
-import { resolve, resolveId } from '../actor/apply.ts';
+import { findMiner, resolve } from '../actor/apply.ts';
 import type { Account, Miner } from '../actor/state.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
 import type { FullNode } from '../full-node.ts';
@@ -21,7 +20,9 @@ export function loadNamedTipSet(node: FullNode, key: TipSetKey, prefix: string):
 	return loadTipSet(node, key, prefix);
 }
 
-/** Every tipset has one block, so a key with several CIDs never matches. */
+/**
+ * Returns the tipset or the text of the error. Every tipset has one block, so a key with several CIDs never matches.
+ */
 function findTipSet(node: FullNode, key: TipSetKey): TipSetNode | string {
 	for (const cid of key) {
 		if (node.chain.byCid(cid) === undefined) return `get block ${cid}: ipld: could not find ${cid}`;
@@ -33,10 +34,9 @@ function findTipSet(node: FullNode, key: TipSetKey): TipSetNode | string {
 
 export function loadMiner(at: TipSetNode, address: string): Miner {
 	if (address === '') throw new RpcError('failed to load miner actor: GetActor called on undefined address');
-	const id = resolveId(at.before, address);
-	const miner = id === undefined ? undefined : at.before.miners.get(id);
+	const miner = findMiner(at.before, address);
 	if (miner !== undefined) return miner;
-	if (id !== undefined && at.before.accounts.has(id)) {
+	if (resolve(at.before, address) !== undefined) {
 		throw new RpcError('failed to load miner actor state: actor code is not miner: account');
 	}
 	throw new RpcError('failed to load miner actor: actor not found');
@@ -47,7 +47,7 @@ export type LoadedActor =
 	| { readonly kind: 'miner'; readonly miner: Miner };
 
 export function findActor(at: TipSetNode, address: string): LoadedActor | undefined {
-	const miner = at.before.miners.get(resolveId(at.before, address) ?? actorId(-1));
+	const miner = findMiner(at.before, address);
 	if (miner !== undefined) return { kind: 'miner', miner };
 	const account = resolve(at.before, address);
 	return account === undefined ? undefined : { kind: 'account', account };

@@ -5,7 +5,7 @@
 import type { WebSocket } from 'ws';
 import { limits } from '../../domain/limits.ts';
 import type { Log } from '../../ports/log.ts';
-import type { FullNode } from '../full-node.ts';
+import type { FullNode, HeadEvent } from '../full-node.ts';
 import type { Gate } from '../gate.ts';
 import { RpcError } from '../rpc-error.ts';
 import { type Dispatcher, parseRequest, type RpcRequest } from './dispatch.ts';
@@ -32,7 +32,7 @@ export class RpcSocket {
 	readonly #socket: WebSocket;
 	readonly #permissions: ReadonlySet<string>;
 	readonly #ports: SocketPorts;
-	readonly #gone = new AbortController();
+	readonly #disconnected = new AbortController();
 	/** Keyed by the ID of the request that opened the channel. */
 	readonly #channels = new Map<unknown, Channel>();
 	#lastChannel = 0;
@@ -48,7 +48,7 @@ export class RpcSocket {
 			if (!isBinary) void this.#receive((data as Buffer).toString());
 		});
 		socket.on('close', () => {
-			this.#gone.abort();
+			this.#disconnected.abort();
 			for (const { stop } of this.#channels.values()) stop();
 			this.#channels.clear();
 		});
@@ -87,22 +87,16 @@ export class RpcSocket {
 			opened = ++this.#lastChannel;
 			return opened;
 		};
-		const caller = { permissions: this.#permissions, signal: this.#gone.signal, openChannel };
+		const caller = { permissions: this.#permissions, signal: this.#disconnected.signal, openChannel };
 		const { body } = await this.#ports.dispatcher.request(request, caller);
 		if (body !== undefined) this.#send(body);
-		if (opened !== undefined && !this.#gone.signal.aborted) this.#start(opened, request.id);
+		if (opened !== undefined && !this.#disconnected.signal.aborted) this.#streamHeads(opened, request.id);
 	}
 
-	#start(channel: number, requestId: unknown): void {
+	#streamHeads(channel: number, requestId: unknown): void {
 		const { node } = this.#ports;
-		const stop = node.onHeads((events) =>
-			this.#enqueue(() =>
-				this.#notify(
-					channel,
-					events.map((event) => ({ Type: event.type, Val: tipSetToJson(event.node) })),
-				),
-			),
-		);
+		const toJson = (event: HeadEvent): object => ({ Type: event.type, Val: tipSetToJson(event.node) });
+		const stop = node.onHeads((events) => this.#enqueue(() => this.#notify(channel, events.map(toJson))));
 		this.#channels.set(requestId, { id: channel, stop });
 		this.#notify(channel, [{ Type: 'current', Val: tipSetToJson(node.chain.head) }]);
 	}

@@ -46,69 +46,69 @@ export function stateMethods(node: FullNode): MethodTable {
 
 function minerMethods(node: FullNode): MethodTable {
 	return {
-		StateMinerInfo: method('read', [address, tipSetKey], ([text, key]) =>
-			minerInfoToJson(loadMiner(loadTipSet(node, key, 'failed to load tipset'), text)),
+		StateMinerInfo: method('read', [address, tipSetKey], ([addr, key]) =>
+			minerInfoToJson(loadMiner(loadTipSet(node, key, 'failed to load tipset'), addr)),
 		),
-		StateMinerProvingDeadline: method('read', [address, tipSetKey], ([text, key]) => {
+		StateMinerProvingDeadline: method('read', [address, tipSetKey], ([addr, key]) => {
 			const at = loadTipSet(node, key);
-			const { periodStart, currentDeadline } = loadMiner(at, text);
+			const { periodStart, currentDeadline } = loadMiner(at, addr);
 			const { policy } = node.chain;
 			return deadlineInfoToJson(nextNotElapsed(policy, deadlineInfo(policy, periodStart, currentDeadline, at.height)));
 		}),
-		StateMinerDeadlines: method('read', [address, tipSetKey], ([text, key]) =>
-			loadMiner(loadTipSet(node, key), text).deadlines.map(deadlineToJson),
+		StateMinerDeadlines: method('read', [address, tipSetKey], ([addr, key]) =>
+			loadMiner(loadTipSet(node, key), addr).deadlines.map(deadlineToJson),
 		),
-		StateMinerPartitions: method('read', [address, uint64, tipSetKey], ([text, index, key]) => {
-			const { deadlines } = loadMiner(loadTipSet(node, key), text);
+		StateMinerPartitions: method('read', [address, uint64, tipSetKey], ([addr, index, key]) => {
+			const { deadlines } = loadMiner(loadTipSet(node, key), addr);
 			const deadline = deadlines[index];
 			if (deadline === undefined) throw new RpcError(`failed to load the deadline: invalid deadline ${index}`);
 			return deadline.partitions.length === 0 ? null : deadline.partitions.map(describePartition);
 		}),
-		StateMinerFaults: method('read', [address, tipSetKey], ([text, key]) =>
-			bitfieldToJson(unionOf(allPartitions(loadMiner(loadTipSet(node, key), text)).map(({ faults }) => faults))),
+		StateMinerFaults: method('read', [address, tipSetKey], ([addr, key]) =>
+			bitfieldToJson(unionOf(allPartitions(loadMiner(loadTipSet(node, key), addr)).map(({ faults }) => faults))),
 		),
-		StateMinerRecoveries: method('read', [address, tipSetKey], ([text, key]) =>
+		StateMinerRecoveries: method('read', [address, tipSetKey], ([addr, key]) =>
 			bitfieldToJson(
-				unionOf(allPartitions(loadMiner(loadTipSet(node, key), text)).map(({ recoveries }) => recoveries)),
+				unionOf(allPartitions(loadMiner(loadTipSet(node, key), addr)).map(({ recoveries }) => recoveries)),
 			),
 		),
-		StateMinerPower: method('read', [address, tipSetKey], ([text, key]) => {
+		StateMinerPower: method('read', [address, tipSetKey], ([addr, key]) => {
 			const at = loadTipSet(node, key);
 			const power = (raw: bigint) => ({ RawBytePower: raw.toString(), QualityAdjPower: raw.toString() });
-			return { MinerPower: power(rawPower(loadMiner(at, text))), TotalPower: power(totalPower(at)), HasMinPower: true };
+			return { MinerPower: power(rawPower(loadMiner(at, addr))), TotalPower: power(totalPower(at)), HasMinPower: true };
 		}),
-		StateMinerAvailableBalance: method('read', [address, tipSetKey], ([text, key]) => {
-			const { balance, feeDebt } = loadMiner(loadTipSet(node, key), text);
+		StateMinerAvailableBalance: method('read', [address, tipSetKey], ([addr, key]) => {
+			const { balance, feeDebt } = loadMiner(loadTipSet(node, key), addr);
 			return (balance - feeDebt).toString();
 		}),
-		MinerGetBaseInfo: method('read', [address, chainEpoch, tipSetKey], ([text, epoch, key]) =>
-			baseInfo(node, loadNamedTipSet(node, key, 'failed to load tipset for mining base'), text, epoch),
+		MinerGetBaseInfo: method('read', [address, chainEpoch, tipSetKey], ([addr, epoch, key]) =>
+			baseInfo(node, loadNamedTipSet(node, key, 'failed to load tipset for mining base'), addr, epoch),
 		),
 	};
 }
 
 function sectorMethods(node: FullNode): MethodTable {
 	return {
-		StateMinerSectors: method('read', [address, bitfield, tipSetKey], ([text, wanted, key]) => {
-			const miner = loadMiner(loadTipSet(node, key), text);
+		StateMinerSectors: method('read', [address, bitfield, tipSetKey], ([addr, wanted, key]) => {
+			const miner = loadMiner(loadTipSet(node, key), addr);
 			return listSectors(miner, wanted ?? unionOf(allPartitions(miner).map(({ sectors }) => sectors)));
 		}),
-		StateMinerActiveSectors: method('read', [address, tipSetKey], ([text, key]) => {
-			const miner = loadMiner(loadTipSet(node, key), text);
+		StateMinerActiveSectors: method('read', [address, tipSetKey], ([addr, key]) => {
+			const miner = loadMiner(loadTipSet(node, key), addr);
 			return listSectors(miner, unionOf(allPartitions(miner).map(activeSectors)));
 		}),
-		StateSectorGetInfo: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
-			const sector = findSector(loadMiner(loadTipSet(node, key), text).sectors, number);
+		StateSectorGetInfo: method('read', [address, uint64, tipSetKey], ([addr, number, key]) => {
+			const sector = findSector(loadMiner(loadTipSet(node, key), addr).sectors, number);
 			return sector === undefined ? null : sectorToJson(sector);
 		}),
 		// On this chain, a lasting fault does not terminate a sector early.
-		StateSectorExpiration: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
-			const sector = findSector(loadMiner(loadTipSet(node, key), text).sectors, number);
+		StateSectorExpiration: method('read', [address, uint64, tipSetKey], ([addr, number, key]) => {
+			const sector = findSector(loadMiner(loadTipSet(node, key), addr).sectors, number);
 			if (sector === undefined) throw new RpcError(`failed to find sector ${number}`);
 			return { OnTime: sector.expiration, Early: 0 };
 		}),
-		StateSectorPartition: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
-			const { deadlines } = loadMiner(loadTipSet(node, key), text);
+		StateSectorPartition: method('read', [address, uint64, tipSetKey], ([addr, number, key]) => {
+			const { deadlines } = loadMiner(loadTipSet(node, key), addr);
 			for (const [deadline, { partitions }] of deadlines.entries()) {
 				const partition = partitions.findIndex(({ sectors }) => sectors.has(number));
 				if (partition >= 0) return { Deadline: deadline, Partition: partition };
@@ -126,8 +126,8 @@ function accountMethods(node: FullNode): MethodTable {
 			if (bytes === undefined) throw new RpcError(`blockstore get: ipld: could not find ${wanted}`);
 			return writeBytes(bytes);
 		}),
-		StateGetActor: method('read', [address, tipSetKey], ([text, key]) => {
-			const actor = findActor(loadTipSet(node, key), text);
+		StateGetActor: method('read', [address, tipSetKey], ([addr, key]) => {
+			const actor = findActor(loadTipSet(node, key), addr);
 			if (actor === undefined) throw new RpcError('actor not found');
 			const { id, balance } = actor.kind === 'miner' ? actor.miner : actor.account;
 			const nonce = actor.kind === 'miner' ? 0 : actor.account.nonce;
@@ -140,16 +140,16 @@ function accountMethods(node: FullNode): MethodTable {
 				DelegatedAddress: null,
 			};
 		}),
-		StateAccountKey: method('read', [address, tipSetKey], ([text, key]) => {
-			const actor = findActor(loadTipSet(node, key), text);
-			if (actor === undefined) throw new RpcError(`failed to find actor: ${text}`);
+		StateAccountKey: method('read', [address, tipSetKey], ([addr, key]) => {
+			const actor = findActor(loadTipSet(node, key), addr);
+			if (actor === undefined) throw new RpcError(`failed to find actor: ${addr}`);
 			if (actor.kind === 'account') return actor.account.key;
-			throw new RpcError(`failed to get account actor state for ${text}: actor code is not account: storageminer`);
+			throw new RpcError(`failed to get account actor state for ${addr}: actor code is not account: storageminer`);
 		}),
-		StateLookupID: method('read', [address, tipSetKey], ([text, key]) => {
-			const actor = findActor(loadTipSet(node, key), text);
+		StateLookupID: method('read', [address, tipSetKey], ([addr, key]) => {
+			const actor = findActor(loadTipSet(node, key), addr);
 			if (actor !== undefined) return `f0${actor.kind === 'miner' ? actor.miner.id : actor.account.id}`;
-			throw new RpcError(`resolution lookup failed (${text}): resolve address ${text}: actor not found`);
+			throw new RpcError(`resolution lookup failed (${addr}): resolve address ${addr}: actor not found`);
 		}),
 	};
 }
@@ -165,8 +165,8 @@ function describePartition(partition: Partition): object {
 }
 
 /** Returns the mining base. Leader election is not simulated. */
-function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): object | null {
-	const actor = findActor(at, text);
+function baseInfo(node: FullNode, at: TipSetNode, addr: string, epoch: number): object | null {
+	const actor = findActor(at, addr);
 	if (actor?.kind !== 'miner') throw new RpcError('loading miner in current state: actor not found');
 	const { miner } = actor;
 	if (powerSectors(miner) === 0) return null;
