@@ -12,6 +12,7 @@ import type { Clock } from '../ports/clock.ts';
 export const ADAPTER_REQUEST_MS = 60_000;
 
 export interface Adapter {
+	/** The miner software that it serves. */
 	readonly caller: ProgramKind;
 	/** The subject of its `adapter-disconnected` alarm. */
 	readonly name: string;
@@ -83,8 +84,9 @@ export class AdapterList {
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
 		// The alarm names the broken component. If the mesh has no prover, that is not the adapter. An adapter that serves
 		// only WinningPoSt has separate components, because no deadline depends on it.
-		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
-		const component = problem?.code === 'request-no-prover' ? provers : own;
+		const adapterComponent = window ? 'adapter' : 'winning-adapter';
+		const proverComponent = window ? 'capacity' : 'block';
+		const component = problem?.code === 'request-no-prover' ? proverComponent : adapterComponent;
 		// Without the adapter, Curio and Damocles get no proof. lotus-miner may still use its own prover, so it gets only a
 		// warning here. The miner's verdict judges whether that prover works.
 		const severity = this.#programs[caller].choosesWorker ? 'warning' : 'critical';

@@ -40,9 +40,9 @@ export function serveHttp(
 ): Promise<Listener> {
 	const app = new Hono().all('*', async (context) => {
 		const { incoming, outgoing } = context.env as HttpBindings;
-		const left = new AbortController();
-		outgoing.once('close', () => left.abort(new Error('the caller disconnected')));
-		const reply = await handle(incoming, left.signal).catch((error: unknown) => ({
+		const disconnected = new AbortController();
+		outgoing.once('close', () => disconnected.abort(new Error('the caller disconnected')));
+		const reply = await handle(incoming, disconnected.signal).catch((error: unknown) => ({
 			status: 500,
 			text: errorText(error),
 		}));

@@ -50,24 +50,27 @@ export function poll(
 	const failed = (error: unknown): void => {
 		if (signal.aborted) return;
 		adapter.connecting = true;
-		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
+		// The slots have yet to make their first proof, which takes minutes. The miner software proves by itself meanwhile,
+		// so this raises no alarm.
+		if (lacksProver && error.meta['isUntested'] === true) {
+			adapters.report(adapter);
+			return;
+		}
+		if (lacksProver && clock.now() - startedMs < COMPAT_START_MS) return;
+
+		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		// A program that does not answer may only be restarting, so its alarm gets a grace period. With `isAnswering`, the
 		// error comes from reading sectors through the program, and gets none.
 		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
-		const what = isSilent ? `${adapters.programName(adapter)} does not answer` : 'The adapter takes no requests';
-		// The slots have yet to make their first proof, which takes minutes. The miner software proves by itself meanwhile,
-		// so this raises no alarm.
-		const isUntested = lacksProver && error.meta['isUntested'] === true;
-		if (isUntested) adapters.report(adapter);
-		else if (!lacksProver || clock.now() - startedMs >= COMPAT_START_MS)
-			adapters.report(adapter, {
-				reason: `${what}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
-				...(isSilent && { title: what, graceEpochs: limits.restartEpochs }),
-				advice,
-				...(isPosterError(error) && { code: error.code }),
-			});
+		const title = isSilent ? `${adapters.programName(adapter)} does not answer` : 'The adapter takes no requests';
+		adapters.report(adapter, {
+			reason: `${title}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
+			...(isSilent && { title, graceEpochs: limits.restartEpochs }),
+			advice,
+			...(isPosterError(error) && { code: error.code }),
+		});
 	};
 	const attempt = (): Promise<void> => {
 		pauseMs = limits.compatPollMs;

@@ -11,10 +11,11 @@ export function badValue(message: string): PosterError {
 	return new PosterError('bad-value', message);
 }
 
+const BYTE_ORDER_MARKS: Readonly<Record<string, string>> = { '255,254': 'utf-16le', '254,255': 'utf-16be' };
+
 /** Decodes a text file. Windows programs write byte order marks, CRLF and UTF-16. */
 export function decodeText(bytes: Uint8Array): string {
-	const mark = bytes.subarray(0, 2).join();
-	const encoding = mark === '255,254' ? 'utf-16le' : mark === '254,255' ? 'utf-16be' : 'utf-8';
+	const encoding = BYTE_ORDER_MARKS[bytes.subarray(0, 2).join()] ?? 'utf-8';
 	return new TextDecoder(encoding).decode(bytes).replace(/\r+\n?/g, '\n');
 }
 
@@ -109,12 +110,15 @@ export function parseDuration(text: string, bareUnit?: 'ms' | 's'): number {
 	const expected = 'expected a duration such as "15s", "1h30m" or "7d"';
 	const whole = unquote(text);
 	if (/^[\d.]+\s*M$/.test(whole)) throw badValue(`"M" could mean minutes or months; ${expected}`);
+	// `1h30m` has the parts `1h` and `30m`.
 	const parts = whole.split(/(?<=[a-z])\s*(?=\d)/i);
+	const defaultUnit = parts.length === 1 ? (bareUnit ?? '') : '';
 	let total = 0n;
 	for (const part of parts) {
 		const { digits, divisor, unit } = quantity(part, expected);
-		const implied = digits === 0n ? 'ms' : parts.length === 1 ? bareUnit : undefined;
-		const ms = TIME_UNITS.find(([names]) => names.test(unit || (implied ?? '')))?.[1];
+		// Zero needs no unit.
+		const impliedUnit = digits === 0n ? 'ms' : defaultUnit;
+		const ms = TIME_UNITS.find(([names]) => names.test(unit || impliedUnit))?.[1];
 		if (ms === undefined) throw badValue(`${unit === '' ? 'the unit is missing' : 'unknown unit'}; ${expected}`);
 		if ((digits * ms) % divisor !== 0n) throw badValue(`the smallest unit is 1 ms; ${expected}`);
 		total += (digits * ms) / divisor;
@@ -123,7 +127,7 @@ export function parseDuration(text: string, bareUnit?: 'ms' | 's'): number {
 	return Number(total);
 }
 
-/** Splits text into the exact number `digits / divisor` and a lower-case unit. */
+/** Splits text into the exact number `digits / divisor` and a lower-case unit. "1.5 GiB" gives 15, 10 and "gib". */
 function quantity(text: string, expected: string): { digits: bigint; divisor: bigint; unit: string } {
 	const plain = unquote(text).replace(/(?<=\d)_(?=\d)/g, '');
 	if (/\d,\d/.test(plain)) throw badValue(`a comma could separate decimals or thousands; ${expected}`);

@@ -55,7 +55,8 @@ export function isolateMounts(): Disposable {
 export async function checkMountTable(): Promise<void> {
 	const before = table;
 	table = await readMountTable();
-	if (!before.values().some(({ id, point, canHang }) => canHang && table.get(point)?.id !== id)) return;
+	const isAnyDetached = before.values().some(({ id, point, canHang }) => canHang && table.get(point)?.id !== id);
+	if (!isAnyDetached) return;
 	detachments++;
 	helper?.repeatCalls();
 }

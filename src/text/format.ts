@@ -6,8 +6,9 @@ const BINARY_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
 
 /** The size of a file or of memory, such as `60.8 GB`. */
 export function bytesText(bytes: number): string {
-	const [unit, divisor] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
-	return `${(bytes / divisor).toFixed(1)} ${unit}`;
+	if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`;
+	if (bytes >= 1e6) return `${(bytes / 1e6).toFixed(1)} MB`;
+	return `${(bytes / 1e3).toFixed(1)} kB`;
 }
 
 /** Filecoin states power and sector sizes in binary units, such as `73.41 TiB`. */

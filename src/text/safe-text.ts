@@ -23,12 +23,13 @@ const SECRET_POSITIONS = [
 /** Everything that can move the cursor or reorder text, except the line feed and the tab. */
 const CONTROL = /[[\p{Cc}\p{Bidi_Control}\u2028\u2029]--[\n\t]]/gv;
 
-const known = new Set<string>();
+const registeredSecrets = new Set<string>();
 
 /** Hides this exact text from now on. Use it for secrets without a recognizable form. */
 export function registerSecret(secret: string): void {
-	if (secret.length >= SHORTEST_SECRET) known.add(secret);
-	if (known.size > KNOWN_SECRETS) known.delete(known.values().next().value as string);
+	if (secret.length >= SHORTEST_SECRET) registeredSecrets.add(secret);
+	if (registeredSecrets.size > KNOWN_SECRETS)
+		registeredSecrets.delete(registeredSecrets.values().next().value as string);
 }
 
 export function containsCredential(text: string): boolean {
@@ -43,7 +44,8 @@ export function escapeControls(text: string): string {
 /** Makes a message of several lines safe to print. */
 export function safeLines(text: string): string {
 	let shown = text;
-	for (const secret of [CREDENTIAL, ...known, ...SECRET_POSITIONS]) shown = shown.replaceAll(secret, HIDDEN);
+	for (const secret of [CREDENTIAL, ...registeredSecrets, ...SECRET_POSITIONS])
+		shown = shown.replaceAll(secret, HIDDEN);
 	return escapeControls(shown);
 }
 

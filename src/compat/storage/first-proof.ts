@@ -29,9 +29,8 @@ export async function firstProof(
 ): Promise<VanillaResult> {
 	const slow = Promise.withResolvers<undefined>();
 	const patienceMs = isWindowProofType(proofType) ? PROXY_PATIENCE_MS : limits.winningPatienceMs;
-	const early = await Promise.race([first, slow.promise]).finally(
-		clock.after(patienceMs, () => slow.resolve(undefined)),
-	);
+	const cancelTimer = clock.after(patienceMs, () => slow.resolve(undefined));
+	const early = await Promise.race([first, slow.promise]).finally(cancelTimer);
 	if (early !== undefined && 'proof' in early) return early;
 	const other = second();
 	const sooner = await Promise.race([first, other]);

@@ -44,9 +44,9 @@ export async function isOnlyForSealing(rpc: RpcClient, id: string, signal: Abort
 }
 
 export class RemoteIndex {
-	/** By store id: the sectors of which the store has a file. It covers only the miners in `storesOf` of `refresh`. */
+	/** By store id: the sectors of which the store has a file. It covers only the `trackedMiners` of `refresh`. */
 	stores: ReadonlyMap<string, Bitfield> = new Map();
-	#miners = new Map<number, Pages>();
+	#entriesByMiner = new Map<number, Pages>();
 	#holdings = new Map<number, Map<number, Bitfield>>();
 
 	readonly #ignored: readonly string[];
@@ -58,7 +58,7 @@ export class RemoteIndex {
 
 	/** False until the index has listed a sector. */
 	get isLoaded(): boolean {
-		return this.#miners.size > 0;
+		return this.#entriesByMiner.size > 0;
 	}
 
 	/** The sectors that have both a replica and a cache. */
@@ -67,39 +67,41 @@ export class RemoteIndex {
 	}
 
 	find(miner: ActorId, sector: SectorNumber): { readonly path: number; readonly updated: boolean } | undefined {
-		const entry = this.#miners
+		const entry = this.#entriesByMiner
 			.get(miner)
 			?.get(Math.floor(sector / PAGE_SECTORS))
 			?.get(sector);
-		return entry === undefined ? undefined : { path: entry >> FILE_BITS, updated: has(entry, UPDATE_FILES) };
+		return entry === undefined ? undefined : { path: entry >> FILE_BITS, updated: hasFiles(entry, UPDATE_FILES) };
 	}
 
 	/** A failure keeps the previous copy. */
 	async refresh(
 		rpc: RpcClient,
 		signal: AbortSignal,
-		nextTurn: () => Promise<void> = setImmediate,
-		...storesOf: readonly ActorId[]
+		yieldToEventLoop: () => Promise<void> = setImmediate,
+		...trackedMiners: readonly ActorId[]
 	): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
-		const { miners, stores } = await parseEntries(text, this.#ignored, nextTurn, storesOf);
+		const { miners, stores } = await parseEntries(text, this.#ignored, yieldToEventLoop, trackedMiners);
 		// `parseEntries` takes an error response for an empty index. A full decode tells them apart, and throws the error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
 		const holdings = new Map<number, Map<number, Bitfield>>();
 		for (const [miner, pages] of miners) {
 			for (const [page, entries] of pages) {
-				const complete = entries.entries().filter(([, entry]) => has(entry, SEALED_FILES) || has(entry, UPDATE_FILES));
-				mapAt(holdings, miner).set(page, Bitfield.of(complete.map(([sector]) => sector)));
-				await nextTurn();
+				const complete = entries
+					.entries()
+					.filter(([, entry]) => hasFiles(entry, SEALED_FILES) || hasFiles(entry, UPDATE_FILES));
+				getOrCreate(holdings, miner).set(page, Bitfield.of(complete.map(([sector]) => sector)));
+				await yieldToEventLoop();
 			}
 		}
 		const byStore = new Map<string, Bitfield>();
 		for (const { id, sectors } of stores) {
 			byStore.set(id, Bitfield.of(sectors));
-			await nextTurn();
+			await yieldToEventLoop();
 		}
 		this.stores = byStore;
-		this.#miners = miners;
+		this.#entriesByMiner = miners;
 		this.#holdings = holdings;
 	}
 }
@@ -107,15 +109,15 @@ export class RemoteIndex {
 async function parseEntries(
 	text: string,
 	ignored: readonly string[],
-	nextTurn: () => Promise<void>,
-	storesOf: readonly number[],
+	yieldToEventLoop: () => Promise<void>,
+	trackedMiners: readonly number[],
 ): Promise<{ miners: Map<number, Pages>; stores: readonly Store[] }> {
 	const miners = new Map<number, Pages>();
 	const stores: Store[] = [];
 	let count = 0;
 	let isIgnored = false;
 	for (const [token, id] of text.matchAll(TOKEN)) {
-		if (++count % ENTRIES_PER_TURN === 0) await nextTurn();
+		if (++count % ENTRIES_PER_TURN === 0) await yieldToEventLoop();
 		if (id !== undefined) {
 			isIgnored = ignored.includes(id);
 			stores.push({ id, sectors: [] });
@@ -123,19 +125,20 @@ async function parseEntries(
 		}
 		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
 		if ((files & PROVING_FILES) === 0) continue;
-		if (storesOf.includes(miner)) stores.at(-1)?.sectors.push(sector);
+		if (trackedMiners.includes(miner)) stores.at(-1)?.sectors.push(sector);
 		if (isIgnored) continue;
-		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
-		entries.set(sector, (entries.get(sector) ?? stores.length << FILE_BITS) | (files & PROVING_FILES));
+		const entries = getOrCreate(getOrCreate(miners, miner), Math.floor(sector / PAGE_SECTORS));
+		const entry = entries.get(sector) ?? stores.length << FILE_BITS;
+		entries.set(sector, entry | (files & PROVING_FILES));
 	}
 	return { miners, stores };
 }
 
-function has(entry: number, files: number): boolean {
+function hasFiles(entry: number, files: number): boolean {
 	return (entry & files) === files;
 }
 
-function mapAt<T>(maps: Map<number, Map<number, T>>, key: number): Map<number, T> {
+function getOrCreate<T>(maps: Map<number, Map<number, T>>, key: number): Map<number, T> {
 	const map = maps.get(key) ?? new Map<number, T>();
 	maps.set(key, map);
 	return map;

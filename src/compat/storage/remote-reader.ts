@@ -1,4 +1,9 @@
-/** Fetches vanilla proofs from Lotus or Curio machines, as `GenerateSingleVanillaProof` in Lotus's storage/paths does. */
+/**
+ * Fetches a sector's vanilla proof from a Lotus or Curio machine, for a node that has not mounted that sector.
+ *
+ * Like `GenerateSingleVanillaProof` in Lotus's storage/paths, it asks the miner software's index which machines have
+ * the sector, and then asks those for the proof. If one fails or is slow, it also asks the next.
+ */
 
 import { raceSignal } from 'race-signal';
 import { z } from 'zod';
@@ -30,7 +35,7 @@ export type CheckVanilla = (
 export const SEALED_FILES = 2 | 4;
 export const UPDATE_FILES = 8 | 16;
 
-const FOUND = z.array(z.object({ BaseURLs: z.array(z.string()).nullish() })).nullish();
+const SECTOR_LOCATIONS = z.array(z.object({ BaseURLs: z.array(z.string()).nullish() })).nullish();
 
 export class RemoteReader {
 	readonly #index: RpcClient;
@@ -58,12 +63,12 @@ export class RemoteReader {
 			.filter((url) => /^https?:/.test(url) && URL.canParse(url))
 			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
 		const detail = `not in the index of ${this.#index.label}`;
-		const readFrom = async ([url, ...others]: readonly string[]): Promise<VanillaResult> => {
+		const readFromAny = async ([url, ...others]: readonly string[]): Promise<VanillaResult> => {
 			if (url === undefined) return { sector: sector.number, failure: 'missing', detail };
 			const read = this.#readFrom(url, challenge, sector, signal);
-			return others.length === 0 ? read : firstProof(this.#clock, challenge, read, () => readFrom(others));
+			return others.length === 0 ? read : firstProof(this.#clock, challenge, read, () => readFromAny(others));
 		};
-		return readFrom(urls);
+		return readFromAny(urls);
 	}
 
 	async #readFrom(
@@ -85,9 +90,8 @@ export class RemoteReader {
 		// A machine that is switched off would cost a timeout for each of its sectors. So after a whole batch of reads has
 		// failed in a row, further reads fail at once for a while.
 		const down = this.#down.get(url);
-		if (down && down.failures >= limits.remoteReads && this.#clock.now() - down.atMs < limits.compatCallMs) {
-			return failed('unavailable', down.reason);
-		}
+		const keepsFailing = down !== undefined && down.failures >= limits.remoteReads;
+		if (keepsFailing && this.#clock.now() - down.atMs < limits.compatCallMs) return failed('unavailable', down.reason);
 		try {
 			const { miner, proofType } = challenge;
 			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };
@@ -123,10 +127,10 @@ function findSector(
 	{ miner }: SectorChallenge,
 	sector: ManifestSector,
 	signal: AbortSignal,
-): Promise<z.infer<typeof FOUND>> {
+): Promise<z.infer<typeof SECTOR_LOCATIONS>> {
 	const id = { Miner: miner, Number: sector.number };
 	const files = sector.updated ? UPDATE_FILES : SEALED_FILES;
-	return index.call('StorageFindSector', [id, files, 0, false], FOUND, signal);
+	return index.call('StorageFindSector', [id, files, 0, false], SECTOR_LOCATIONS, signal);
 }
 
 /** Lotus and Curio report every failure as text with status 500. */

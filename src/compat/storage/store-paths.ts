@@ -1,4 +1,6 @@
-/** Finds the storage paths of a miner program, and helps to read its files. All programs lay out a path the same way. */
+/**
+ * Finds the storage paths of a miner program, and helps to read its files. All programs lay out a path the same way.
+ */
 
 import { TomlError } from 'smol-toml';
 import { z } from 'zod';
@@ -36,5 +38,6 @@ export function problemOf(error: unknown, name: string): string {
 	if (syscall !== undefined) return `cannot be read (${code})`;
 	const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
 	const cause = issue ? `${issue.path.join('.')}: ${issue.message}` : 'syntax error';
-	return `is not a valid ${name} (${cause}${error instanceof TomlError || error instanceof JsonError ? ` in line ${error.line}` : ''})`;
+	const inLine = error instanceof TomlError || error instanceof JsonError ? ` in line ${error.line}` : '';
+	return `is not a valid ${name} (${cause}${inLine})`;
 }
