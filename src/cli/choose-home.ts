@@ -20,11 +20,11 @@ export async function chooseHome(action: Command): Promise<void> {
 	// In `sectors repair`, for example, the flag belongs to the parent.
 	const command = action.parent?.getOptionValue('home') === undefined ? action : action.parent;
 	if (command.getOptionValueSource('home') !== 'default') return;
-	const found = (await homeOfConfig(action)) ?? defaultHome();
+	const usualHome = (await homeOfConfig(action)) ?? defaultHome();
 	const isStandalone = [action, action.parent].some((one) => STANDALONE.includes(one?.name() ?? ''));
-	const isClosed = found === SERVICE_HOME && isStandalone && !(await canWrite(found));
-	const isPersonal = isClosed || (await needsOwnHome(action, found));
-	command.setOptionValueWithSource('home', isPersonal ? personalHome() : found, 'default');
+	const isUnwritable = usualHome === SERVICE_HOME && isStandalone && !(await canWrite(usualHome));
+	const isPersonal = isUnwritable || (await isTakenByOtherNode(action, usualHome));
+	command.setOptionValueWithSource('home', isPersonal ? personalHome() : usualHome, 'default');
 }
 
 /**
@@ -34,7 +34,7 @@ export async function chooseHome(action: Command): Promise<void> {
  * On a machine with the package or with the service's own user, a second node is almost always a mistake. There the
  * default stays, so that the command refuses.
  */
-async function needsOwnHome(action: Command, home: string): Promise<boolean> {
+async function isTakenByOtherNode(action: Command, home: string): Promise<boolean> {
 	if (!['init', 'restore'].includes(action.name()) || existsSync(PACKAGED_VERSIONS) || hasOwnUser()) return false;
 	return requireNewHome(home).then(
 		() => false,

@@ -15,16 +15,16 @@ import { findUnit } from './service/installed.ts';
  */
 export async function* configuredPaths(flags: { home: string; config?: string | undefined }): AsyncGenerator<string[]> {
 	const file = flags.config ?? (await findUnit(flags.home))?.path('--config') ?? homePaths(flags.home).config;
-	const steps = [
+	const rounds = [
 		() => readLayer(file),
 		async () => (await withBases(await readLayer(file), file)).table,
 		async () => (await loadConfig(file)).storage?.paths,
 	];
-	const known = new Set<string>();
-	for (const step of steps) {
-		const read = await step().catch(expected);
-		const paths = read instanceof Error ? [] : [...new Set(pathsIn(read)).difference(known)];
-		for (const path of paths) known.add(path);
+	const yielded = new Set<string>();
+	for (const round of rounds) {
+		const read = await round().catch(expected);
+		const paths = read instanceof Error ? [] : [...new Set(pathsIn(read)).difference(yielded)];
+		for (const path of paths) yielded.add(path);
 		if (paths.length > 0) yield paths;
 	}
 }

@@ -1,4 +1,9 @@
-/** Runs a command for one, several or all miners. */
+/**
+ * Runs a command such as `check` or `recover` for the miners of --miner.
+ *
+ * For one miner, the result or the error is the command's own. For several, each miner is done, skipped or failed, and
+ * the output lists all three kinds.
+ */
 
 import { actorIdOfAddress, minerAddress } from '../codec/chain/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
@@ -45,8 +50,8 @@ export function requireOneMiner(options: MinersOptions): void {
 /** The roster's rows for `wanted`, or all of them. Rejects `unknown-miner`. */
 export async function chosenMiners(node: ControlClient, wanted: readonly ActorId[] = []): Promise<readonly ModeRow[]> {
 	const { miners } = await node.get('/modes');
-	const known = miners.map(({ miner }) => actorIdOfAddress(miner));
-	const addresses = wanted.map((miner) => minerAddress(chooseMiner(known, miner)));
+	const inRoster = miners.map(({ miner }) => actorIdOfAddress(miner));
+	const addresses = wanted.map((miner) => minerAddress(chooseMiner(inRoster, miner)));
 	return miners.filter(({ miner }) => wanted.length === 0 || addresses.includes(miner));
 }
 
@@ -91,6 +96,7 @@ function isFailure(outcome: unknown): outcome is Failure {
 function failureLines(verb: string, failures: readonly Failure[], withAdvice: boolean): readonly string[] {
 	return [...Map.groupBy(failures, ({ error }) => error.code).values()].flatMap((group) => {
 		const { message, advice } = (group[0] as Failure).error;
+		// A message that names a miner is true only of the first one.
 		const example = group.length > 1 && /f0\d/.test(message) ? 'for example, ' : '';
 		const line = `${verb} ${minersText(group.map(({ miner }) => miner))}: ${example}${message}.`;
 		return withAdvice && advice !== undefined ? [line, `  ${advice}`] : [line];

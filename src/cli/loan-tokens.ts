@@ -38,25 +38,26 @@ async function tokensInReach(flags: Flags, wallets: readonly WalletRow[]): Promi
 }
 
 /**
- * The tokens for `POST /borrow`. Each of `tokens` names its member and full node. `token` names neither, and goes to
- * the first full node of the first member that is asked.
+ * The tokens for `POST /borrow`: those that a search of this machine finds, and that of --token-file.
  *
- * The token of --token-file is sent as `token`, unless the file gives the address of a fallback full node.
+ * Each of `tokens` names its member and full node. `token` names neither, and goes to the first full node of the first
+ * member that is asked. The token of --token-file is sent that way, unless the file has the address of a fallback.
  */
 export async function loanTokens(
 	wallets: readonly WalletRow[],
 	options: Flags,
 ): Promise<{ token?: string; tokens: LoanToken[] }> {
 	const flags = { ...options, borrow: true };
-	const file = await givenToken(flags, (wallets.find(({ self }) => self) ?? wallets[0])?.label);
-	if (file === undefined) return { tokens: await tokensInReach(flags, wallets) };
-	const matching = fullNodesFor(file, wallets);
-	// One member's fallback can be another's first full node. Both then get the token.
-	const named = matching.some(({ isFirst }) => !isFirst) ? matching : [];
+	const localWallet = wallets.find(({ self }) => self);
+	const given = await givenToken(flags, (localWallet ?? wallets[0])?.label);
+	if (given === undefined) return { tokens: await tokensInReach(flags, wallets) };
+	const matching = fullNodesFor(given, wallets);
+	const isForFallback = matching.some(({ isFirst }) => !isFirst);
 	// If this machine can reach the token's full node, exchange an admin token there for one that can only sign.
-	const issuer = named.length > 0 ? named.find(isReachable) : wallets.find(({ self }) => self);
-	const token = issuer === undefined ? file.token : await weakenAt(issuer.label, file.token, 'sign');
+	const issuer = isForFallback ? matching.find(isReachable) : localWallet;
+	const token = issuer === undefined ? given.token : await weakenAt(issuer.label, given.token, 'sign');
 	const found = await tokensInReach(flags, wallets);
-	if (named.length === 0) return { token, tokens: found };
-	return { tokens: [...named.map(({ member, label }) => ({ member, label, token })), ...found] };
+	if (!isForFallback) return { token, tokens: found };
+	// One member's fallback can be another's first full node. Both then get the token.
+	return { tokens: [...matching.map(({ member, label }) => ({ member, label, token })), ...found] };
 }

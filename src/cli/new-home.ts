@@ -1,4 +1,12 @@
-/** The steps that `init` and a join share. */
+/**
+ * Saves the config of a new home, for `init` and for a join.
+ *
+ * Both first survey the machine, and draft a config from their findings. That draft can contain admin tokens.
+ * With --weak-tokens, or for another user's node, `writeConfig` saves only the weakest ones that the node's roles need.
+ *
+ * Under sudo, the survey runs as root. `asOwner` does one step as the home's owner, and `becomeOwner` gives up root for
+ * good (privileges/index.ts).
+ */
 
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';

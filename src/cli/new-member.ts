@@ -67,17 +67,20 @@ export async function checkMachine(
 	survey: Survey,
 	roles: readonly Role[],
 ): Promise<CheckedMachine> {
-	const own = ownConfigFile(options);
+	const operatorConfig = ownConfigFile(options);
 	const trial = await draftConfig(survey, {
 		file: homePaths(options.home).config,
 		// A submitter's settings depend on the miners, which are not known yet.
-		roles: own === undefined ? roles.filter((role) => role !== 'submitter') : [],
+		roles: operatorConfig === undefined ? roles.filter((role) => role !== 'submitter') : [],
 		miners: [],
 	});
-	const absent = options.wallet?.find((wallet) => wallet !== 'node' && !existsSync(wallet));
-	if (absent !== undefined)
-		throw usageError(`--wallet ${absent} does not exist`, 'Give a file from `lotus wallet export ADDRESS`, or "node".');
-	const slots = rosterSlots(own === undefined ? trial.config : await loadOwnConfig(own), roles);
+	const missingWallet = options.wallet?.find((wallet) => wallet !== 'node' && !existsSync(wallet));
+	if (missingWallet !== undefined)
+		throw usageError(
+			`--wallet ${missingWallet} does not exist`,
+			'Give a file from `lotus wallet export ADDRESS`, or "node".',
+		);
+	const slots = rosterSlots(operatorConfig === undefined ? trial.config : await loadOwnConfig(operatorConfig), roles);
 	return { survey, slots, sources: trial.config.proofs.sources };
 }
 
@@ -92,10 +95,11 @@ export async function createMember(
 	const { roster } = welcome.roster;
 	const { id, name, roles, site } = ownEntry(roster, identity.id);
 	// --site defaults to "main", so that value does not show that the operator passed the flag.
-	if (![undefined, 'main', site].includes(options.site))
+	const asksForOtherSite = ![undefined, 'main', site].includes(options.site);
+	if (asksForOtherSite)
 		survey.findings.notes.push(`--site ${options.site} is not taken, because the invitation names the site ${site}.`);
-	const drafted = ownConfigFile(options) === undefined ? roles : [];
-	const draft = await draftMember(survey, paths, welcome, { id, roles: drafted, sources });
+	const rolesToConfigure = ownConfigFile(options) === undefined ? roles : [];
+	const draft = await draftMember(survey, paths, welcome, { id, roles: rolesToConfigure, sources });
 	const { chosen, notes } =
 		options.config === undefined ? await writeConfig(paths.config, draft, roster, survey) : { chosen: [], notes: [] };
 	if (options.config !== undefined) await recordWeakTokens(paths.root, survey.flags);
@@ -135,6 +139,7 @@ async function draftMember(
 	return draftConfig(survey, { file: paths.config, roles: usable, miners, defaults });
 }
 
+/** The roles that the machine flags imply. For example, --gpus makes a prover. */
 export function flagRoles({ fullNode, storage, gpus, slots, wallet }: JoinOptions): Role[] {
 	const flags = { chain: fullNode ?? wallet, storage, prover: gpus ?? slots, submitter: wallet };
 	return Object.entries(flags).flatMap(([role, flag]) => (flag === undefined ? [] : [role as Role]));

@@ -32,14 +32,10 @@ export async function requireOperator(options: SigningOptions): Promise<Identity
 		return await signingKey(options, home, (await loadRoster(home)).roster);
 	} catch (error) {
 		if (!isPosterError(error, 'key-missing') || options.operatorKey !== undefined) throw error;
-		throw new PosterError(
-			'operator-only',
-			`only the operator can do this, and ${home.paths.root} has no operator.key`,
-			{
-				advice:
-					'Nothing was changed. Run the command on the machine that has operator.key, or add --operator-key FILE.',
-			},
-		);
+		const message = `only the operator can do this, and ${home.paths.root} has no operator.key`;
+		throw new PosterError('operator-only', message, {
+			advice: 'Nothing was changed. Run the command on the machine that has operator.key, or add --operator-key FILE.',
+		});
 	}
 }
 

@@ -25,7 +25,7 @@ export type Fetched = Awaited<ReturnType<typeof fetchParameters>>;
 export function downloadParameters({ sources, ...what }: Download): Promise<Fetched> {
 	const clock = createClock();
 	const opened = sources.map((source) => openSource(source, clock));
-	return watched(what, (all) => fetchParameters(clock, opened, all));
+	return withProgress(what, (all) => fetchParameters(clock, opened, all));
 }
 
 function openSource(source: Source, clock: Clock): ParameterSource {
@@ -37,7 +37,7 @@ function openSource(source: Source, clock: Clock): ParameterSource {
 }
 
 /** Runs with progress on stderr and stops gracefully on a signal. */
-export async function watched<T>(
+export async function withProgress<T>(
 	what: Pick<ParamsOptions, 'folder' | 'files'>,
 	run: (options: ParamsOptions) => Promise<T>,
 ): Promise<T> {

@@ -1,13 +1,18 @@
 /**
- * Signs a roster edit and delivers it. Every edit starts from the newer of the running node's roster and the file.
- * Starting from an older version would silently undo later changes.
+ * Signs a roster edit and delivers it, for every command that changes the roster.
+ *
+ * A command describes its change as an `Edit`, and passes it to `editRoster`. That waits for the home's other roster
+ * commands, has `deliver` sign the next version, and has `confirm` wait briefly for the running members.
+ *
+ * Every edit starts from the newer of the running node's roster and the home's file (`readMesh`). Starting from an
+ * older version would silently undo later changes.
  */
 
 import { setTimeout } from 'node:timers/promises';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { type Roster, rosterFormat } from '../domain/roster.ts';
-import { type Home, openHome } from '../node/entry/home.ts';
+import { type Home, homeFlag, openHome } from '../node/entry/home.ts';
 import {
 	editsOf,
 	loadRoster,
@@ -26,17 +31,16 @@ import {
 import type { Identity } from '../ports/identity.ts';
 import { shellCommand } from '../text/shell.ts';
 import { type ControlClient, findControl } from './control-client.ts';
-import { homeFlag } from './home-flag.ts';
 import { type SigningOptions, signingKey } from './operator.ts';
 import { printRemark, printResult } from './output.ts';
-import { inTurn } from './roster-turn.ts';
+import { withRosterLock } from './roster-turn.ts';
 
 /** How long a roster command waits for the running members to take its edit, and how often it looks. */
 const ROSTER_CONFIRM_MS = 5_000;
 const ROSTER_CONFIRM_POLL_MS = 100;
 
 /** What a command knows of the mesh. `newest` is the newer of the running node's roster and the home's file. */
-export interface Known {
+export interface MeshState {
 	readonly home: Home;
 	readonly newest: SignedRoster;
 	/** The running node, if there is one. */
@@ -45,15 +49,15 @@ export interface Known {
 
 export interface Edit {
 	/** Returns the next version, which can still be refused. It runs again if another roster arrives meanwhile. */
-	readonly evolve: (roster: Roster, context: Known & { readonly operator: Identity }) => Roster | Promise<Roster>;
+	readonly evolve: (roster: Roster, context: MeshState & { readonly operator: Identity }) => Roster | Promise<Roster>;
 	/** Completes "Roster version 7: …". */
 	readonly what: string;
 	/** Runs once, after every check has passed and before any node gets the roster. An edit without effect skips it. */
-	readonly prepare?: (next: SignedRoster, context: Known & { readonly operator: Identity }) => Promise<void>;
+	readonly prepare?: (next: SignedRoster, context: MeshState & { readonly operator: Identity }) => Promise<void>;
 }
 
 /** A delivered edit, with the result that the command prints. */
-export interface Edited extends Pick<Known, 'home' | 'node'> {
+export interface Edited extends Pick<MeshState, 'home' | 'node'> {
 	readonly roster: Roster;
 	readonly json: {
 		readonly version: number;
@@ -78,7 +82,7 @@ export async function changeRoster(options: SigningOptions, evolve: Edit['evolve
 }
 
 export async function editRoster(options: SigningOptions, edit: Edit): Promise<Edited> {
-	const { next, warnings, ...mesh } = await inTurn(options.home, () => deliver(options, edit));
+	const { next, warnings, ...mesh } = await withRosterLock(options.home, () => deliver(options, edit));
 	const { home, newest, node } = mesh;
 	const { roster, hash } = next;
 	const { version } = roster;
@@ -92,13 +96,14 @@ export async function editRoster(options: SigningOptions, edit: Edit): Promise<E
 	const result = { home, node, roster, json };
 	if (!json.changed)
 		return { ...result, text: `Nothing was changed. Roster version ${version} already has this edit.` };
-	const moves = roster.network !== newest.roster.network;
-	const spread = node !== undefined && moves ? 'Peers receive it after this node restarts.' : await confirm(mesh, next);
-	return { ...result, text: `Roster version ${version}: ${edit.what}.\n${spread}` };
+	// A running node exits when the network changes, so it cannot confirm that edit.
+	const nodeExits = node !== undefined && roster.network !== newest.roster.network;
+	const delivery = nodeExits ? 'Peers receive it after this node restarts.' : await confirm(mesh, next);
+	return { ...result, text: `Roster version ${version}: ${edit.what}.\n${delivery}` };
 }
 
 /** `next` is `newest` itself if the edit changes nothing. */
-interface Delivered extends Known {
+interface Delivered extends MeshState {
 	readonly next: SignedRoster;
 	readonly warnings: readonly string[];
 }
@@ -113,7 +118,7 @@ async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Prom
 	const { checkEdit } = await import('./roster-check.ts');
 	let warnings: readonly string[] = [];
 	for (let tries = 1; ; tries++) {
-		const mesh = await known(options.home);
+		const mesh = await readMesh(options.home);
 		const { home, newest, node } = mesh;
 		await requireCaughtUp(home.paths);
 		const context = { ...mesh, operator: await signingKey(options, home, newest.roster) };
@@ -148,39 +153,31 @@ async function saveEdit(home: Home, before: SignedRoster, after: SignedRoster): 
  * Waits briefly for the running members to take the edit, and says how it spreads. Rejects `roster-edit-lost` if a
  * concurrent edit wins meanwhile.
  */
-async function confirm({ home, newest, node }: Known, next: SignedRoster): Promise<string> {
+async function confirm({ home, newest, node }: MeshState, next: SignedRoster): Promise<string> {
 	const text = await propagationText(node, newest.roster);
 	if (node === undefined) return text;
-	const listed = new Set(newest.roster.peers.map(({ id }) => id));
+	const earlierMembers = new Set(newest.roster.peers.map(({ id }) => id));
 	// A member that this edit added may not have started yet.
-	const awaited = next.roster.peers.flatMap(({ id, name }) => (listed.has(id) ? name : []));
+	const awaited = next.roster.peers.flatMap(({ id, name }) => (earlierMembers.has(id) ? name : []));
 	for (const endMs = performance.now() + ROSTER_CONFIRM_MS; ; await setTimeout(ROSTER_CONFIRM_POLL_MS)) {
 		const { live, differing } = await liveRoster(home, node);
 		const [lost] = lostEdits(editsOf(newest, next), next, live);
 		if (lost !== undefined) {
-			throw new PosterError(
-				'roster-edit-lost',
-				`a concurrent edit won, and roster version ${live.roster.version} lacks ${lost.what}`,
-				{
-					advice: lost.advice,
-				},
-			);
+			const message = `a concurrent edit won, and roster version ${live.roster.version} lacks ${lost.what}`;
+			throw new PosterError('roster-edit-lost', message, { advice: lost.advice });
 		}
-		const waiting = differing.filter((name) => awaited.includes(name));
+		const unconfirmed = differing.filter((name) => awaited.includes(name));
 		// `differing` says nothing about this edit once a later one has built on it.
-		if (waiting.length === 0 || live.roster.version > next.roster.version) return text;
-		if (performance.now() >= endMs) return `${text} Not confirmed yet by: ${waiting.join(', ')}.`;
+		if (unconfirmed.length === 0 || live.roster.version > next.roster.version) return text;
+		if (performance.now() >= endMs) return `${text} Not confirmed yet by: ${unconfirmed.join(', ')}.`;
 	}
 }
 
 /**
- * Rejects `roster-members-older` unless every member is known to run release 0.`minor` or later. A member that is down counts
- * with the release that it last reported, or else joined with. Only a running node knows the releases.
+ * Rejects `roster-members-older` unless every member is known to run release 0.`minor` or later. A member that is down
+ * counts with the release that it last reported, or else joined with. Only a running node knows the releases.
  */
-export async function requireUpgradedMembers(
-	{ home, newest, node }: Pick<Known, 'home' | 'newest' | 'node'>,
-	minor = FORMAT_2_MINOR,
-): Promise<void> {
+export async function requireUpgradedMembers({ home, newest, node }: MeshState, minor = FORMAT_2_MINOR): Promise<void> {
 	const others = newest.roster.peers.filter(({ id }) => id !== home.identity.id).map(({ name }) => name);
 	if (node === undefined) {
 		if (others.length === 0) return;
@@ -195,14 +192,15 @@ export async function requireUpgradedMembers(
 		...one,
 		version: one.version ?? joined.get(one.id) ?? null,
 	}));
-	const older = nodes.filter(({ version }) => version === null || Number(/^0\.(\d+)\./.exec(version)?.[1]) < minor);
+	const minorOf = (version: string): number => Number(/^0\.(\d+)\./.exec(version)?.[1]);
+	const older = nodes.filter(({ version }) => version === null || minorOf(version) < minor);
 	if (older.length === 0) return;
 	const list = older.map(
 		({ name, version, state }) => `${name} (${version ?? 'release unknown'}${state === 'down' ? ', down' : ''})`,
 	);
-	const [problem, step] = older.every(({ version, state }) => version === null && state === 'down')
-		? ['must start once to report a release', 'Start']
-		: ['cannot follow it', 'Upgrade and start'];
+	const onlyNeedStart = older.every(({ version, state }) => version === null && state === 'down');
+	const problem = onlyNeedStart ? 'must start once to report a release' : 'cannot follow it';
+	const step = onlyNeedStart ? 'Start' : 'Upgrade and start';
 	throw new PosterError(
 		'roster-members-older',
 		`this change needs release 0.${minor} on every member: ${list.join(', ')} ${problem}`,
@@ -222,7 +220,7 @@ export async function propagationText(node: Pick<ControlClient, 'get'> | undefin
 	return 'Roster saved. No peer is connected; peers receive it when they connect, unless they have removed this node.';
 }
 
-export async function known(root: string): Promise<Known> {
+export async function readMesh(root: string): Promise<MeshState> {
 	const home = await openHome(root);
 	const file = await loadRoster(home);
 	const node = await findControl(root);

@@ -9,7 +9,7 @@ const WAIT_MS = 300_000;
 const POLL_MS = 100;
 
 /** Rejects `home-in-use` if the turn does not come. */
-export async function inTurn<T>(root: string, work: () => Promise<T>): Promise<T> {
+export async function withRosterLock<T>(root: string, work: () => Promise<T>): Promise<T> {
 	const path = join((await openHome(root)).paths.root, 'roster.lock');
 	const endMs = performance.now() + WAIT_MS;
 	const mayWait = (): boolean => performance.now() < endMs;

@@ -1,6 +1,9 @@
 /**
- * Remembers the machine flags that `start --invite` saved in a new config. A service or a container repeats its command
- * line at every start, and those flags must not undo later edits of the config.
+ * Remembers the machine flags that a join has saved in a new config, so that they do not undo later edits of it.
+ *
+ * For example, a container runs `start --invite … --gpus 0` at every start. The first start writes GPU 0 into the
+ * config. If the operator then adds GPU 1 there, the repeated flag would override that. So `start` ignores a flag whose
+ * value is still the one that created the home.
  */
 import { hash } from 'node:crypto';
 import { limits } from '../domain/limits.ts';
@@ -10,7 +13,7 @@ import { type HomePaths, readSmallFile, writeFileAtomic } from '../node/entry/ho
 /** A value can contain a token, so only its digest is kept. */
 const lineOf = (key: string, value: unknown): string => `${key} ${hash('sha256', JSON.stringify(value))}`;
 
-/** `flags` is the layer of the command line that has just written the home's config. */
+/** `flags` are those of the command that has just written the home's config, in the form of config options. */
 export async function rememberFlags(paths: HomePaths, flags: Table): Promise<void> {
 	const written = optionsOf(await readLayer(paths.config));
 	const lines = [...optionsOf(flags)].flatMap(([key, value]) => (written.has(key) ? `${lineOf(key, value)}\n` : []));

@@ -11,27 +11,28 @@ export function watchTransfer(
 	line: ProgressLine,
 	nowMs: () => number = () => performance.now(),
 ): (step: ParamsStep) => void {
-	let current = '';
-	let marks: { readonly ms: number; readonly done: number }[] = [];
+	let currentTask = '';
+	let samples: { readonly ms: number; readonly done: number }[] = [];
 	let paintedMs = Number.NEGATIVE_INFINITY;
 	return (step) => {
-		const what = `${step.what} ${step.file.name}`;
+		const task = `${step.what} ${step.file.name}`;
 		if (step.what === 'next-source' || step.what === 'retrying') {
 			line.note(`${step.what === 'retrying' ? 'Will retry' : 'Giving up on'} ${step.source}: ${step.reason}`);
 			return;
 		}
 		const ms = nowMs();
-		if (what !== current) marks = [];
-		const isNew = what !== current;
-		current = what;
-		const isPainted = isNew || step.done >= step.total || ms - paintedMs >= PAINT_MS;
-		if (!isPainted) return;
+		const isNewTask = task !== currentTask;
+		if (isNewTask) samples = [];
+		currentTask = task;
+		const needsRedraw = isNewTask || step.done >= step.total || ms - paintedMs >= PAINT_MS;
+		if (!needsRedraw) return;
 		paintedMs = ms;
-		marks.push({ ms, done: step.done });
-		while (marks.length > 2 && ms - (marks[1]?.ms ?? ms) >= WINDOW_MS) marks.shift();
-		const first = marks[0];
-		const perSecond =
-			first === undefined || ms - first.ms < PAINT_MS ? undefined : ((step.done - first.done) * 1000) / (ms - first.ms);
-		line.show(what, renderTransfer(step, perSecond), shareOf(step));
+		samples.push({ ms, done: step.done });
+		// Drop the oldest sample while the others still span the window.
+		while (samples.length > 2 && ms - (samples[1]?.ms ?? ms) >= WINDOW_MS) samples.shift();
+		const oldest = samples[0];
+		const hasRate = oldest !== undefined && ms - oldest.ms >= PAINT_MS;
+		const perSecond = hasRate ? ((step.done - oldest.done) * 1000) / (ms - oldest.ms) : undefined;
+		line.show(task, renderTransfer(step, perSecond), shareOf(step));
 	};
 }

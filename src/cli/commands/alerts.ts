@@ -1,4 +1,6 @@
-/** `alerts` and its subcommands. */
+/**
+ * `alerts` and its subcommands. An ack and a mute are both called a silence: they hold back notifications for a time.
+ */
 
 import { limits } from '../../domain/limits.ts';
 import type { ReceiverRow, SilenceReport } from '../../node/entry/reports.ts';
@@ -30,7 +32,7 @@ export async function alertsShow(options: CommonOptions & Scope): Promise<void> 
 	const none = report.incidents.length === 0 ? 'The mesh has no alarms.' : 'No alarm concerns the chosen miners.';
 	const most = isBrief(options, verdicts.length) ? CAUSES_SHOWN : Infinity;
 	const alarms = incidents.length === 0 ? [none] : renderIncidents(incidents, Date.now(), { all: options.all, most });
-	const senders =
+	const notifiersText =
 		notifiers.length === 0
 			? 'No running node sends notifications. Set webhook or alertmanager under [alerts] (docs/monitoring.md).'
 			: `Nodes that send notifications: ${notifiers.join(', ')}`;
@@ -38,14 +40,14 @@ export async function alertsShow(options: CommonOptions & Scope): Promise<void> 
 		renderVerdicts(verdicts, options),
 		alarms,
 		silences.map(silenceText),
-		[senders, ...receivers.map(receiverText)],
+		[notifiersText, ...receivers.map(receiverText)],
 	];
 	printText(parts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n'));
 }
 
 export async function alertsAck(options: SilenceOptions, target: string | undefined): Promise<void> {
-	requireOne(options, target, 'an incident');
-	const report = await post(options, '/alerts/ack', { target, forMs: options.for, reason: options.reason });
+	requireTargetOrAll(options, target, 'an incident');
+	const report = await changeSilences(options, '/alerts/ack', { target, forMs: options.for, reason: options.reason });
 	printResult(options.json, report, () => report.silences.map(silenceText).join('\n') || 'The mesh has no alarms.');
 }
 
@@ -54,7 +56,7 @@ export async function alertsMute(options: SilenceOptions): Promise<void> {
 	if (!options.all && node === undefined && code === undefined) {
 		throw usageError('say what to mute', 'Pass --node, --code or both, or --all.');
 	}
-	const report = await post(options, '/alerts/mute', { node, code, forMs: options.for, reason });
+	const report = await changeSilences(options, '/alerts/mute', { node, code, forMs: options.for, reason });
 	const undo = `To end it early, run \`poster-node alerts unmute ${report.silences[0]?.id.slice(0, limits.incidentIdChars)}\`.`;
 	printResult(options.json, report, () => [...report.silences.map(silenceText), undo].join('\n'));
 }
@@ -64,18 +66,19 @@ export async function alertsEnd(
 	kind: 'ack' | 'mute',
 	target: string | undefined,
 ): Promise<void> {
-	requireOne(options, target, kind === 'ack' ? 'an ack' : 'a mute');
-	const report = await post(options, `/alerts/un${kind}`, { target });
+	requireTargetOrAll(options, target, kind === 'ack' ? 'an ack' : 'a mute');
+	const report = await changeSilences(options, `/alerts/un${kind}`, { target });
 	const lines = report.silences.map((silence) => `Ended the ${kind} of ${silenceTarget(silence)}.`);
 	printResult(options.json, report, () => lines.join('\n') || `No ${kind} is in force.`);
 }
 
-function requireOne({ all = false }: SilenceOptions, target: string | undefined, what: string): void {
-	if (all === (target === undefined) && target !== '') return;
+function requireTargetOrAll({ all = false }: SilenceOptions, target: string | undefined, what: string): void {
+	if (all && target === undefined) return;
+	if (!all && target) return;
 	throw usageError(`name ${what} or pass --all${all ? ', but not both' : ''}`, '`poster-node alerts` lists the ids.');
 }
 
-async function post<Path extends `/alerts/${'' | 'un'}${'ack' | 'mute'}`>(
+async function changeSilences<Path extends `/alerts/${'' | 'un'}${'ack' | 'mute'}`>(
 	{ home, json }: CommonOptions,
 	path: Path,
 	body: Posts[Path]['body'],

@@ -17,11 +17,10 @@ import {
 	storeItems,
 } from '../../node/entry/backup.ts';
 import { loadConfig } from '../../node/entry/config.ts';
-import { type Home, homePaths, openHome, programVersion, startCommandFor } from '../../node/entry/home.ts';
+import { type Home, homeFlag, homePaths, openHome, programVersion, startCommandFor } from '../../node/entry/home.ts';
 import { loadRoster, readSigningKey } from '../../node/entry/roster.ts';
 import { bytesText, countOf } from '../../text/format.ts';
 import { findControl } from '../control-client.ts';
-import { homeFlag } from '../home-flag.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { askRoot, becomeOwner, showConfiguredPaths } from '../privileges/index.ts';
 import { dateText } from '../render/date.ts';
@@ -36,14 +35,15 @@ export async function backup({ home: root, json }: CommonOptions, target = '.'):
 	const { roster } = await loadRoster(home);
 	const name = roster.peers.find((peer) => peer.id === id)?.name ?? id;
 	const createdWallMs = Date.now();
-	const dated = `${name}-${dateText(createdWallMs)}`.replaceAll(':', '').replace(/[^\w.-]/g, '-');
+	const defaultFileName = `${name}-${dateText(createdWallMs)}`.replaceAll(':', '').replace(/[^\w.-]/g, '-');
 	const header = { id, name, version: programVersion(), createdWallMs };
 	const { files, storeEntries, leftOut, content } = await packBackup(paths, header, storedItems(home));
-	const file = await askRoot('saveBackup', { home: root, file: target }, id, dated, content);
+	const file = await askRoot('saveBackup', { home: root, file: target }, id, defaultFileName, content);
 	const bytes = content.length;
 	const notIncluded = [...leftOut, ...(await filesElsewhere(paths))];
-	// The file may hold a key that the roster has removed.
-	const hasOperatorKey = !((await readSigningKey(home, roster).catch(expected)) instanceof Error);
+	// It is not enough that operator.key exists, because the roster may have removed that key.
+	const signingKey = await readSigningKey(home, roster).catch(expected);
+	const hasOperatorKey = !(signingKey instanceof Error);
 	printResult(json, { file, bytes, ...header, files, storeEntries, hasOperatorKey, notIncluded }, () =>
 		[
 			`Saved ${name} in ${file} (${countOf(files.length, 'file')}, ${bytesText(bytes)}).`,

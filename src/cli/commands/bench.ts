@@ -77,16 +77,17 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	const clock = createClock();
 	const log = createLog({ level: 'error', base: {}, destination: STDERR });
 	const home = (await isHome(options.home)) ? await openHome(options.home) : undefined;
-	if (home === undefined && ![defaultHome(), personalHome()].includes(options.home) && isPlain(options)) {
+	const isHomeNamed = (): boolean => ![defaultHome(), personalHome()].includes(options.home);
+	if (home === undefined && isHomeNamed() && needsHomeConfig(options)) {
 		throw usageError(
 			`${options.home} is not initialized`,
 			'Pass another --home, or use --config, --params or --test-parameters.',
 		);
 	}
-	const keeps = home !== undefined && options.keep;
+	const savesTimings = home !== undefined && options.keep;
 	// A running node would distort the timings, and it holds the store. Taking its lock for a moment shows that none
 	// runs.
-	if (keeps) await (await takeLock(home.paths.lock, ({ pid }) => nodeRuns(pid))).release();
+	if (savesTimings) await (await takeLock(home.paths.lock, ({ pid }) => nodeRunningError(pid))).release();
 	const stop = new AbortController();
 	onEnd(() =>
 		stop.abort(
@@ -97,11 +98,12 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	const parts = { clock, log, signal: stop.signal, decoded: home?.paths.decoded };
 	const { checks, selfTests, results } = await measure(config, options, parts);
 	if (checks !== undefined) return reportChecks(checks, options);
-	if (keeps) await saveBench(home, results, log);
-	if (options.json) printJson({ kept: keeps, selfTests, results: results.map(withoutSamples) });
+	if (savesTimings) await saveBench(home, results, log);
+	if (options.json) printJson({ kept: savesTimings, selfTests, results: results.map(withoutSamples) });
 	else {
 		const tables = [...selfTests.map(renderSelfTest), ...results.map(renderBench)];
-		printText([...tables, kept(keeps, options.home)].join('\n\n'));
+		const notSaved = 'Timings not saved: there is no home, or --no-keep was given.';
+		printText([...tables, savesTimings ? `Timings saved in ${options.home}.` : notSaved].join('\n\n'));
 	}
 	await log.flush();
 }
@@ -136,6 +138,10 @@ interface MeasureParts {
 	readonly decoded: string | undefined;
 }
 
+/**
+ * Starts the workers, with the same checks of cores and memory as a node. With --check, it then only tests the GPUs.
+ * Otherwise it runs the self-tests, if they are asked for, and the benchmark.
+ */
 async function measure(
 	config: Config,
 	{ size, repeat, check, selfTest: wantsTest = false }: BenchProveOptions,
@@ -155,15 +161,15 @@ async function measure(
 	const workers = startWorkers({ clock, log }, { config, ...commands, ...folders });
 	stack.defer(() => workers.close());
 	const { proofTypes: all, slotFilters } = await readProofKeys(config, workers.verifier, log);
-	const proofTypes = chosen(all, size);
+	const proofTypes = installedTypes(all, size);
 	await workers.requireProvers();
-	const wanted = { config, members: 1, proofTypes, slotFilters };
-	checkGpuMemory(workers.slots, wanted);
-	const memory = checkResources(wanted, machine);
+	const workload = { config, members: 1, proofTypes, slotFilters };
+	checkGpuMemory(workers.slots, workload);
+	const memory = checkResources(workload, machine);
 	workers.setMemoryMode(memory);
 	if (check) {
 		const checks = await checkCards(clock, {
-			...wanted,
+			...workload,
 			workers,
 			signal,
 			onStart: (one) => line.show(cardCheckTitle(one), `${cardCheckTitle(one)}: proving`, 0),
@@ -172,7 +178,7 @@ async function measure(
 	}
 	const selfTests: DeviceSelfTest[] = [];
 	const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
-	const plan = planSelfTests({
+	const selfTestPlan = planSelfTests({
 		config,
 		...commands,
 		decoded: decodedFolder({ config, ...folders }),
@@ -182,31 +188,32 @@ async function measure(
 		winning: ofSizes(winning ?? [], size),
 		slotFilters,
 	});
-	for (const { on, ...test } of wantsTest ? plan : []) {
+	for (const { on, ...test } of wantsTest ? selfTestPlan : []) {
 		const what = `${circuitName(test.proofType)} on ${on}`;
 		line.show(`self-test ${what}`, `${what}: running the self-test`, 0);
 		selfTests.push({ on, ...(await selfTest(test, signal)) });
 	}
 	const results = await benchProve(clock, {
-		workers: { ...workers, slots: slotsInMemory(workers.slots, wanted, machine) },
+		workers: { ...workers, slots: slotsInMemory(workers.slots, workload, machine) },
 		proofTypes,
 		slotFilters,
 		repetitions: repeat,
 		usesKernels: config.proofs.engine !== 'stock',
-		onStep: (step) =>
-			line.show(
-				`${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`,
-				renderBenchStep(step),
-				0,
-			),
+		onStep: (step) => {
+			const task = `${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`;
+			line.show(task, renderBenchStep(step), 0);
+		},
 		signal,
 	});
-	if (results.length === 0) throw nothingToMeasure();
-	return { selfTests, results };
+	if (results.length > 0) return { selfTests, results };
+	throw usageError(
+		'none of the slots can be measured with a synthetic sector',
+		'A Damocles prover needs real sectors. `poster-node nodes` shows its timings from real partitions.',
+	);
 }
 
 /** True if no flag overrides the home's config. */
-function isPlain({ config, params, testParameters }: BenchProveOptions): boolean {
+function needsHomeConfig({ config, params, testParameters }: BenchProveOptions): boolean {
 	return config === undefined && params === undefined && testParameters === undefined;
 }
 
@@ -241,7 +248,7 @@ function ofSizes(
 	return wanted === undefined ? types : types.filter((type) => wanted.includes(type));
 }
 
-function chosen(
+function installedTypes(
 	types: readonly PoStProofType[],
 	size: readonly SectorSizeName[] | undefined,
 ): readonly PoStProofType[] {
@@ -253,7 +260,7 @@ function chosen(
 	);
 }
 
-function nodeRuns(pid: number): PosterError {
+function nodeRunningError(pid: number): PosterError {
 	return new PosterError(
 		'home-in-use',
 		`the node of this home is running (process ${pid}), and would distort the timings`,
@@ -263,16 +270,4 @@ function nodeRuns(pid: number): PosterError {
 			meta: { pid },
 		},
 	);
-}
-
-function nothingToMeasure(): PosterError {
-	return usageError(
-		'none of the slots can be measured with a synthetic sector',
-		'A Damocles prover needs real sectors. `poster-node nodes` shows its timings from real partitions.',
-	);
-}
-
-/** The last line of the output. */
-function kept(keeps: boolean, home: string): string {
-	return keeps ? `Timings saved in ${home}.` : 'Timings not saved: there is no home, or --no-keep was given.';
 }

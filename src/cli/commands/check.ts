@@ -41,15 +41,15 @@ export async function check(options: CheckOptions): Promise<void> {
 
 /** Lists only the sectors with a problem, and sums up the miners that have none. */
 function renderChecks(reports: readonly CheckReport[], kind: 'live' | 'faulty'): string {
-	const all = reports.map((report) => ({
+	const trimmed = reports.map((report) => ({
 		...report,
 		sectors: report.sectors.filter((one) => one.problems.length > 0),
 	}));
-	const good = all.filter(({ sectors, bad }) => sectors.length + bad === 0);
-	const checked = good.reduce((sum, report) => sum + report.checked, 0);
-	const summary = `Deadline ${all[0]?.deadline} of ${minersText(good.map(({ miner }) => miner))}: ${countOf(checked, 'sector')} checked, none bad.`;
-	const others = all.filter((report) => !good.includes(report)).map((report) => renderCheck(report, kind));
-	return [...others, ...(good.length > 0 ? [summary] : [])].join('\n\n');
+	const healthy = trimmed.filter(({ sectors, bad }) => sectors.length + bad === 0);
+	const checked = healthy.reduce((sum, report) => sum + report.checked, 0);
+	const summary = `Deadline ${trimmed[0]?.deadline} of ${minersText(healthy.map(({ miner }) => miner))}: ${countOf(checked, 'sector')} checked, none bad.`;
+	const others = trimmed.filter((report) => !healthy.includes(report)).map((report) => renderCheck(report, kind));
+	return [...others, ...(healthy.length > 0 ? [summary] : [])].join('\n\n');
 }
 
 async function request(
@@ -59,10 +59,10 @@ async function request(
 ): Promise<CheckReport> {
 	let cause: unknown;
 	try {
-		for await (const line of await node.lines('/check', body)) {
-			if ('report' in line) return line.report;
-			if ('error' in line) throw errorOf(line);
-			show(line.progress);
+		for await (const message of await node.lines('/check', body)) {
+			if ('report' in message) return message.report;
+			if ('error' in message) throw errorOf(message);
+			show(message.progress);
 		}
 	} catch (error) {
 		if (isPosterError(error)) throw error;

@@ -1,4 +1,8 @@
-/** `claims reset` and `claims remove`. */
+/**
+ * `claims reset` clears a partition's failures on every node, so that the provers try it again. `claims remove` drops a
+ * dry run or a request of the miner software. Both take the IDs that `claims` shows, which are prefixes of a row's
+ * `work`.
+ */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { parseList } from '../../input/values.ts';

@@ -27,9 +27,9 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	if (!options.watch) return show(node);
 	const ending = new AbortController();
 	process.once('SIGINT', () => ending.abort());
-	let shown: ControlClient | undefined = node;
+	let client: ControlClient | undefined = node;
 	while (!ending.signal.aborted) {
-		shown = await refresh(shown, options.home, show);
+		client = await refresh(client, options.home, show);
 		await sleep(limits.watchMs, undefined, { signal: ending.signal }).catch(ignoreAbort);
 	}
 }

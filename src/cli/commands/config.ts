@@ -1,4 +1,8 @@
-/** `config show` prints the effective settings with their sources. */
+/**
+ * `config show` prints the effective settings, each with its source: a file, a flag, a variable or the default.
+ *
+ * Only a running node knows the flags and variables of its start, so we ask it. Otherwise we load the file here.
+ */
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
 import {
@@ -35,9 +39,9 @@ export async function configShow(options: ConfigOptions): Promise<void> {
 
 /** Asks the running node, unless `config` names a file other than the node's. */
 export async function readSettings({ home, config }: ConfigOptions, redaction?: Redaction): Promise<ShownSettings> {
-	const found = await findControl(home).catch(expected);
-	if (found instanceof Error && noAnswerOf(found) !== 'busy') throw found;
-	const control = found instanceof Error ? undefined : found;
+	const nodeOrError = await findControl(home).catch(expected);
+	if (nodeOrError instanceof Error && noAnswerOf(nodeOrError) !== 'busy') throw nodeOrError;
+	const control = nodeOrError instanceof Error ? undefined : nodeOrError;
 	const report = await control?.get('/config').catch(unlessOlder);
 	if (control !== undefined && report !== undefined && resolve(config ?? report.file) === report.file) {
 		const edits = await control.get('/reload').catch(expected);
@@ -46,17 +50,17 @@ export async function readSettings({ home, config }: ConfigOptions, redaction?: 
 	const file = resolve(config ?? homePaths(home).config);
 	const settings = listSettings(await loadWithOrigins(file), redaction);
 	const notes = ['The flags and variables that the node is started with can change these settings.'];
-	if (found instanceof Error) notes.push(`The settings in force are unknown, because ${found.message}.`);
+	if (nodeOrError instanceof Error) notes.push(`The settings in force are unknown, because ${nodeOrError.message}.`);
 	return { file, settings, running: false, notes };
 }
 
 /** `edits` is the answer to `GET /reload`, which changes nothing. So `applied` lists what a reload would apply. */
 function editNotes(edits: ReloadReport | Error): string[] {
 	if (edits instanceof Error) return [`The node cannot reload its config: ${edits.message}`];
-	return [
-		edits.applied.length > 0 ? `Edits that wait for \`poster-node reload\`: ${edits.applied.join(', ')}` : [],
-		edits.needsRestart.length > 0 ? `Edits that wait for a restart: ${edits.needsRestart.join(', ')}` : [],
-	].flat();
+	const notes: string[] = [];
+	if (edits.applied.length > 0) notes.push(`Edits that wait for \`poster-node reload\`: ${edits.applied.join(', ')}`);
+	if (edits.needsRestart.length > 0) notes.push(`Edits that wait for a restart: ${edits.needsRestart.join(', ')}`);
+	return notes;
 }
 
 function settingsText({ file, running, settings, notes }: ShownSettings): string {
@@ -64,12 +68,11 @@ function settingsText({ file, running, settings, notes }: ShownSettings): string
 		if (origin === null || origin === file) return source;
 		return `${source} ${origin}${overrides === null ? '' : `, which overrides ${overrides}`}`;
 	};
-	const lines = settings.map((setting) =>
-		optionLine(setting.key, setting.value).replace(
-			/.*/,
-			(line) => `${line}${padding(line, SOURCE_COLUMN)} # ${sourceText(setting)}`,
-		),
-	);
+	const lines = settings.map((setting) => {
+		const addSource = (line: string): string => `${line}${padding(line, SOURCE_COLUMN)} # ${sourceText(setting)}`;
+		// A value can take several lines. Only the first gets the comment.
+		return optionLine(setting.key, setting.value).replace(/.*/, addSource);
+	});
 	const title = running ? `The settings of the running node. Its file is ${file}.` : `The settings of ${file}.`;
 	return [[title, ...notes].join('\n').replace(/^/gm, '# '), ...lines].join('\n');
 }

@@ -15,18 +15,20 @@ import {
 	renderFleetDeadlines,
 	renderFleetFaults,
 } from '../render/deadlines.ts';
-import { alike, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
+import { groupRows, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
 
 export type ReportOptions = CommonOptions & Scope;
 
 /** Reads the chosen miners at the head. A miner that cannot be read sets the exit code. */
 export async function connectAndRead(options: ReportOptions): Promise<[ControlClient, MinersReport]> {
 	const node = await connectControl(options.home);
+	// The route takes one miner or all of them, so a longer list is filtered here.
 	const miner = options.miner?.length === 1 ? options.miner[0] : undefined;
 	const read = await node.post('/miners', { miner }, limits.computeStartMs);
 	requireMiners([...read.miners, ...read.errors], options);
 	const report = { ...read, miners: inScope(read.miners, options), errors: inScope(read.errors, options) };
-	for (const errors of alike(report.errors, ({ miner, message }) => message.replaceAll(miner, ''))) {
+	// Errors that differ only in the miner's address are printed once.
+	for (const errors of groupRows(report.errors, ({ miner, message }) => message.replaceAll(miner, ''))) {
 		printRemark(`Cannot read ${namesOf(errors)}: ${safeText(errors[0].message)}`);
 	}
 	if (report.chainStalled) printRemark('The full node is stalled, so this state may be outdated.');
@@ -39,8 +41,8 @@ export async function deadlines(options: ReportOptions, index: number | undefine
 	const [node, report] = await connectAndRead(options);
 	const { epochMs } = report;
 	// An index that does not exist must skip the summary, so that the node refuses it below.
-	const isKnown = report.miners.some((miner) => (index ?? 0) < miner.deadlines.length);
-	if (!options.json && isKnown && isBrief(options, report.miners.length)) {
+	const isValidIndex = report.miners.some((miner) => (index ?? 0) < miner.deadlines.length);
+	if (!options.json && isValidIndex && isBrief(options, report.miners.length)) {
 		return printText(renderFleetDeadlines(report.miners, epochMs, index));
 	}
 	if (index === undefined) {

@@ -123,11 +123,8 @@ function announce(
 			...(genesis === undefined ? ['--storage', storagePath(dir)] : []),
 			...['--test-parameters', testParameters, ...flags],
 		]);
-	const init = commandLine(
-		'init',
-		tokenFile,
-		miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]),
-	);
+	const firstMiner = miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]);
+	const init = commandLine('init', tokenFile, firstMiner);
 	const allMiners = miners.flatMap(({ miner }) => ['--miner', miner]);
 	const attach = commandLine('init', tokenFile, [...allMiners, '--attach', 'curio']);
 	const evaluate = commandLine('evaluate', join(dir, 'token-read'), allMiners);

@@ -21,12 +21,10 @@ interface DoctorOptions extends Target, Scope {
 export async function doctor({ json, report, strict, ...target }: DoctorOptions): Promise<void> {
 	if (target.miner?.length) {
 		const { roster } = await loadRoster(await openHome(target.home));
-		requireMiners(
-			roster.miners.map(({ miner }) => ({ miner: minerAddress(miner) })),
-			target,
-		);
+		const miners = roster.miners.map(({ miner }) => ({ miner: minerAddress(miner) }));
+		requireMiners(miners, target);
 	}
-	const log = buildNotice();
+	const log = quietLog();
 	const reporter = report === undefined ? undefined : await import('../doctor/report.ts');
 	// Without a text, this only checks the target, so that a wrong --report fails before the checks run.
 	if (report !== undefined) await askRoot('saveReport', { ...target, report });
@@ -44,7 +42,7 @@ export async function doctor({ json, report, strict, ...target }: DoctorOptions)
 }
 
 /** The findings replace the log. Only a build of the worker is announced, because it takes minutes. */
-function buildNotice(): Log {
+function quietLog(): Log {
 	let isShown = false;
 	const ignore = (): void => undefined;
 	const info = (_facts: object, message: string): void => {

@@ -49,7 +49,7 @@ interface Setup extends Draft {
 }
 
 /** The temporary node does not use these choices of `init`. */
-const UNUSED = ['senders', 'roles', 'wallet', 'listen'];
+const UNUSED_SETTINGS = ['senders', 'roles', 'wallet', 'listen'];
 const FULL_NODE_ADVICE =
 	'Run it as the user of your miner software, or name its repo with --from. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
 
@@ -59,14 +59,14 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	// An exit handler also covers a second Ctrl-C and a closed terminal.
 	process.once('exit', () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }));
 	const setup = await raceSignal(findSetup(options, homePaths(path).config), signal);
-	const steps = await runOn(await createWatchingHome(path, setup.roster), setup, signal);
+	const steps = await runSteps(await createWatchingHome(path, setup.roster), setup, signal);
 	const ok = !signal.aborted && steps.every(({ status }) => status !== 'failed');
 	const { roster, chosen, notes } = setup;
 	const next = nextCommand(options, steps);
 	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
 	// The result can quote a server's error, so hide any secret in it.
-	const shared: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
-	printResult(options.json, shared, () => renderEvaluation(shared));
+	const redacted: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
+	printResult(options.json, redacted, () => renderEvaluation(redacted));
 	if (!ok) process.exitCode = EXIT.failed;
 }
 
@@ -89,8 +89,8 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	// Curio keeps its settings in a database, from which the operator must save a layer for --from. Without that file,
 	// the steps would see only this machine's disks, and fail a healthy cluster.
 	const isCluster = findings.all('software').some(({ api = [] }) => api.length > 1);
-	const isNamed = (findings.get('miners') ?? options.storage ?? options.from?.[0]) !== undefined;
-	const layers = isCluster && !isNamed ? missingLayers(survey) : undefined;
+	const hasMinersOrPaths = (findings.get('miners') ?? options.storage ?? options.from?.[0]) !== undefined;
+	const layers = isCluster && !hasMinersOrPaths ? missingLayers(survey) : undefined;
 	if (layers !== undefined)
 		throw usageError(
 			`evaluate found ${layers.name}, which keeps its miners and full nodes in its database`,
@@ -110,7 +110,7 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	const draft = await draftConfig(survey, { file, roles, miners, isLowPriority: true });
 	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
 	checkNetwork(draft.config, roster.network);
-	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED.includes(setting));
+	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED_SETTINGS.includes(setting));
 	return { ...draft, roster, chosen };
 }
 
@@ -134,7 +134,7 @@ async function createWatchingHome(root: string, roster: Roster): Promise<Home> {
 }
 
 /** After an interrupt, returns the answers so far. */
-async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Evaluation['steps']> {
+async function runSteps(home: Home, setup: Setup, signal: AbortSignal): Promise<Evaluation['steps']> {
 	const line = openLine(process.stderr);
 	line.note(`Evaluating this setup. Press Ctrl-C to stop.\n${renderChoices(setup.chosen, setup.notes)}`);
 	// If memory runs out, the kernel kills this process and its workers before the miner's programs.

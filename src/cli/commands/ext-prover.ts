@@ -1,4 +1,7 @@
-/** `ext-prover` is a child process of Damocles that passes each request to the local node. */
+/**
+ * `ext-prover` is a child process of Damocles. It reads proof requests as JSON lines on stdin, passes each to the local
+ * node's control API, and writes the answer to stdout.
+ */
 
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
@@ -24,36 +27,35 @@ const NO_STORAGE =
 /** A wrong home is fatal. A stopped node is not, because the manager refuses to start without its ext-prover. */
 export async function extProver(stage: Stage, { home }: { readonly home: string }): Promise<void> {
 	const { paths } = await openHome(home);
+	// These checks only warn, so the start does not wait for them.
 	Promise.all([
 		loadConfig(paths.config).then(({ storage }) => storage ?? warn(NO_STORAGE)),
 		connectControl(home),
 	]).catch((error: unknown) => warn(errorText(error)));
 	announceExtProver(home, stage === 'window_post' ? 'window' : 'winning');
 	const clock = createClock();
-	// Aborts when Damocles, our parent process, has exited.
-	const left = new AbortController();
+	const parentExited = new AbortController();
+	const { signal } = parentExited;
 	// The end of stdin does not cancel anything, so that a request can be piped in. The end of the parent does.
 	const parent = process.ppid;
-	const watch = setInterval(() => process.ppid === parent || left.abort(), limits.compatPollMs);
+	const parentCheck = setInterval(() => process.ppid === parent || parentExited.abort(), limits.compatPollMs);
 	try {
 		await serveExtProver({
 			stage,
 			input: process.stdin,
-			write: (line) => left.signal.aborted || process.stdout.write(`${line}\n`),
-			prove: (task) => retryUntilLate(stage, () => ask(home, stage, task, left.signal), { clock, warn }, left.signal),
+			write: (line) => signal.aborted || process.stdout.write(`${line}\n`),
+			prove: (task) => retryUntilLate(stage, () => requestProof(home, stage, task, signal), { clock, warn }, signal),
 		});
 	} finally {
-		clearInterval(watch);
+		clearInterval(parentCheck);
 	}
 }
 
 /** Reconnects each time, because a restarted node has a new port and token. */
-async function ask(home: string, stage: Stage, task: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
+async function requestProof(home: string, stage: Stage, task: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
 	const { sectors, ...challenge } = task;
-	const [path, json] =
-		stage === 'window_post'
-			? ['/window-post', task]
-			: ['/winning-post', { ...challenge, sector: sectors[0]?.number, commR: sectors[0]?.commR }];
+	const winningRequest = { ...challenge, sector: sectors[0]?.number, commR: sectors[0]?.commR };
+	const [path, json] = stage === 'window_post' ? ['/window-post', task] : ['/winning-post', winningRequest];
 	const access = (await connectControl(home)).access(path);
 	const { body } = await postJson({ ...access, json, timeoutMs: limits.damoclesJobMs }, signal);
 	const response = RESPONSE.parse(parseJson(body.toString()));

@@ -19,8 +19,8 @@ export async function giveUp(options: GiveUpOptions, ranges: readonly (readonly 
 	const { home, json, miner: miners = [], deadline, node, path, undo, dryRun } = options;
 	const client = await connectControl(home);
 	const sectors = ranges.length > 0 ? ranges : undefined;
-	// Without a selection, the command only lists.
-	if ((sectors ?? deadline ?? node ?? path ?? undo) === undefined) {
+	const onlyLists = (sectors ?? deadline ?? node ?? path ?? undo) === undefined;
+	if (onlyLists) {
 		const all = await client.get('/sectors/give-up');
 		const isShown = (row: { readonly miner: string }): boolean =>
 			miners.length === 0 || miners.map(minerAddress).includes(row.miner);

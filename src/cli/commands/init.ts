@@ -25,7 +25,7 @@ import {
 	missingParameters,
 	verifies,
 } from '../../node/entry/config.ts';
-import { createHome, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
+import { createHome, homeFlag, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
 import { PROGRAMS } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
@@ -42,7 +42,6 @@ import {
 	surveySoftware,
 } from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
-import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { printJson, printResult, printText } from '../output.ts';
 import { renderChoices, renderSteps } from '../render/choices.ts';
@@ -80,21 +79,23 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const network = survey.findings.get('network') ?? 'mainnet';
 	// No deadline depends on a node that is not attached and has no sender. On the miner's own machine, its prover must
 	// therefore give way to the miner software.
-	const isLowPriority =
-		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
-	const found = await draftConfig(survey, {
+	const onlyObserves = attach === undefined && !miners.some(hasSender);
+	const isLowPriority = onlyObserves && !('prover' in survey.shared) && isBesideMiner(survey);
+	const baseDraft = await draftConfig(survey, {
 		file,
 		roles: options.roles,
 		miners,
 		isLowPriority,
 		defaults: attachment?.sections ?? {},
 	});
-	const draft = discover ? withKeyDownload(found, survey) : found;
-	// Such a node does not use the discovered provers, so the summary must not name them as the source of its slots.
+	const draft = discover ? withKeyDownload(baseDraft, survey) : baseDraft;
+	// A low-priority node does not use the discovered provers, so the summary must not name them as the source of its
+	// slots.
 	if (isLowPriority && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
 	// Undefined if the operator has put a config into the home. The draft is then not saved.
 	const config = hasOwnConfig(file) ? undefined : draft.config;
+
 	const identity = Ed25519Identity.generate();
 	const operator = Ed25519Identity.generate();
 	const { name = hostName(), site } = options;
@@ -105,12 +106,14 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const signed = signRoster(roster, operator);
 	const { chosen, notes } = await writeConfig(file, draft, roster, survey);
 	const home = await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } });
-	const watches = attach !== undefined && roles.includes('chain');
-	if (watches) await startInWatchMode(home.paths, operator, minerIds(roster));
+	const startsWatching = attach !== undefined && roles.includes('chain');
+	if (startsWatching) await startInWatchMode(home.paths, operator, minerIds(roster));
 	await saveRoster(home, signed);
+
+	// The home is complete. The rest tells the operator what was chosen, and what is left to do.
 	if (attach !== undefined) {
 		chosen.push({ setting: 'attached to', value: attach, source: null });
-		if (watches) chosen.push({ setting: 'mode', value: 'watch', source: null });
+		if (startsWatching) chosen.push({ setting: 'mode', value: 'watch', source: null });
 		notes.push(...blindSpots(attach, roles, draft.config));
 	}
 	if (config?.prover !== undefined && options.params === undefined && mustFetch(config)) {
@@ -142,7 +145,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 			roles,
 			chosen,
 			notes,
-			...(attachment && { attach, mode: watches ? 'watch' : null, steps: attachment.steps }),
+			...(attachment && { attach, mode: startsWatching ? 'watch' : null, steps: attachment.steps }),
 		});
 	}
 	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
@@ -156,8 +159,8 @@ async function createMesh(options: InitOptions): Promise<void> {
 /** A node that does not prove needs only the small verifying keys, so its first start can download them unasked. */
 function withKeyDownload(draft: Draft, { flags }: Survey): Draft {
 	const { layer, config } = draft;
-	if (flags.confDir !== undefined || config.prover !== undefined || !verifies(config) || !mustFetch(config))
-		return draft;
+	const needsOnlyKeys = config.prover === undefined && verifies(config);
+	if (flags.confDir !== undefined || !needsOnlyKeys || !mustFetch(config)) return draft;
 	const proofs = isTable(layer['proofs']) ? layer['proofs'] : {};
 	return {
 		...draft,
@@ -174,15 +177,15 @@ function blindSpots(attach: ProgramKind, roles: readonly Role[], { storage }: Co
 		PROGRAMS[attach].suppliesVanilla === 'never'
 			? `The mesh has no sectors yet, and ${PROGRAMS[attach].name} does not supply them. To add them before you change its settings`
 			: 'The mesh has no sectors, so it cannot check them. To add them';
-	return [
-		hasChain
-			? []
-			: 'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/adapters.md#without-a-full-node.',
-		hasStorage ? [] : `${noSectors}, see docs/adapters.md#sectors.`,
-		hasChain && hasStorage && storage?.proxy === undefined
-			? 'Sectors on other machines count as at risk until a node can read them. See docs/adapters.md#sectors.'
-			: [],
-	].flat();
+	const notes: string[] = [];
+	if (!hasChain)
+		notes.push(
+			'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/adapters.md#without-a-full-node.',
+		);
+	if (!hasStorage) notes.push(`${noSectors}, see docs/adapters.md#sectors.`);
+	if (hasChain && hasStorage && storage?.proxy === undefined)
+		notes.push('Sectors on other machines count as at risk until a node can read them. See docs/adapters.md#sectors.');
+	return notes;
 }
 
 /**
@@ -190,8 +193,8 @@ function blindSpots(attach: ProgramKind, roles: readonly Role[], { storage }: Co
  * --roles or of its new config. If neither names any, the operator writes the config, and the node gets all roles.
  */
 function grantedRoles({ roles }: InitOptions, config: Config | undefined): readonly Role[] {
-	const own = roles ?? (config === undefined ? [] : configuredRoles(config));
-	return ROLES.filter((role) => own.length === 0 || own.includes(role));
+	const wanted = roles ?? (config === undefined ? [] : configuredRoles(config));
+	return ROLES.filter((role) => wanted.length === 0 || wanted.includes(role));
 }
 
 function startText(home: string): string {
@@ -231,12 +234,13 @@ export function minersOf(survey: Survey, command = 'init'): RosterMiner[] {
 			'Example: poster-node init --miner f01000 --sender f3… (a control address that only this mesh uses)',
 		);
 	}
-	const twice = miner.find((id, i) => miner.indexOf(id) !== i);
-	if (twice !== undefined) throw usageError(`--miner ${minerAddress(twice)} is given twice`, 'A miner has one sender.');
-	const shared = sender.find((address, i) => sender.indexOf(address) !== i);
-	if (shared !== undefined) {
+	const repeatedMiner = miner.find((id, i) => miner.indexOf(id) !== i);
+	if (repeatedMiner !== undefined)
+		throw usageError(`--miner ${minerAddress(repeatedMiner)} is given twice`, 'A miner has one sender.');
+	const repeatedSender = sender.find((address, i) => sender.indexOf(address) !== i);
+	if (repeatedSender !== undefined) {
 		throw usageError(
-			`--sender ${shared} is given twice`,
+			`--sender ${repeatedSender} is given twice`,
 			'Each miner needs its own sender. Create another address and make it a control address of the other miner.',
 		);
 	}

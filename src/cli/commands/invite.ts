@@ -23,8 +23,8 @@ import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
-import { type Known, known } from '../roster-edit.ts';
-import { inTurn } from '../roster-turn.ts';
+import { type MeshState, readMesh } from '../roster-edit.ts';
+import { withRosterLock } from '../roster-turn.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {
 	readonly home: string;
@@ -40,17 +40,18 @@ const NEEDS_KEY =
 const ROLE_FLAGS: Readonly<Record<string, string>> = { chain: ' --full-node API_INFO', storage: ' --storage DIR' };
 
 export function rosterInvite(options: InviteOptions): Promise<void> {
-	return inTurn(options.home, () => invite(options));
+	return withRosterLock(options.home, () => invite(options));
 }
 
 async function invite(options: InviteOptions): Promise<void> {
-	const { home, out, address = [], json, ...terms } = options;
-	const mesh = await known(home);
-	const own = (await mesh.node?.get('/status'))?.addresses ?? [];
+	const { home, out, address = [], json, ...ticketFlags } = options;
+	const mesh = await readMesh(home);
+	const nodeAddresses = (await mesh.node?.get('/status'))?.addresses ?? [];
 	// A loopback address helps only on this machine, so it comes last.
-	const isLoopback = (text: string): number => Number(/^\/ip(4\/127\.|6\/::1\/)/.test(text));
-	const addresses = [...address, ...own.toSorted((a, b) => isLoopback(a) - isLoopback(b))];
-	if (out === undefined || Object.keys(terms).length > 0) return inviteMember(options, mesh, addresses);
+	const loopbackRank = (text: string): number => Number(/^\/ip(4\/127\.|6\/::1\/)/.test(text));
+	const addresses = [...address, ...nodeAddresses.toSorted((a, b) => loopbackRank(a) - loopbackRank(b))];
+	const isManual = out !== undefined && Object.keys(ticketFlags).length === 0;
+	if (!isManual) return createTicket(options, mesh, addresses);
 	if (addresses.length === 0) {
 		throw usageError(
 			'the invitation needs a bootstrap address',
@@ -68,11 +69,14 @@ async function invite(options: InviteOptions): Promise<void> {
 	printText(`On a member that missed the key rotation: poster-node start --invite ${shellCommand([out])}`);
 }
 
-/** Creates a ticket. `all` are the addresses at which the new machine can reach this node. */
-async function inviteMember(
+/**
+ * The new machine can reach this node at `fullAddresses`. The ticket has the node's peer id once, and not in each
+ * address.
+ */
+async function createTicket(
 	options: InviteOptions,
-	{ home, newest: { roster }, node }: Known,
-	all: readonly string[],
+	{ home, newest: { roster }, node }: MeshState,
+	fullAddresses: readonly string[],
 ): Promise<void> {
 	const { name, roles, site = 'main', weight = 1, slots, miners = [], expires = limits.invitationMs, out } = options;
 	if (name === undefined || roles === undefined) throw usageError('an invitation needs --name and --roles', EXAMPLE);
@@ -88,7 +92,7 @@ async function inviteMember(
 	requireSignerIsMember(roster, roster, home.identity.id);
 	// Check the file first, because creating the ticket revokes an earlier one for this name.
 	if (out !== undefined) await askRoot('saveInvite', options);
-	const addresses = all.map((address) => address.replace(`/p2p/${home.identity.id}`, ''));
+	const addresses = fullAddresses.map((address) => address.replace(`/p2p/${home.identity.id}`, ''));
 	const terms = {
 		member: { name, site, weight, slots, roles, miners },
 		expiresWallMs: Date.now() + expires,
@@ -99,19 +103,20 @@ async function inviteMember(
 	const expiresAt = new Date(terms.expiresWallMs).toISOString().replace(/\.\d+/, '');
 	if (options.json) {
 		const where = { file: out ?? null, invite: out === undefined ? ticket : null };
-		return printJson({ ...where, name, roles, expiresAt, rosterVersion: roster.version, addresses: all });
+		return printJson({ ...where, name, roles, expiresAt, rosterVersion: roster.version, addresses: fullAddresses });
 	}
 	// Only the ticket goes to stdout, so that a script can capture it.
 	if (out === undefined) printText(ticket);
 	const flags = roles.map((role) => ROLE_FLAGS[role] ?? '').join('');
 	const argument = out === undefined ? 'INVITATION' : shellCommand([basename(out)]);
-	(out === undefined ? printRemark : printText)(
-		[
-			`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,
-			`${node === undefined ? 'Start this node' : 'Keep this node running'}, and run this on the new machine:`,
-			`  poster-node ${addresses.length > 0 ? 'init --join' : 'start --bootstrap HOST:PORT --invite'} ${argument}${flags}`,
-		].join('\n'),
-	);
+	const joinCommand = addresses.length > 0 ? 'init --join' : 'start --bootstrap HOST:PORT --invite';
+	const instructions = [
+		`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,
+		`${node === undefined ? 'Start this node' : 'Keep this node running'}, and run this on the new machine:`,
+		`  poster-node ${joinCommand} ${argument}${flags}`,
+	].join('\n');
+	if (out === undefined) printRemark(instructions);
+	else printText(instructions);
 }
 
 export async function rosterRevoke({ home, json }: InviteOptions, name: string): Promise<void> {

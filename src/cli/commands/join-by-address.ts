@@ -4,10 +4,9 @@ import { PosterError } from '../../domain/errors.ts';
 import type { Role } from '../../domain/roster.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles } from '../../node/entry/config.ts';
-import { homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
+import { homeFlag, homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
 import { awaitAdmission, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
-import { homeFlag } from '../home-flag.ts';
 import { hostName } from '../new-home.ts';
 import {
 	checkMachine,

@@ -19,6 +19,7 @@ import {
 	createHome,
 	type Home,
 	type HomePaths,
+	homeFlag,
 	homePaths,
 	isCurrentKey,
 	lockHome,
@@ -50,7 +51,6 @@ import {
 } from '../../node/entry/setup.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
-import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, writeConfig } from '../new-home.ts';
 import {
 	addRoster,
@@ -75,14 +75,14 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
 	}
 	// An operator may run one command line with `--gpus all` on every machine. It must not fail on those that are no
 	// provers and have no GPU.
-	const isUnused = options.gpus === 'all' && !invitation.roles.includes('prover');
-	const survey = await surveyMachine(isUnused ? { ...options, gpus: [] } : options, process.env, file);
+	const ignoresGpus = options.gpus === 'all' && !invitation.roles.includes('prover');
+	const survey = await surveyMachine(ignoresGpus ? { ...options, gpus: [] } : options, process.env, file);
 	if (options.name !== undefined || options.roles !== undefined) {
 		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
 	}
-	if (isUnused) survey.findings.notes.push('--gpus is not taken, because the invitation has no prover role.');
+	if (ignoresGpus) survey.findings.notes.push('--gpus is not taken, because the invitation has no prover role.');
 	if (invitation.roles.includes('storage')) await surveyMiner(survey);
-	return joinAtOnce(options, invitation, survey, signal);
+	return joinWithTicket(options, invitation, survey, signal);
 }
 
 /**
@@ -91,48 +91,54 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
  * gives the current mesh key to a member that missed a rotation.
  */
 export async function rejoinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<void> {
-	const ticket = await readInviteArgument(fileOrText).catch((error: unknown) => {
+	const invitation = await readInviteArgument(fileOrText).catch((error: unknown) => {
 		if (!isPosterError(error, 'invite-missing')) throw error;
 	});
 	await becomeOwner();
 	const home = await openHome(options.home);
 	const { paths, identity } = home;
-	if (ticket === undefined) return;
-	const taken = (what: string): PosterError =>
+	if (invitation === undefined) return;
+	const homeBelongsTo = (what: string): PosterError =>
 		new PosterError('home-exists', `${paths.root} already belongs to ${what}`, {
 			advice: 'Choose another --home for the new node, or omit --invite to start the existing one.',
 		});
-	const isManual = !('guestKey' in ticket);
-	if (!isManual && (await readSmallFile(paths.joined, limits.keyFileBytes))?.toString() === ticketDigest(ticket))
-		return;
-	const isKnownKey = (await readKeyring(home)).some((key) => meshKeyId(key) === meshKeyId(ticket));
-	if (!isKnownKey && ticket.operator !== home.operatorId) throw taken('another mesh');
-	if (isManual) return catchUp(home, ticket, ticket.roster, ticket.addresses);
+	const isManual = !('guestKey' in invitation);
+	if (!isManual) {
+		const usedTicketDigest = await readSmallFile(paths.joined, limits.keyFileBytes);
+		if (usedTicketDigest?.toString() === ticketDigest(invitation)) return;
+	}
+	const isKnownKey = (await readKeyring(home)).some((key) => meshKeyId(key) === meshKeyId(invitation));
+	if (!isKnownKey && invitation.operator !== home.operatorId) throw homeBelongsTo('another mesh');
+	if (isManual) return adoptMeshKey(home, invitation, invitation.roster, invitation.addresses);
 	// This ticket was created before a key rotation that the node has followed, so it is outdated.
-	if ((ticket.keyGeneration ?? 0) < (home.keyGeneration ?? 0)) return;
-	if (ticket.host === identity.id) throw taken('the node that created the invitation');
-	const slots = rosterSlots(await loadConfig(options.config ?? paths.config), ticket.roles);
+	if ((invitation.keyGeneration ?? 0) < (home.keyGeneration ?? 0)) return;
+	if (invitation.host === identity.id) throw homeBelongsTo('the node that created the invitation');
+	const slots = rosterSlots(await loadConfig(options.config ?? paths.config), invitation.roles);
 	const { bootstrap = [] } = options;
-	const { roster } = await redeem(ticket, { identity, slots, bootstrap, clock: createClock(), signal }).catch(
-		(error: unknown) => {
-			throw isPosterError(error, 'roster-duplicate') && error.message.includes(identity.id)
-				? taken('another member')
-				: error;
-		},
-	);
+	const request = { identity, slots, bootstrap, clock: createClock(), signal };
+	const { roster } = await redeem(invitation, request).catch((error: unknown) => {
+		const isAlreadyMember = isPosterError(error, 'roster-duplicate') && error.message.includes(identity.id);
+		throw isAlreadyMember ? homeBelongsTo('another member') : error;
+	});
 	await saveRoster(home, roster);
-	await catchUp(home, ticket, roster, []);
-	await remember(paths, ticket, bootstrap);
+	await adoptMeshKey(home, invitation, roster, []);
+	await rememberTicket(paths, invitation, bootstrap);
 }
 
 /** Adopts an invitation's mesh key if the newest known roster names it. Rejects `not-in-roster` or `home-in-use`. */
-async function catchUp(home: Home, key: MeshKey, offered: SignedRoster, addresses: readonly string[]): Promise<void> {
+async function adoptMeshKey(
+	home: Home,
+	key: MeshKey,
+	offered: SignedRoster,
+	addresses: readonly string[],
+): Promise<void> {
 	if (key.keyGeneration === undefined || meshKeyId(key) === meshKeyId(home)) return;
 	const lock = await lockHome(home.paths.lock);
 	try {
-		const own = await loadRoster(home);
-		const newest = supersedes(offered, own) ? offered : own;
+		const saved = await loadRoster(home);
+		const newest = supersedes(offered, saved) ? offered : saved;
 		if (!isCurrentKey(key, newest.roster)) return;
+		// Throws if this node has been removed.
 		ownEntry(newest.roster, home.identity.id);
 		// The members may have moved while this node was away.
 		if (addresses.length > 0) await addressFile(home.paths.addresses).write(addresses);
@@ -145,7 +151,7 @@ async function catchUp(home: Home, key: MeshKey, offered: SignedRoster, addresse
 	}
 }
 
-async function joinAtOnce(
+async function joinWithTicket(
 	options: JoinOptions,
 	ticket: Ticket,
 	survey: Survey,
@@ -157,7 +163,7 @@ async function joinAtOnce(
 	const identity = await asOwner(() => pendingIdentity(paths));
 	const welcome = await redeem(ticket, { identity, slots: machine.slots, bootstrap, clock: createClock(), signal });
 	const report = await createMember(options, machine, identity, { ...welcome, ...meshKeyOf(ticket) });
-	await remember(paths, ticket, bootstrap);
+	await rememberTicket(paths, ticket, bootstrap);
 	return report;
 }
 
@@ -165,7 +171,9 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	const paths = homePaths(options.home);
 	const { roster } = invite.roster;
 	addRoster(survey, roster);
-	const wanted = options.roles ?? (options.confDir === undefined && !options.discover ? flagRoles(options) : undefined);
+	// With a shared config or --discover, the draft chooses the roles. Otherwise flags such as --storage imply them.
+	const impliedRoles = options.confDir === undefined && !options.discover ? flagRoles(options) : undefined;
+	const wanted = options.roles ?? impliedRoles;
 	const draft = await draftConfig(survey, { file: paths.config, roles: wanted, miners: roster.miners });
 	const configured = wanted ?? configuredRoles(draft.config);
 	const roles: readonly Role[] = configured.length === 0 ? ['prover'] : configured;
@@ -174,10 +182,8 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	if (needsRole) notes.push(`This node has no role yet. A section in ${paths.config} enables each role.`);
 	const identity = Ed25519Identity.generate();
 	const { operator } = invite;
-	await saveRoster(
-		await createHome(paths.root, { identity, ...meshKeyOf(invite), operator: { id: operator } }),
-		invite.roster,
-	);
+	const home = await createHome(paths.root, { identity, ...meshKeyOf(invite), operator: { id: operator } });
+	await saveRoster(home, invite.roster);
 	await addressFile(paths.addresses).write(invite.addresses);
 	const { name = hostName(), site = 'main' } = options;
 	const rosterAdd = `poster-node roster add --id ${identity.id} --name ${name} --site ${site} --roles ${roles.join()} --slots ${rosterSlots(draft.config, roles)}`;
@@ -194,7 +200,7 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 }
 
 /** Saves the addresses for the next start, and the digest by which `rejoinMesh` recognizes this ticket. */
-async function remember(paths: HomePaths, ticket: Ticket, bootstrap: readonly string[]): Promise<void> {
+async function rememberTicket(paths: HomePaths, ticket: Ticket, bootstrap: readonly string[]): Promise<void> {
 	const hosts = ticket.addresses.map((address) =>
 		address.includes('/p2p/') ? address : `${address}/p2p/${ticket.host}`,
 	);

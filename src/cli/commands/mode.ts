@@ -23,7 +23,7 @@ import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { forecastWarnings } from '../forecast-warnings.ts';
 import { commandToPaste, deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
-import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
+import { editRoster, readMesh, requireUpgradedMembers } from '../roster-edit.ts';
 import { type Borrowing, borrowKeys } from './roster-borrow.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {
@@ -32,42 +32,44 @@ interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly tokenFile?: string;
 }
 
+type Mode = MinerMode['mode'];
+
 /** Release 0.6 is the first that knows watch mode. */
 const WATCH_MINOR = 6;
 const BORROW_EXAMPLE = 'For example: `poster-node mode f01000 active --borrow`.';
 
 /** `words` holds the miners and the mode, in any order. */
 export async function mode(options: ModeOptions, words: readonly string[]): Promise<void> {
-	const given = words.map((word) => word.trim().toLowerCase());
-	const name = MODES.find((each) => given.includes(each));
-	const rest = given.filter((word) => word !== name);
-	if (rest.some((word) => /^\D*$/.test(word) && word !== 'all')) {
-		throw usage('the mode must be watch, shadow, standby or active');
-	}
-	if (options.beforeClose !== undefined && name !== 'standby') throw usage('--before-close applies only to standby');
-	if (options.borrow && (name === undefined || sendsNothing(name)))
+	const lowerWords = words.map((word) => word.trim().toLowerCase());
+	const newMode = MODES.find((each) => lowerWords.includes(each));
+	const minerWords = lowerWords.filter((word) => word !== newMode);
+	// A miner's address has digits, so any other word is a misspelled mode.
+	const hasUnknownWord = minerWords.some((word) => /^\D*$/.test(word) && word !== 'all');
+	if (hasUnknownWord) throw usage('the mode must be watch, shadow, standby or active');
+	if (options.beforeClose !== undefined && newMode !== 'standby') throw usage('--before-close applies only to standby');
+	if (options.borrow && (newMode === undefined || sendsNothing(newMode)))
 		throw usage('--borrow applies only to active and standby', BORROW_EXAMPLE);
 	if (options.tokenFile !== undefined && !options.borrow) throw usage('--token-file needs --borrow', BORROW_EXAMPLE);
-	const wanted = wantedMiners(rest, options.miner);
+	const wanted = wantedMiners(minerWords, options.miner);
 	const rows = await chosenMiners(await connectControl(options.home), wanted).catch(toUsageError);
-	if (name === undefined) return printResult(options.json, { miners: rows }, () => describeModes(rows));
+	if (newMode === undefined) return printResult(options.json, { miners: rows }, () => describeModes(rows));
 	if (wanted === undefined && rows.length > 1) {
-		throw usage(`name the miners, or all ${rows.length}`, `For example: \`poster-node mode all ${name}\`.`);
+		throw usage(`name the miners, or all ${rows.length}`, `For example: \`poster-node mode all ${newMode}\`.`);
 	}
 	const apply = options.borrow ? borrowAndChange : change;
-	await apply({ ...options, ...(wanted && { miner: wanted }) }, rows, name);
+	await apply({ ...options, ...(wanted && { miner: wanted }) }, rows, newMode);
 }
 
 /**
  * The operator uses --borrow to rescue a deadline. If one miner gets no key, we still change the mode of the others,
  * and report the failure afterwards.
  */
-async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
+async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], newMode: Mode): Promise<void> {
 	const borrowing = await borrowKeys({ ...options, miner: rows.map(({ miner }) => actorIdOfAddress(miner)) });
 	if (!options.json) for (const line of borrowing.lines) printText(line);
 	// A miner that keeps a refused sender changes its mode too, so that it sends as soon as that sender is repaired.
 	const ready = borrowing.rows.filter(({ sender }) => sender !== null);
-	if (ready.length > 0) await change(options, ready, name, borrowing);
+	if (ready.length > 0) await change(options, ready, newMode, borrowing);
 	if (borrowing.failure !== undefined) throw borrowing.failure;
 }
 
@@ -86,47 +88,29 @@ function toUsageError(error: unknown): never {
 async function change(
 	options: ModeOptions,
 	rows: readonly ModeRow[],
-	name: MinerMode['mode'],
+	newMode: Mode,
 	borrowing?: Borrowing,
 ): Promise<void> {
 	const senderless = rows.flatMap(({ miner, sender }) => (sender === null ? miner : []));
-	if (senderless.length > 0 && !sendsNothing(name)) {
+	if (senderless.length > 0 && !sendsNothing(newMode)) {
 		const advice =
 			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command. In an emergency, repeat it with --borrow, which uses keys of the full node.';
 		const verb = senderless.length === 1 ? 'has' : 'have';
-		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
+		throw usage(`${newMode} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
 	// With --borrow we skip the forecast: a rescue must not wait, and the forecast does not know the new sender yet.
-	const risks = borrowing === undefined ? await risksOf(options, rows, name) : [];
+	const risks = borrowing === undefined ? await risksOf(options, rows, newMode) : [];
 	for (const risk of risks) printRemark(`Warning: ${risk}`);
-	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
-		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
-		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
-		const { borrowed, ownSender } = row;
-		// An operator who has switched the program's WindowPoSt off is taking over, and does not mean to go back.
-		const isTakeOver = name === 'active' && row.provingOff !== undefined;
-		const isRescue = !sendsNothing(name) && (borrowing !== undefined || (row.needsRescue && !isTakeOver));
-		const rescuedFrom = isRescue ? earlierMode(row) : undefined;
-		// A new setting replaces the old one as a whole, so it must repeat what is needed to end a rescue.
-		const kept = {
-			...(borrowed && { borrowed }),
-			...(ownSender && { ownSender }),
-			...(rescuedFrom && { rescuedFrom }),
-		};
-		const delivery = await setMode(options, row.miner, { ...setting, ...kept });
-		// The printed row already shows the sender that `giveKeysBack` restores below.
-		const returned = borrowed &&
-			sendsNothing(name) && { sender: ownSender ?? null, borrowed: undefined, ownSender: undefined };
-		return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, ...returned, ...delivery };
-	});
-	if (sendsNothing(name)) await giveKeysBack(options, rows);
+	const changed = await mapAtOnce(rows, limits.minersPerCommand, (row) => changeMiner(options, row, newMode));
+	if (sendsNothing(newMode)) await giveKeysBack(options, rows);
 	// The miners whose proofs the mesh takes over, each with the mode to go back to.
-	const taken = rows.flatMap((row, index): EarlierSetting[] => {
-		const isTakenOver = name === 'active' && sendsNothing(row.mode);
-		const earlier = changed[index]?.rescuedFrom ?? (isTakenOver ? row.mode : undefined);
+	const takenOver = rows.flatMap((row, index): EarlierSetting[] => {
+		const startsSending = newMode === 'active' && sendsNothing(row.mode);
+		const earlier = changed[index]?.rescuedFrom ?? (startsSending ? row.mode : undefined);
 		return earlier === undefined ? [] : [{ ...row, mode: earlier }];
 	});
-	const back = taken.length > 0 ? wayBack(taken, (args, kind) => commandToPaste(options, args, kind)) : undefined;
+	const back =
+		takenOver.length > 0 ? wayBack(takenOver, (args, kind) => commandToPaste(options, args, kind)) : undefined;
 	if (options.json) {
 		const warnings = risks.length > 0 ? risks : borrowing?.warnings;
 		const result = isSeveral(options) ? { miners: changed } : changed[0];
@@ -147,24 +131,43 @@ async function change(
 	if (back !== undefined) printText(back.advice);
 }
 
+/** Sends one miner's new setting to the mesh. Returns its row as the command prints it, with the members reached. */
+async function changeMiner(options: ModeOptions, row: ModeRow, newMode: Mode) {
+	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
+	const setting: MinerMode = newMode === 'standby' ? { mode: newMode, beforeCloseEpochs } : { mode: newMode };
+	const { borrowed, ownSender } = row;
+	// An operator who has switched the miner software's WindowPoSt off does not mean to go back, so that is no rescue.
+	const isPermanent = newMode === 'active' && row.provingOff !== undefined;
+	const isEmergency = options.borrow || (row.needsRescue && !isPermanent);
+	const rescuedFrom = isEmergency && !sendsNothing(newMode) ? earlierMode(row) : undefined;
+	// A new setting replaces the old one as a whole, so it must repeat what is needed to end a rescue: the borrowed
+	// address, the miner's own sender that it has replaced, and the earlier mode.
+	const rescueRecord = {
+		...(borrowed && { borrowed }),
+		...(ownSender && { ownSender }),
+		...(rescuedFrom && { rescuedFrom }),
+	};
+	const delivery = await setMode(options, row.miner, { ...setting, ...rescueRecord });
+	// The printed row already shows the sender that `giveKeysBack` restores afterwards.
+	const givesKeyBack = borrowed && sendsNothing(newMode);
+	const restoredSender = givesKeyBack && { sender: ownSender ?? null, borrowed: undefined, ownSender: undefined };
+	return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, ...restoredSender, ...delivery };
+}
+
 /** The mode to return to after a rescue. A further change during the rescue keeps the original one. */
 function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
 	return row.rescuedFrom ?? (row.mode === 'active' ? undefined : row.mode);
 }
 
-async function risksOf(
-	options: ModeOptions,
-	rows: readonly ModeRow[],
-	name: MinerMode['mode'],
-): Promise<readonly string[]> {
-	const modes = Object.fromEntries(rows.map(({ miner }) => [miner, name]));
+async function risksOf(options: ModeOptions, rows: readonly ModeRow[], newMode: Mode): Promise<readonly string[]> {
+	const modes = Object.fromEntries(rows.map(({ miner }) => [miner, newMode]));
 	const risks = await forecastWarnings(await connectControl(options.home), { modes });
-	const stranded = rows.flatMap(({ miner, isPartlySent }) => (isPartlySent && sendsNothing(name) ? miner : []));
-	if (stranded.length === 0) return risks;
+	const partlySent = rows.flatMap(({ miner, isPartlySent }) => (isPartlySent && sendsNothing(newMode) ? miner : []));
+	if (partlySent.length === 0) return risks;
 	const borrow = rows.some(({ borrowed }) => borrowed) ? ' --borrow' : '';
-	const command = commandToPaste(options, `mode ${stranded.join()} standby${borrow}`);
+	const command = commandToPaste(options, `mode ${partlySent.join()} standby${borrow}`);
 	return [
-		`the mesh has sent only part of the open deadline of ${minersText(stranded)}, so the chain may refuse the rest from your miner software. Run \`${command}\` now, and change the mode once that deadline has landed.`,
+		`the mesh has sent only part of the open deadline of ${minersText(partlySent)}, so the chain may refuse the rest from your miner software. Run \`${command}\` now, and change the mode once that deadline has landed.`,
 		...risks,
 	];
 }
@@ -186,7 +189,7 @@ async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Pro
 
 /** An older member would ignore watch mode, and keep proving or sending. */
 export async function setMode(options: SigningOptions, miner: string, setting: MinerMode): Promise<Delivery> {
-	if (setting.mode === 'watch') await requireUpgradedMembers(await known(options.home), WATCH_MINOR);
+	if (setting.mode === 'watch') await requireUpgradedMembers(await readMesh(options.home), WATCH_MINOR);
 	return sendOperatorCommand(options, MODE, miner, setting);
 }
 
@@ -196,19 +199,10 @@ function describeModes(rows: readonly ModeRow[]): string {
 	return groups.map(([text, group]) => `${group.map(({ miner }) => miner).join(', ')}${text}`).join('\n');
 }
 
-export function describeMode({
-	miner,
-	mode: name,
-	beforeCloseEpochs,
-	sender,
-	borrowed,
-	known: isKnown,
-	provingOff,
-	onlyWatched,
-	senderRefused,
-	sendsFirst,
-}: ModeRow): string {
-	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
+/** For example: "f01000: active. The mesh sends every proof." */
+export function describeMode(row: ModeRow): string {
+	const { miner, mode: name, beforeCloseEpochs, sender, borrowed, provingOff, senderRefused, sendsFirst } = row;
+	if (row.known === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	if (senderRefused !== undefined && !sendsNothing(name)) {
 		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow.';
 		return `${miner}: ${name}, but the mesh cannot send now. ${senderRefused.replace(/\.?$/, '.')}${next}`;
@@ -221,7 +215,7 @@ export function describeMode({
 		active: 'sends every proof',
 	};
 	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;
-	const shown = onlyWatched && name === 'shadow' ? 'watch, until the mesh has a prover' : name;
+	const shown = row.onlyWatched && name === 'shadow' ? 'watch, until the mesh has a prover' : name;
 	return `${miner}: ${shown}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}${warning}`;
 }
 

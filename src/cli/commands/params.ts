@@ -23,7 +23,7 @@ import { onEnd } from '../end-signals.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
 import { type CommonOptions, printJson, printResult, printText } from '../output.ts';
-import { downloadParameters, type Fetched, type Source, watched } from '../params-download.ts';
+import { downloadParameters, type Fetched, type Source, withProgress } from '../params-download.ts';
 import { askRoot } from '../privileges/index.ts';
 import { fileTitle } from '../render/transfer.ts';
 
@@ -43,7 +43,12 @@ export interface ParamsFetchOptions extends ParamsScope {
 
 export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 	const config = await configOf(options);
-	if (config === undefined && options.for === undefined) throw unknownUse();
+	if (config === undefined && options.for === undefined) {
+		throw usageError(
+			'no config found, so --for is required',
+			'Pass --for verify (keys, 2.5 MB), --for prove (also the parameters, 61 GB for 32 GiB sectors), or --home.',
+		);
+	}
 	const files = wantedParameters(config ?? {}, {
 		sizes: options.size,
 		kinds: options.kind && KINDS[options.kind],
@@ -70,17 +75,17 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 async function download(
 	options: ParamsFetchOptions,
 	config: Config | undefined,
-	what: Pick<ParamsOptions, 'folder' | 'files'>,
+	wanted: Pick<ParamsOptions, 'folder' | 'files'>,
 ): Promise<Fetched> {
-	const named = options.source ?? config?.proofs.sources ?? parseConfig('', '').proofs.sources;
-	const sources = (await Promise.all(named.map((source) => sourcesOf(source, options.home)))).flat();
-	const { folder, files } = what;
-	if (!isSeparated() || files.every(({ name }) => existsSync(join(folder, name))))
-		return downloadParameters({ ...what, sources });
+	const sourceNames = options.source ?? config?.proofs.sources ?? parseConfig('', '').proofs.sources;
+	const sources = (await Promise.all(sourceNames.map((source) => sourcesOf(source, options.home)))).flat();
+	const { folder, files } = wanted;
+	const needsRoot = isSeparated() && files.some(({ name }) => !existsSync(join(folder, name)));
+	if (!needsRoot) return downloadParameters({ ...wanted, sources });
 	// Ctrl-C also reaches the process that downloads. This one must stay alive to print that process's error.
 	onEnd(() => undefined);
-	const fetched = await askRoot('fetchParameters', options, { ...what, sources });
-	return fetched ?? downloadParameters({ ...what, sources }).catch((error: unknown) => askForFolder(error, folder));
+	const fetched = await askRoot('fetchParameters', options, { ...wanted, sources });
+	return fetched ?? downloadParameters({ ...wanted, sources }).catch((error: unknown) => askForFolder(error, folder));
 }
 
 /**
@@ -112,7 +117,7 @@ export async function paramsVerify(options: ParamsScope): Promise<void> {
 	const folder = folderOf(options, config);
 	const { size: sizes, kind = 'window' } = options;
 	const files =
-		sizes === undefined ? present(folder) : wantedParameters({}, { sizes, kinds: KINDS[kind], proves: true });
+		sizes === undefined ? filesIn(folder) : wantedParameters({}, { sizes, kinds: KINDS[kind], proves: true });
 	if (files.length === 0) {
 		throw new PosterError('params-missing', `${folder} contains no published parameter files`, {
 			advice:
@@ -121,7 +126,7 @@ export async function paramsVerify(options: ParamsScope): Promise<void> {
 					: 'This node uses test parameters, which have no published digests. `poster-node doctor` checks them.',
 		});
 	}
-	const findings = await watched({ folder, files }, verifyParameters);
+	const findings = await withProgress({ folder, files }, verifyParameters);
 	printResult(options.json, { dir: folder, files: findings.map(findingJson) }, () =>
 		findings.map(findingText).join('\n'),
 	);
@@ -138,26 +143,15 @@ export interface GenerateOptions {
 
 export async function paramsGenerateTest({ dir, size, kind, seed, json }: GenerateOptions): Promise<void> {
 	const native = await nativeWorker();
-	const args = [
-		'params',
-		'generate-test',
-		'--dir',
-		resolve(dir),
-		'--size',
-		size,
-		'--kind',
-		kind,
-		'--seed',
-		String(seed),
-	];
-	await runNative(native, args, (line) => {
+	const flags = ['--dir', resolve(dir), '--size', size, '--kind', kind, '--seed', String(seed)];
+	await runNative(native, ['params', 'generate-test', ...flags], (line) => {
 		if (json) printJson(line);
-		else if (line['event'] !== 'finished') printText(`${String(line['kind'])} ${size}: ${generated(line)}`);
+		else if (line['event'] !== 'finished') printText(`${String(line['kind'])} ${size}: ${generationText(line)}`);
 	});
 	if (!json) printText(`Test parameters are in ${dir}. A node that uses them accepts forged proofs.`);
 }
 
-function generated({ event, ms }: Readonly<Record<string, unknown>>): string {
+function generationText({ event, ms }: Readonly<Record<string, unknown>>): string {
 	if (event === 'done') return `generated in ${Math.round(Number(ms) / 1000)} s`;
 	return event === 'exists' ? 'already present' : 'generating';
 }
@@ -180,18 +174,11 @@ async function configOf({ home, config }: ParamsScope): Promise<Config | undefin
 	return existsSync(file) ? loadConfig(file) : undefined;
 }
 
-function unknownUse(): PosterError {
-	return usageError(
-		'no config found, so --for is required',
-		'Pass --for verify (keys, 2.5 MB), --for prove (also the parameters, 61 GB for 32 GiB sectors), or --home.',
-	);
-}
-
 function folderOf({ dir }: ParamsScope, config: Config | undefined): string {
 	return dir === undefined ? (config?.proofs.params ?? defaultParams(process.env)) : resolve(dir);
 }
 
-function present(folder: string): readonly ParameterFile[] {
+function filesIn(folder: string): readonly ParameterFile[] {
 	return PUBLISHED_PARAMETERS.filter(({ name }) => existsSync(join(folder, name)));
 }
 

@@ -1,4 +1,10 @@
-/** `sectors repair` asks the node what to rebuild, and then runs the worker itself. Under root, the stores' owner runs it. */
+/**
+ * `sectors repair` rebuilds lost or damaged cache files from a sector's replica.
+ *
+ * The running node plans the work, for the named sectors or for those that it knows to be bad. The command then runs
+ * the worker itself (repair-run.ts). Under sudo, the node's user may be unable to write to the storage paths, so root
+ * runs the worker as their owner. `unsearched` are the paths that could not be searched for replicas.
+ */
 
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -41,10 +47,10 @@ async function run(
 		? await node.post('/sectors/repair/suspects', { miner }, REPAIR_PLAN_MS)
 		: { sectors: [...new Set(numbers)], unsearched: [] };
 	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);
-	const whole = { ...plan, unsearched: [...plan.unsearched, ...suspects.unsearched] };
+	const fullPlan = { ...plan, unsearched: [...plan.unsearched, ...suspects.unsearched] };
 	line.done();
-	const byOwners = isSeparated() ? await askRoot('repairSectors', options, whole) : undefined;
-	const { rows, unsearched } = byOwners ?? (await repairAll(whole, options));
+	const repairedByOwners = isSeparated() ? await askRoot('repairSectors', options, fullPlan) : undefined;
+	const { rows, unsearched } = repairedByOwners ?? (await repairAll(fullPlan, options));
 	const count = (status: RepairRow['status']): number => rows.filter((row) => row.status === status).length;
 	return {
 		miner: plan.miner,
@@ -65,15 +71,15 @@ async function readPlan(
 	sectors: readonly number[],
 	line: ProgressLine,
 ): Promise<RepairPlan> {
-	const ask = (from: number): Promise<RepairPlan> => {
+	const planBatch = (from: number): Promise<RepairPlan> => {
 		const body = { ...request, sectors: sectors.slice(from, from + limits.repairPlanSectors) };
 		return node.post('/sectors/repair/plan', body, REPAIR_PLAN_MS);
 	};
-	const plan = await ask(0);
+	const plan = await planBatch(0);
 	const planned = [...plan.sectors];
 	for (let from = limits.repairPlanSectors; from < sectors.length; from += limits.repairPlanSectors) {
 		line.show('check', `Checking: ${from} of ${countOf(sectors.length, 'sector')}`, from / sectors.length);
-		planned.push(...(await ask(from)).sectors);
+		planned.push(...(await planBatch(from)).sectors);
 	}
 	return { ...plan, sectors: planned };
 }

@@ -37,11 +37,11 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 		let steps = 0;
 		let decisions = 0;
 		let last: ReplayedStep | undefined;
-		for await (const made of segment.steps()) {
+		for await (const replayed of segment.steps()) {
 			steps++;
-			decisions += made.decisions.length;
-			last = made;
-			if (made.step >= (options.from ?? 0)) printStep(node, made, options);
+			decisions += replayed.decisions.length;
+			last = replayed;
+			if (replayed.step >= (options.from ?? 0)) printStep(node, replayed, options);
 		}
 		const difference = last?.difference ? { ...last.difference, step: last.step, replayed: last.decisions } : null;
 		const report = {
@@ -64,9 +64,9 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 	}
 }
 
-function printStep(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
-	for (const { work, ...described } of made.decisions) {
-		const decision = { wallMs: made.wallMs, step: made.step, node, ...described, work };
+function printStep(node: string, replayed: ReplayedStep, { json }: ReplayOptions): void {
+	for (const { work, ...described } of replayed.decisions) {
+		const decision = { wallMs: replayed.wallMs, step: replayed.step, node, ...described, work };
 		printResult(json, decision, () => renderReplayed(decision));
 	}
 }

@@ -53,13 +53,13 @@ export interface Borrowing {
 /** `roster miner senders --borrow` */
 export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	const { rows, lines, warnings, powers, edited, failure } = await borrowKeys(options);
-	const ready = rows.filter((row) => !needsKey(row) && row.mode !== 'active');
-	const spell: Spell = (args, kind) => commandToPaste(options, args, kind);
-	const next = [
-		`No mode has changed. To send the proofs, run \`${spell(`mode ${ready.map(({ miner }) => miner).join()} active`)}\`.`,
-		wayBack(ready, spell).advice,
+	const notYetActive = rows.filter((row) => !needsKey(row) && row.mode !== 'active');
+	const toCommand: Spell = (args, kind) => commandToPaste(options, args, kind);
+	const nextSteps = [
+		`No mode has changed. To send the proofs, run \`${toCommand(`mode ${notYetActive.map(({ miner }) => miner).join()} active`)}\`.`,
+		wayBack(notYetActive, toCommand).advice,
 	];
-	const text = [...lines, ...(ready.length > 0 ? next : [])].join('\n');
+	const text = [...lines, ...(notYetActive.length > 0 ? nextSteps : [])].join('\n');
 	if (failure !== undefined) {
 		if (text !== '' && !options.json) printText(text);
 		throw failure;
@@ -90,27 +90,24 @@ export async function borrowKeys(options: BorrowOptions): Promise<Borrowing> {
 	for (const warning of warnings) printRemark(`Warning for ${warning}`);
 	const powers = [...new Set(loans.flatMap(({ member, power }) => (power ? safeText(`${member}: ${power}`) : [])))];
 	const edited = loans.length > 0 ? await enterLoans(options, rows, loans) : undefined;
-	const lines = [
-		...loans.map(
-			({ miner, sender, member, reason }) => `${minerAddress(miner)} borrows ${sender} on ${member}. ${reason}`,
-		),
-		...powers,
-		...(edited ? [edited.text] : []),
-	];
-	const left = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
-	const failure = left.length > 0 ? noKeyError(left, offers) : undefined;
-	// The verdict may still describe the sender that has just been replaced.
-	const after = (await chosenMiners(node, options.miner)).map((row) =>
+	const loanText = ({ miner, sender, member, reason }: Loan): string =>
+		`${minerAddress(miner)} borrows ${sender} on ${member}. ${reason}`;
+	const lines = [...loans.map(loanText), ...powers];
+	if (edited) lines.push(edited.text);
+	const withoutKey = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
+	const failure = withoutKey.length > 0 ? noKeyError(withoutKey, offers) : undefined;
+	// `senderRefused` comes from the miner's verdict, which may still be about the sender that has just been replaced.
+	const newRows = (await chosenMiners(node, options.miner)).map((row) =>
 		loans.some(({ sender }) => sender === row.sender) ? { ...row, senderRefused: undefined } : row,
 	);
-	return { rows: after, lines, warnings, powers, edited, failure };
+	return { rows: newRows, lines, warnings, powers, edited, failure };
 }
 
-function noKeyError(left: readonly ActorId[], offers: readonly Offer[]): PosterError {
+function noKeyError(withoutKey: readonly ActorId[], offers: readonly Offer[]): PosterError {
 	const reasons = offers.flatMap(({ miner, member, reason }) =>
-		left.includes(actorId(miner)) ? safeText(`${member}: ${reason}`) : [],
+		withoutKey.includes(actorId(miner)) ? safeText(`${member}: ${reason}`) : [],
 	);
-	return new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(left.map(minerAddress))}`, {
+	return new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(withoutKey.map(minerAddress))}`, {
 		advice: [...new Set(reasons)].join('\n') || 'Start a chain node, and repeat the command.',
 	});
 }
@@ -123,6 +120,10 @@ function warningsOf(loans: readonly Loan[]): readonly string[] {
 	);
 }
 
+/**
+ * Makes each borrowed key its miner's sender, and each lending member a submitter. The mode stays as it is, but its
+ * setting now records the borrowed address and the miner's own sender, so that `mode` can swap them back.
+ */
 function enterLoans(options: BorrowOptions, rows: readonly ModeRow[], loans: readonly Loan[]): Promise<Edited> {
 	const enter = (roster: Roster, loan: Loan): Roster => withSubmitter(withSender(roster, loan), loan.member);
 	const members = [...new Set(loans.map(({ member }) => member))].join(', ');

@@ -16,7 +16,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';
 import { becomeOwner } from '../privileges/index.ts';
-import { type Edit, editRoster, known } from '../roster-edit.ts';
+import { type Edit, editRoster, readMesh } from '../roster-edit.ts';
 import { setMode } from './mode.ts';
 
 interface ImportOptions extends SigningOptions {
@@ -29,7 +29,7 @@ interface ImportOptions extends SigningOptions {
 export async function rosterMinerImport(options: ImportOptions, paths: readonly string[]): Promise<void> {
 	const findings = await readImport([...paths, ...(options.from ?? [])], process.env);
 	await becomeOwner();
-	const { home, newest } = await known(options.home);
+	const { home, newest } = await readMesh(options.home);
 	const found = [...new Set([...(findings.get('miners') ?? []), ...(options.miner ?? [])])].sort((a, b) => a - b);
 	if (found.length === 0) {
 		throw usageError(
@@ -49,7 +49,8 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 		env: process.env,
 	});
 	// Watch mode needs a chain node.
-	const { mode = newest.roster.peers.some(({ roles }) => roles.includes('chain')) ? 'watch' : 'shadow' } = options;
+	const hasChainNode = newest.roster.peers.some(({ roles }) => roles.includes('chain'));
+	const { mode = hasChainNode ? 'watch' : 'shadow' } = options;
 	const addresses = added.map(minerAddress);
 	const what = `${countOf(added.length, 'miner')} in ${mode} mode, without a sender: ${addresses.join(', ')}`;
 	const edit: Edit = {
@@ -57,8 +58,9 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 		evolve,
 		// A miner without a stored mode would become active as soon as it gets a sender, so store the mode first.
 		async prepare({ roster }, { node, operator }) {
-			if (node === undefined && roster.peers.length === 1)
-				return addModes(home.paths, operator, added, mode, Date.now());
+			// A mode normally goes through the running node. A stopped node without peers gets it in its home.
+			const isStoppedAndAlone = node === undefined && roster.peers.length === 1;
+			if (isStoppedAndAlone) return addModes(home.paths, operator, added, mode, Date.now());
 			await mapAtOnce(addresses, limits.minersPerCommand, (address) => setMode(options, address, { mode }));
 		},
 	};
@@ -71,12 +73,9 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 		mode,
 		notes,
 	};
-	printResult(options.json, json, () =>
-		[
-			edited?.text ??
-				`Nothing was changed. ${added.length === 0 ? 'No miner is new.' : `The import would add ${what}.`}`,
-			...(present.length > 0 ? [`Already in the roster: ${minersText(json.present)}.`] : []),
-			...notes.map((note) => `Note: ${safeText(note)}`),
-		].join('\n'),
-	);
+	const whyUnchanged = added.length === 0 ? 'No miner is new.' : `The import would add ${what}.`;
+	const lines = [edited?.text ?? `Nothing was changed. ${whyUnchanged}`];
+	if (present.length > 0) lines.push(`Already in the roster: ${minersText(json.present)}.`);
+	for (const note of notes) lines.push(`Note: ${safeText(note)}`);
+	printResult(options.json, json, () => lines.join('\n'));
 }

@@ -1,4 +1,10 @@
-/** The `roster miner` commands. They report the miner's mode, and each role that it still lacks. */
+/**
+ * `roster miner add`, `sender`, `remove` and `show`.
+ *
+ * A miner in the roster is not proven until some member can do each role for it. So `add`, `sender` and `show` end with
+ * the miner's mode, and with the members that are ready for each role. A running node asks the members for that.
+ * Without one, we can only tell which roles the roster grants.
+ */
 import { minerAddress } from '../../codec/chain/address.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -14,7 +20,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { senderText } from '../render/roster.ts';
-import { changeRoster, type Edited, editRoster, type Known, requireUpgradedMembers } from '../roster-edit.ts';
+import { changeRoster, type Edited, editRoster, type MeshState, requireUpgradedMembers } from '../roster-edit.ts';
 import { describeMode, setMode } from './mode.ts';
 
 interface AddOptions extends SigningOptions {
@@ -80,12 +86,12 @@ export async function rosterMinerShow(options: CommonOptions, miner: ActorId): P
  * After a change of sender, a submitter waits for the old sender's pending proofs. One before release 0.5 would send
  * them again and pay twice. Rejects `roster-members-older` if the miner has such a submitter and a proof is pending.
  */
-export async function requireWaitingSubmitters(mesh: Known, miner: ActorId): Promise<void> {
+export async function requireWaitingSubmitters(mesh: MeshState, miner: ActorId): Promise<void> {
 	if (mesh.node === undefined) return;
 	const submitters = mesh.newest.roster.peers.filter((peer) => isGranted(peer, 'submitter', miner));
-	const older = await requireUpgradedMembers(mesh).catch(expected);
-	const members = older ? String(older.meta['members']).split(',') : [];
-	const names = submitters.map(({ name }) => name).filter((name) => members.includes(name));
+	const versionError = await requireUpgradedMembers(mesh).catch(expected);
+	const olderMembers = versionError ? String(versionError.meta['members']).split(',') : [];
+	const names = submitters.map(({ name }) => name).filter((name) => olderMembers.includes(name));
 	if (names.length === 0) return;
 	const report = await askRoles(mesh.node, miner).catch(expected);
 	if (report instanceof Error || report.pendingProofs === 0) return;
@@ -108,16 +114,16 @@ async function printEdit(
 ): Promise<void> {
 	const report = await (node && askRoles(node, miner).catch(expected));
 	const mode = await (node && askMode(node, miner).catch(expected));
-	const asked = report instanceof Error ? undefined : report?.roles;
+	const reportedRoles = report instanceof Error ? undefined : report?.roles;
 	const state = {
 		mode: mode instanceof Error ? null : (mode ?? null),
-		roles: asked ?? rolesInRoster(roster, miner),
-		askedMembers: asked !== undefined,
+		roles: reportedRoles ?? rolesInRoster(roster, miner),
+		askedMembers: reportedRoles !== undefined,
 	};
 	const lines = [text, textOf(state, miner)];
-	if (oldSender !== undefined && state.roles.some(({ role, ready }) => role === 'submitter' && ready.length === 0)) {
-		const address = minerAddress(miner);
-		lines.push(`No member can submit for ${address} now. To go back, run \`${json.undo.join()}\`.`);
+	const lacksSubmitter = state.roles.some(({ role, ready }) => role === 'submitter' && ready.length === 0);
+	if (oldSender !== undefined && lacksSubmitter) {
+		lines.push(`No member can submit for ${minerAddress(miner)} now. To go back, run \`${json.undo.join()}\`.`);
 	}
 	printResult(options.json, { ...json, ...jsonOf(state, miner) }, () => lines.join('\n'));
 }
@@ -151,8 +157,8 @@ function jsonOf({ mode, roles, askedMembers }: MinerState, miner: ActorId): obje
 function textOf({ mode, roles, askedMembers }: MinerState, miner: ActorId): string {
 	const address = minerAddress(miner);
 	const sends = roles.some(({ role }) => role === 'submitter');
-	const byDefault = sends ? 'active, unless you have set another mode' : 'shadow, because it has no sender';
-	const lines = [mode === null ? `${address}: ${byDefault}.` : describeMode(mode)];
+	const defaultMode = sends ? 'active, unless you have set another mode' : 'shadow, because it has no sender';
+	const lines = [mode === null ? `${address}: ${defaultMode}.` : describeMode(mode)];
 	if (sends && (mode?.mode ?? 'active') === 'active') {
 		lines.push(
 			`If your miner software still proves it, run \`poster-node mode ${address} standby\`, or both will pay.`,
@@ -161,12 +167,13 @@ function textOf({ mode, roles, askedMembers }: MinerState, miner: ActorId): stri
 	for (const { role, ready, faults } of roles) {
 		lines.push(`  ${role.padEnd('submitter'.length)}  ${ready.join(', ') || 'MISSING'}`);
 		// It is normal that a storage node has no sectors of some miner. List those nodes only if none is ready.
-		for (const { member, reason, advice } of role === 'storage' && ready.length > 0 ? [] : faults) {
+		if (role === 'storage' && ready.length > 0) continue;
+		for (const { member, reason, advice } of faults) {
 			lines.push(safeText(`    ${member === null ? '' : `${member}: `}${reason}`), safeText(`      ${advice}`));
 		}
 	}
-	const again = `\`poster-node roster miner show ${address}\``;
-	if (!askedMembers) lines.push(`Only the roster was checked. On a running node, ${again} asks the members.`);
-	else if (roles.some(({ ready }) => ready.length === 0)) lines.push(`Check again with ${again}.`);
+	const showCommand = `\`poster-node roster miner show ${address}\``;
+	if (!askedMembers) lines.push(`Only the roster was checked. On a running node, ${showCommand} asks the members.`);
+	else if (roles.some(({ ready }) => ready.length === 0)) lines.push(`Check again with ${showCommand}.`);
 	return lines.join('\n');
 }

@@ -1,4 +1,9 @@
-/** `roster operator` commands. */
+/**
+ * `roster operator list`, `add` and `remove` manage the keys that may sign the roster and the modes.
+ *
+ * A mesh whose only operator key is lost can no longer change either. So the operator adds a spare key, and keeps it
+ * off the mesh's machines. With that one, a lost or stolen key can be removed.
+ */
 
 import { realpath } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
@@ -24,7 +29,7 @@ import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
 import { type KeyRow, renderOperatorKeys } from '../render/roster.ts';
-import { editRoster, type Known, known } from '../roster-edit.ts';
+import { editRoster, type MeshState, readMesh } from '../roster-edit.ts';
 
 /** Settings that `roster operator remove` signs again at a time. Each takes a connection to the control API. */
 const SETTINGS_BATCH = 16;
@@ -35,50 +40,50 @@ interface AddOptions extends SigningOptions {
 }
 
 export async function rosterOperatorList({ home, json }: CommonOptions): Promise<void> {
-	const mesh = await known(home);
+	const mesh = await readMesh(home);
 	const operators = await keyRows(mesh);
 	const removed = removedKeys(mesh.newest.roster);
 	const lines = removed.map(({ id, name }) => `Removed: ${name} (${id})`);
 	printResult(json, { operators, removed }, () => [renderOperatorKeys(operators), ...lines].join('\n'));
 }
 
-export async function keyRows({ home, newest: { roster } }: Known): Promise<readonly KeyRow[]> {
-	const own = await readSigningKey(home, roster).catch(expected);
+export async function keyRows({ home, newest: { roster } }: MeshState): Promise<readonly KeyRow[]> {
+	const homeKey = await readSigningKey(home, roster).catch(expected);
 	return operatorKeys(roster, home.operatorId).map((key) => ({
 		...key,
-		inHome: !(own instanceof Error) && own.id === key.id,
+		inHome: !(homeKey instanceof Error) && homeKey.id === key.id,
 	}));
 }
 
 /** Creates the key in `out`, or as the home's operator.key. With `id`, it adds a key that exists. */
 export async function rosterOperatorAdd(options: AddOptions, name: string): Promise<void> {
-	const own = homePaths(options.home).operatorKey;
-	const file = options.id === undefined ? resolve(options.out ?? own) : null;
-	const created = Ed25519Identity.generate();
-	const id = options.id === undefined ? created.id : nodeId(options.id);
-	const target = (): Promise<KeyTarget> =>
-		options.out === undefined ? findKeyFile(own) : askRoot('findSpareKey', options);
+	const homeKeyFile = homePaths(options.home).operatorKey;
+	const file = options.id === undefined ? resolve(options.out ?? homeKeyFile) : null;
+	const newKey = Ed25519Identity.generate();
+	const id = options.id === undefined ? newKey.id : nodeId(options.id);
+	const inspectKeyFile = (): Promise<KeyTarget> =>
+		options.out === undefined ? findKeyFile(homeKeyFile) : askRoot('findSpareKey', options);
 	const { json, text } = await editRoster(options, {
 		what: `added the operator key ${name} (${id})`,
 		async evolve(roster, { home, operator }) {
-			if (file !== null) await requireKeyTarget(home, await target(), id);
+			if (file !== null) await requireKeyTarget(home, await inspectKeyFile(), id);
 			return withOperatorKey(roster, home.operatorId, { id, name }, operator);
 		},
 		// The key is on disk before any roster names it.
 		async prepare() {
-			if (options.out !== undefined) await askRoot('saveSpareKey', options, created.toProtobuf());
-			else if (file !== null) await createKeyFile(file, created);
+			if (options.out !== undefined) await askRoot('saveSpareKey', options, newKey.toProtobuf());
+			else if (file !== null) await createKeyFile(file, newKey);
 		},
 	}).catch(async (error: unknown) => {
 		// If the edit failed after the key file was written, say how to add that key.
-		if (file === null || (await target()).id !== id) throw error;
+		if (file === null || (await inspectKeyFile()).id !== id) throw error;
 		const { code, message } = expected(error);
 		throw new PosterError(code, message, {
 			advice: `The new key is in ${file}. Unless \`poster-node roster operator list\` shows it, run \`poster-node roster operator add ${name} --id ${id}\`.`,
 		});
 	});
 	const note =
-		file === own
+		file === homeKeyFile
 			? `Wrote ${file}. Commands on this machine now sign with it.`
 			: `Wrote ${file}. It controls the mesh, so keep it secret and off the mesh's machines.\nTo sign with it, add --operator-key FILE to a command.`;
 	printResult(options.json, { ...json, name, id, file }, () => (file === null ? text : `${text}\n${note}`));
@@ -91,7 +96,7 @@ export async function rosterOperatorRemove(options: SigningOptions, idOrName: st
 		async prepare({ roster }, { node, operator }) {
 			const removed = removedKeys(roster).at(-1);
 			assert(removed !== undefined, 'the edit removes a key');
-			await adoptSettings(node, operator, removed.id);
+			await signSettingsAgain(node, operator, removed.id);
 		},
 	});
 	const note =
@@ -100,7 +105,7 @@ export async function rosterOperatorRemove(options: SigningOptions, idOrName: st
 }
 
 /** Signs the settings of a key again before its removal, because members accept none from a removed key. */
-async function adoptSettings(node: ControlClient | undefined, operator: Identity, removed: NodeId): Promise<void> {
+async function signSettingsAgain(node: ControlClient | undefined, operator: Identity, removed: NodeId): Promise<void> {
 	const why = 'the settings that the key signed, such as modes, must be signed again';
 	if (node === undefined) {
 		throw new PosterError('node-not-running', `${why}, and only a running node has them`, {
@@ -119,6 +124,7 @@ async function adoptSettings(node: ControlClient | undefined, operator: Identity
 	}
 }
 
+/** Refuses to write the new key over an existing file, into a missing folder, or as a spare key inside the home. */
 async function requireKeyTarget(
 	{ paths }: Home,
 	{ file, exists, id, folder }: KeyTarget,
@@ -142,7 +148,8 @@ async function requireKeyTarget(
 		);
 	}
 	const root = await realpath(paths.root);
-	if (file !== paths.operatorKey && `${folder}${sep}`.startsWith(`${root}${sep}`)) {
+	const isInHome = `${folder}${sep}`.startsWith(`${root}${sep}`);
+	if (isInHome && file !== paths.operatorKey) {
 		throw usageError(
 			'a spare key inside the home would be lost or stolen with it',
 			'Choose a file outside the home with --out.',

@@ -1,6 +1,11 @@
 /**
- * `roster miner senders` gives miners their senders. Each run does what is possible and prints the rest: it creates key
- * files, makes this node their submitter, and puts the addresses that the owners have authorized into the roster.
+ * `roster miner senders` gives each miner a sender, the address from which the mesh sends its proofs.
+ *
+ * Only the miner's owner can authorize that address on chain, so the operator runs the command at least twice. Each run
+ * does what is possible, and prints the rest:
+ * 1. `senderRows` creates the missing key files, and asks the chain what each owner has yet to do.
+ * 2. `prepareSubmitter` gives this node the key directory, and a token that can push messages.
+ * 3. `enterSenders` puts the addresses that are funded and authorized into the roster.
  */
 
 import { resolve } from 'node:path';
@@ -41,7 +46,7 @@ import { usageError } from '../exit.ts';
 import { printResult } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
 import { renderSenders, type SenderRow } from '../render/senders.ts';
-import { type Edited, editRoster, type Known, known } from '../roster-edit.ts';
+import { type Edited, editRoster, type MeshState, readMesh } from '../roster-edit.ts';
 import { givenToken } from '../token-file.ts';
 import { setMode } from './mode.ts';
 import { type BorrowOptions, borrowSenders } from './roster-borrow.ts';
@@ -53,7 +58,7 @@ interface SendersOptions extends BorrowOptions {
 }
 
 /** How far this node is set up to send. `changes` is what the command did, and `steps` is left for the operator. */
-interface Submitter {
+interface SubmitterSetup {
 	/** True if the config names the key directory. */
 	readonly isConfigured: boolean;
 	readonly changes: readonly string[];
@@ -63,7 +68,7 @@ interface Submitter {
 export async function rosterMinerSenders(options: SendersOptions): Promise<void> {
 	if (options.borrow) return borrowSenders(options);
 	const node = await connectControl(options.home);
-	const mesh = await known(options.home);
+	const mesh = await readMesh(options.home);
 	const { paths, identity } = mesh.home;
 	const config = await loadConfig(paths.config);
 	const self = ownEntry(mesh.newest.roster, identity.id);
@@ -92,7 +97,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 }
 
 function chosenMiners(
-	{ newest: { roster } }: Known,
+	{ newest: { roster } }: MeshState,
 	self: RosterPeer,
 	config: Config,
 	wanted: readonly ActorId[],
@@ -105,10 +110,10 @@ function chosenMiners(
 	}
 	for (const miner of wanted) requireMiner(roster, miner);
 	const chosen = roster.miners.filter(({ miner }) => wanted.length === 0 || wanted.includes(miner));
-	const foreign = chosen.filter(({ miner }) => !isAssigned(self, miner)).map(({ miner }) => minerAddress(miner));
-	if (foreign.length === 0) return chosen;
+	const unserved = chosen.filter(({ miner }) => !isAssigned(self, miner)).map(({ miner }) => minerAddress(miner));
+	if (unserved.length === 0) return chosen;
 	throw usageError(
-		`${self.name} does not serve ${minersText(foreign)}`,
+		`${self.name} does not serve ${minersText(unserved)}`,
 		`Name only its miners with --miner, or run \`poster-node roster set ${self.name} --miners all\`.`,
 	);
 }
@@ -121,32 +126,33 @@ async function senderRows(
 	toolFor: (miner: ActorId) => Tool | undefined,
 	program: FullNodeProgram,
 ): Promise<SenderRow[]> {
-	const held = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
+	const savedAddresses = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
 	const rows: SenderRow[] = [];
 	for (const [i, entry] of chosen.entries()) {
 		const miner = minerAddress(entry.miner);
 		const keyFile = keyFileOf(folder, entry.miner);
 		if (hasSender(entry)) {
 			const { sender } = entry;
-			rows.push({ miner, sender, keyFile: held[i] === sender ? keyFile : null, created: false, inRoster: true });
+			const hasKeyHere = savedAddresses[i] === sender;
+			rows.push({ miner, sender, keyFile: hasKeyHere ? keyFile : null, created: false, inRoster: true });
 			continue;
 		}
-		const sender = held[i] ?? (await createKeyFile(keyFile));
+		const sender = savedAddresses[i] ?? (await createKeyFile(keyFile));
 		const tool = toolFor(entry.miner);
 		const steps = await ownerSteps(call, { ...entry, sender }, tool, program);
-		rows.push({ miner, sender, keyFile, created: held[i] === undefined, inRoster: false, tool, ...steps });
+		rows.push({ miner, sender, keyFile, created: savedAddresses[i] === undefined, inRoster: false, tool, ...steps });
 	}
 	return rows;
 }
 
 async function prepareSubmitter(
-	{ home: { paths } }: Known,
+	{ home: { paths } }: MeshState,
 	node: ControlClient,
 	config: Config,
 	folder: string,
 	program: FullNodeProgram,
 	options: SendersOptions,
-): Promise<Submitter> {
+): Promise<SubmitterSetup> {
 	const given = await givenToken(options, fullNodesOf(config).map(({ url }) => parseApiInfo(url).label)[0]);
 	const find = (urls: readonly string[]) => askRoot('findWeakTokens', options, urls);
 	// A submitter refuses a full node whose token cannot push, so the config waits for the tokens.
@@ -159,16 +165,12 @@ async function prepareSubmitter(
 	}
 	await node.post('/reload', {}, limits.reloadMs + limits.controlAnswerMs);
 	const { roles, inactiveRoles } = await node.get('/status');
-	return {
-		isConfigured: true,
-		changes: wasConfigured
-			? tokens.changes
-			: [...tokens.changes, `Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`],
-		// A node of release 0.6 cannot start the role at a reload.
-		steps: [...roles, ...inactiveRoles].includes('submitter')
-			? []
-			: ['Restart the node so that it can submit, when `poster-node maintenance NAME --minutes 5` allows it.'],
-	};
+	const changes = [...tokens.changes];
+	if (!wasConfigured) changes.push(`Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`);
+	// A node of release 0.6 cannot start the role at a reload.
+	const hasRole = [...roles, ...inactiveRoles].includes('submitter');
+	const restart = 'Restart the node so that it can submit, when `poster-node maintenance NAME --minutes 5` allows it.';
+	return { isConfigured: true, changes, steps: hasRole ? [] : [restart] };
 }
 
 /** One roster change adds the new senders, and gives this node the submitter role. */

@@ -15,7 +15,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';
 import { renderOperatorKeys, renderRoster } from '../render/roster.ts';
-import { changeRoster, known } from '../roster-edit.ts';
+import { changeRoster, readMesh } from '../roster-edit.ts';
 import { keyRows } from './roster-operator.ts';
 import { meshKeyLines, meshKeyStatus } from './rotate-key.ts';
 
@@ -24,7 +24,7 @@ export interface RosterAddOptions extends SigningOptions, Omit<RosterPeer, 'id'>
 }
 
 export async function rosterShow(options: CommonOptions): Promise<void> {
-	const mesh = await known(options.home);
+	const mesh = await readMesh(options.home);
 	const { home, newest } = mesh;
 	const operators = await keyRows(mesh);
 	const rotation = await meshKeyStatus(mesh);
@@ -65,6 +65,7 @@ export async function rosterAdd(options: RosterAddOptions): Promise<void> {
 
 export async function rosterSet(options: SigningOptions & PeerChange, idOrName: string): Promise<void> {
 	const { home: _, json: __, operatorKey: ___, ...peerChange } = options;
+	// For the message, `addRoles` becomes "roles".
 	const names = Object.keys(peerChange).map((key) => key.replace(/^add/, '').toLowerCase());
 	if (names.length === 0) {
 		throw usageError('no option to change was given', `Example: poster-node roster set ${idOrName} --slots 2`);

@@ -1,4 +1,9 @@
-/** `roster rotate-key`. The node creates the key, so the command signs only its id and never sees the key. */
+/**
+ * `roster rotate-key` replaces the secret with which the members connect to each other.
+ *
+ * The running node creates the key, so the command signs only its id into the roster, and never sees the key. Each
+ * member then fetches it. One that is down can do so until the grace period ends, and needs an invitation after that.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -7,7 +12,7 @@ import { type MeshKeyReport, timeText, wayBack } from '../../node/entry/roster.t
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printResult } from '../output.ts';
-import { editRoster, type Known, requireUpgradedMembers } from '../roster-edit.ts';
+import { editRoster, type MeshState, requireUpgradedMembers } from '../roster-edit.ts';
 
 /** How long `roster rotate-key` waits for the members that are up to confirm the key. */
 const ROTATION_WAIT_MS = 15_000;
@@ -66,15 +71,16 @@ async function awaitMembers(home: string, { id }: RosterMeshKey): Promise<MeshKe
 }
 
 /** For `roster show`. Undefined until the first rotation. */
-export async function meshKeyStatus({ newest, node }: Known): Promise<MeshKeyStatus | undefined> {
+export async function meshKeyStatus({ newest, node }: MeshState): Promise<MeshKeyStatus | undefined> {
 	const { meshKey } = newest.roster;
 	return meshKey && statusOf(meshKey, await node?.get('/mesh-key'));
 }
 
 function statusOf({ generation, graceEndsMs }: RosterMeshKey, report: MeshKeyReport | undefined): MeshKeyStatus {
-	const names = (has: boolean): readonly string[] | null =>
-		report?.members.filter(({ hasKey, refuses }) => (hasKey && !refuses) === has).map(({ name }) => name) ?? null;
-	return { generation, graceEndsAt: new Date(graceEndsMs).toISOString(), have: names(true), lack: names(false) };
+	const membersWhere = (usesKey: boolean): readonly string[] | null =>
+		report?.members.filter(({ hasKey, refuses }) => (hasKey && !refuses) === usesKey).map(({ name }) => name) ?? null;
+	const graceEndsAt = new Date(graceEndsMs).toISOString();
+	return { generation, graceEndsAt, have: membersWhere(true), lack: membersWhere(false) };
 }
 
 export function meshKeyLines({ generation, graceEndsAt, have, lack }: MeshKeyStatus): readonly string[] {

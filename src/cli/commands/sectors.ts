@@ -32,17 +32,11 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 		printResult(options.json, { miners: rows, errors }, text);
 	if (numbers.length > 0) {
 		const found = await askEach(miners, (summary) => locate(node, summary, numbers));
-		return print(found, () => {
-			const rows = found.flatMap(({ miner, sectors }) => sectors.map((sector) => ({ miner, ...sector })));
-			const known = rows.filter(({ state, holders }) => state !== 'unknown' || holders.length > 0);
-			if (!brief) return renderLocations(rows);
-			const unknown = numbers.filter((number) => !known.some(({ sector }) => sector === number));
-			const missing = unknown.length === 0 ? [] : [`No miner has these sectors: ${rangesText(unknown)}`];
-			return [...(known.length === 0 ? [] : [renderLocations(known)]), ...missing].join('\n');
-		});
+		const rows = found.flatMap(({ miner, sectors }) => sectors.map((sector) => ({ miner, ...sector })));
+		return print(found, () => (brief ? briefLocations(rows, numbers) : renderLocations(rows)));
 	}
 	if (filter === undefined) {
-		return print(miners.map(coverage), () =>
+		return print(miners.map(coverageJson), () =>
 			brief ? renderFleetCoverage(miners) : miners.map((miner) => renderCoverage(miner, epochMs)).join('\n\n'),
 		);
 	}
@@ -52,7 +46,10 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 	);
 }
 
-/** A member that is restricted to some miners still shows those. */
+/**
+ * The roster may restrict this node to some miners, and requests about the others are then refused. Those miners are
+ * left out with a remark. The command fails only if all of them are refused.
+ */
 async function askEach<Answer>(
 	miners: readonly MinerSummary[],
 	ask: (summary: MinerSummary) => Promise<Answer>,
@@ -69,13 +66,22 @@ async function askEach<Answer>(
 	return answers.filter((answer): answer is Awaited<Answer> => !(answer instanceof PosterError));
 }
 
+/** Each miner has a row for each number. This leaves out the rows of miners that have no such sector. */
+function briefLocations(rows: readonly (SectorLocation & { miner: string })[], numbers: readonly number[]): string {
+	const existing = rows.filter(({ state, holders }) => state !== 'unknown' || holders.length > 0);
+	const unknown = numbers.filter((number) => !existing.some(({ sector }) => sector === number));
+	const lines = existing.length === 0 ? [] : [renderLocations(existing)];
+	if (unknown.length > 0) lines.push(`No miner has these sectors: ${rangesText(unknown)}`);
+	return lines.join('\n');
+}
+
 function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | undefined {
 	if (lose !== undefined) return { lose };
 	if (oneHolder) return 'one-holder';
 	return holder ? undefined : 'no-holder';
 }
 
-function coverage(summary: MinerSummary): object {
+function coverageJson(summary: MinerSummary): object {
 	const { miner, live, noHolder, oneHolder, atRisk, lostWith, alsoLostWithMachine, paths, precheck = null } = summary;
 	return { miner, live, noHolder, oneHolder, atRisk, lostWith, alsoLostWithMachine, paths, precheck };
 }
@@ -100,12 +106,8 @@ async function select(
 	countsOnly: boolean,
 ): Promise<Selection> {
 	const body = { miner: summary.minerId, filter };
-	const { deadlines } = await node.post(
-		'/sectors/select',
-		body,
-		limits.computeStartMs,
-		countsOnly ? { counts: '' } : {},
-	);
+	const query = countsOnly ? { counts: '' } : {};
+	const { deadlines } = await node.post('/sectors/select', body, limits.computeStartMs, query);
 	const count = deadlines.reduce((sum, row) => sum + row.count, 0);
 	return { miner: summary.miner, count, powerBytes: count * summary.sectorSize, deadlines };
 }

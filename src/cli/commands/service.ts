@@ -62,25 +62,25 @@ export async function setUpService(options: ServiceOptions): Promise<ServiceSetu
 	await showConfiguredPaths(options);
 	const configFile = resolve(options.config ?? (await findUnit(paths.root))?.path('--config') ?? paths.config);
 	const presentOwner = await ownerOf(paths.root);
-	const required = await readAs(presentOwner, () => requiredVariables(configFile));
+	const required = await withTildeOf(presentOwner, () => requiredVariables(configFile));
 	const { owner, variables } = await askRoot('prepareUnit', options, required);
 	// Read the config as the service will.
 	Object.assign(process.env, variables);
-	const config = await readAs(owner, () => loadServiceConfig(configFile));
+	const config = await withTildeOf(owner, () => loadServiceConfig(configFile));
 	// --own-user changes the home's owner, and with it the meaning of `~`. Root refuses if the two readings differ.
 	const before =
-		owner.uid === presentOwner.uid ? config : await readAs(presentOwner, () => loadServiceConfig(configFile));
+		owner.uid === presentOwner.uid ? config : await withTildeOf(presentOwner, () => loadServiceConfig(configFile));
 	const isRunning = (await lockHolder(paths.lock)) !== undefined;
 	return askRoot('setUpUnit', options, { required, config, before, isRunning });
 }
 
 /** `~` in the config means the directory of the service's user, not root's. */
-async function readAs<T>({ folder }: Account, read: () => Promise<T>): Promise<T> {
-	const own = homedir();
+async function withTildeOf<T>({ folder }: Account, read: () => Promise<T>): Promise<T> {
+	const previousHome = homedir();
 	process.env['HOME'] = folder;
 	try {
 		return await read();
 	} finally {
-		process.env['HOME'] = own;
+		process.env['HOME'] = previousHome;
 	}
 }

@@ -11,7 +11,7 @@ import { setUpService } from './service.ts';
 import { checkJoinAddresses, ensureHome, runningText, type StartCommandOptions } from './start.ts';
 
 /** The unit passes no other flag to the node. */
-const UNIT_FLAGS = ['home', 'config', 'service', 'json'];
+const FLAGS_FOR_EXISTING_HOME = ['home', 'config', 'service', 'json'];
 
 export async function startService(options: StartCommandOptions): Promise<void> {
 	if (!isSeparated()) requireRootAndSystemd('Repeat the command with sudo.');
@@ -19,7 +19,7 @@ export async function startService(options: StartCommandOptions): Promise<void> 
 		await untilShutdown((signal) => ensureHome(options, signal));
 		// From here on, Ctrl-C ends this command at once.
 		process.removeAllListeners('SIGINT').removeAllListeners('SIGTERM');
-	} else if (Object.keys(options).some((flag) => !UNIT_FLAGS.includes(flag))) {
+	} else if (Object.keys(options).some((flag) => !FLAGS_FOR_EXISTING_HOME.includes(flag))) {
 		printRemark('This machine already has a home, so the service uses its config and ignores the other flags.');
 	}
 	await becomeOwner();
@@ -45,7 +45,8 @@ export async function startService(options: StartCommandOptions): Promise<void> 
 	const { id } = home.identity;
 	// Before systemd 246, the start does not wait until the node answers.
 	const isReady = (await unitType()) === 'notify';
-	const addresses = isReady ? (await (await connectControl(root)).get('/status')).addresses : [];
+	const node = isReady ? await connectControl(root) : undefined;
+	const addresses = node ? (await node.get('/status')).addresses : [];
 	printResult(options.json, { event: 'started', id, addresses, service: name }, () =>
 		runningText(home, addresses, true),
 	);

@@ -70,7 +70,7 @@ export interface StartCommandOptions extends MachineFlags, CommonOptions {
 
 interface Loaded extends LoadedConfig {
 	/** The keys whose flags are ignored, because they only created the home. */
-	readonly released: readonly string[];
+	readonly ignoredKeys: readonly string[];
 }
 
 export async function start(options: StartCommandOptions): Promise<void> {
@@ -86,7 +86,7 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	await becomeOwner();
 	await showConfiguredPaths(options);
 	const prepared = await prepare(options, signal);
-	await fetchMissing(prepared);
+	await fetchMissingParameters(prepared);
 	const { startNode } = await import('../../node/entry/start.ts');
 	await startWatchdog();
 	const node = await startNode({
@@ -134,7 +134,7 @@ export async function ensureHome(options: StartCommandOptions, signal: AbortSign
 	}
 	if (!writesConfig) return;
 	const home = await openHome(paths.root);
-	await rememberFlags(home.paths, await flagsOf(options, home, (await loadRoster(home)).roster, process.env));
+	await rememberFlags(home.paths, await flagsAsConfig(options, home, (await loadRoster(home)).roster, process.env));
 }
 
 /** True if this may be the command line that created the home. Only a join by invitation leaves the file `joined`. */
@@ -155,24 +155,29 @@ export async function startConfig(
 	roster: Roster,
 	env: NodeJS.ProcessEnv,
 ): Promise<Loaded & { readonly flags: StartCommandOptions }> {
-	const load = async (flags: StartCommandOptions) => ({ ...(await configOf(flags, home, roster, env)), flags });
+	const load = async (flags: StartCommandOptions) => ({ ...(await loadWithFlags(flags, home, roster, env)), flags });
 	try {
 		if (options.gpus !== 'all') return await load(options);
 		return await load({ ...options, gpus: (await gpuSlots('all', env)).map(({ device }) => Number(device)) });
 	} catch (error) {
 		if (!isPosterError(error, 'prover-no-gpu')) throw error;
 		const { gpus: _gpus, slots: _slots, ...others } = options;
-		const saved = await load(others);
-		const { prover } = saved.config;
-		if (!roster.peers.find(({ id }) => id === home.identity.id)?.roles.includes('prover')) return saved;
+		const withoutGpuFlags = await load(others);
+		const { prover } = withoutGpuFlags.config;
+		if (!rolesInRoster(roster, home)?.includes('prover')) return withoutGpuFlags;
 		const hasGpu = prover?.slots.some(({ kind }) => kind === 'gpu');
 		printRemark(`${error.message}. The node starts and waits for ${hasGpu ? 'the GPUs in its config' : 'GPU 0'}.`);
-		return hasGpu ? saved : load({ ...options, gpus: [0] });
+		return hasGpu ? withoutGpuFlags : load({ ...options, gpus: [0] });
 	}
 }
 
+/** Undefined if the roster does not list this node yet. */
+function rolesInRoster({ peers }: Roster, { identity }: Home): readonly Role[] | undefined {
+	return peers.find(({ id }) => id === identity.id)?.roles;
+}
+
 /** The machine flags as config options. */
-async function flagsOf(
+async function flagsAsConfig(
 	options: StartCommandOptions,
 	home: Home,
 	roster: Roster,
@@ -180,36 +185,38 @@ async function flagsOf(
 ): Promise<Table> {
 	// An operator may run one command line on every machine. So with --invite, ignore the flags for roles that the roster
 	// does not grant.
-	const granted = (options.invite && roster.peers.find(({ id }) => id === home.identity.id)?.roles) || ROLES;
+	const granted = options.invite ? (rolesInRoster(roster, home) ?? ROLES) : ROLES;
 	const used = granted.includes('prover') ? options : { ...options, gpus: [] };
 	const layer = { ...(await flagLayer(used, servedMiners(roster, home.identity.id), env)) };
 	for (const role of ROLES) if (!granted.includes(role)) delete layer[role];
 	return layer;
 }
 
-async function configOf(
+async function loadWithFlags(
 	options: StartCommandOptions,
 	home: Home,
 	roster: Roster,
 	env: NodeJS.ProcessEnv,
 ): Promise<Loaded> {
 	const file = resolve(options.config ?? home.paths.config);
-	const given = await flagsOf(options, home, roster, env);
-	const mayRepeat = isJoinCommand(options, home) && file === home.paths.config;
-	const overrides = mayRepeat ? await withoutSavedFlags(home.paths, given) : given;
-	const kept = optionsOf(overrides);
-	const released = [...optionsOf(given).keys()].filter((key) => !kept.has(key));
+	const allFlags = await flagsAsConfig(options, home, roster, env);
+	const mayHaveSavedFlags = isJoinCommand(options, home) && file === home.paths.config;
+	const overrides = mayHaveSavedFlags ? await withoutSavedFlags(home.paths, allFlags) : allFlags;
+	const applied = optionsOf(overrides);
+	const ignoredKeys = [...optionsOf(allFlags).keys()].filter((key) => !applied.has(key));
 	const { config, origins } = await loadWithOrigins(file, overrides);
 	const { chain } = config;
-	const hasToken = chain && kept.has('chain.url') && options.tokenFile === undefined && parseApiInfo(chain.url).token;
 	// A token in --full-node overrides the config's token file.
-	return { config: hasToken ? { ...config, chain: { ...chain, tokenFile: undefined } } : config, origins, released };
+	const hasFullNodeFlag = chain !== undefined && applied.has('chain.url');
+	const usesTokenOfFlag = hasFullNodeFlag && options.tokenFile === undefined && parseApiInfo(chain.url).token;
+	if (!usesTokenOfFlag) return { config, origins, ignoredKeys };
+	return { config: { ...config, chain: { ...chain, tokenFile: undefined } }, origins, ignoredKeys };
 }
 
-function remarkOnSources({ origins, released }: Loaded, { paths }: Home): void {
+function remarkOnSources({ origins, ignoredKeys }: Loaded, { paths }: Home): void {
 	for (const override of overridesOf(origins)) printRemark(`${overrideText(override)}.`);
-	if (released.length === 0) return;
-	const flags = [...new Set(released.map(flagOf))].join(', ');
+	if (ignoredKeys.length === 0) return;
+	const flags = [...new Set(ignoredKeys.map(flagOf))].join(', ');
 	printRemark(`These flags only created the home, so ${paths.config} decides their settings: ${flags}.`);
 }
 
@@ -224,11 +231,10 @@ function remarkOnJoinFlags(options: StartCommandOptions, entry: RosterPeer): voi
 function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void {
 	const configured = configuredRoles(config);
 	const ungranted = configured.filter((role) => !roles.includes(role));
-	const ownSlots = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
-	const fixes = [
-		...(ungranted.length > 0 ? [`--add-roles ${ungranted.join()}`] : []),
-		...(ownSlots > slots ? [`--slots ${ownSlots}`] : []),
-	];
+	const configuredSlots = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
+	const fixes: string[] = [];
+	if (ungranted.length > 0) fixes.push(`--add-roles ${ungranted.join()}`);
+	if (configuredSlots > slots) fixes.push(`--slots ${configuredSlots}`);
 	if (fixes.length > 0) {
 		printRemark(
 			`This node has roles or slots that its roster does not grant. On the operator's machine, run:\n  poster-node roster set ${name} ${fixes.join(' ')}`,
@@ -241,7 +247,7 @@ function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void
 	}
 }
 
-async function fetchMissing(options: StartOptions): Promise<void> {
+async function fetchMissingParameters(options: StartOptions): Promise<void> {
 	const { config } = options;
 	const missing = config.proofs.fetchOnStart && verifies(config) ? missingParameters(config) : [];
 	if (missing.length === 0) return;
@@ -260,14 +266,14 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 
 async function prepare(options: StartCommandOptions, signal: AbortSignal): Promise<StartOptions> {
 	const home = await openHome(options.home);
-	const roster = await loadRoster(home);
-	const { flags, ...loaded } = await startConfig(options, home, roster.roster, process.env);
+	const { roster } = await loadRoster(home);
+	const { flags, ...loaded } = await startConfig(options, home, roster, process.env);
 	const { config, origins } = loaded;
 	remarkOnSources(loaded, home);
-	checkNetwork(config, roster.roster.network);
+	checkNetwork(config, roster.network);
 	try {
-		for (const note of walletNotes(options, servedMiners(roster.roster, home.identity.id))) printRemark(note);
-		const entry = ownEntry(roster.roster, home.identity.id);
+		for (const note of walletNotes(options, servedMiners(roster, home.identity.id))) printRemark(note);
+		const entry = ownEntry(roster, home.identity.id);
 		remarkOnJoinFlags(options, entry);
 		remarkOnRoles(entry, config);
 	} catch (error) {
@@ -279,7 +285,7 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 	const bootstrap = [...new Set([...(options.bootstrap ?? []), ...config.network.bootstrap, ...saved])];
 	// A config that a fleet shares may give the first node its own address, without a peer id.
 	const joinAddresses = await checkJoinAddresses(home, options.bootstrap ?? config.network.bootstrap.filter(namedPeer));
-	const configSource = { ...sourceOf(flags, home), origins };
+	const configSource = { ...reloadSource(flags, home), origins };
 	return { home, config, configSource, bootstrap, joinAddresses, version: programVersion(), signal };
 }
 
@@ -299,10 +305,10 @@ export async function checkJoinAddresses(home: Home, addresses: readonly string[
 }
 
 /** How the running node loads its config again for a reload. */
-function sourceOf(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {
+function reloadSource(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {
 	const load = async (): Promise<LoadedConfig> => {
 		const { roster } = await loadRoster(home);
-		const loaded = await configOf(flags, home, roster, process.env);
+		const loaded = await loadWithFlags(flags, home, roster, process.env);
 		checkNetwork(loaded.config, roster.network);
 		return loaded;
 	};

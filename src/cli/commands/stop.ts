@@ -1,4 +1,7 @@
-/** `stop` and `stop --drain`. */
+/**
+ * `stop` has the node hand over its work and shut down. With --drain, the node first finishes its running proofs and
+ * open requests, and the command waits until it has exited.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
@@ -27,20 +30,20 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 		);
 		return;
 	}
-	await warnIfNeeded(node, id);
-	const ending = new AbortController();
-	const unproven = watchFailures(await node.events(ending.signal));
+	await warnIfDeadlineNeedsNode(node, id);
+	const eventStream = new AbortController();
+	const failureCount = watchFailures(await node.events(eventStream.signal));
 	const proofs = await startDrain(node, (count, requests = 0) => {
 		if (count + requests === 0 || json) return;
 		const open = requests === 0 ? '' : ` and ${countOf(requests, 'open request')}`;
 		printRemark(`Waiting for ${countOf(count, 'running proof')}${open}. To stop at once, run \`poster-node stop\`.`);
 	}).catch((error: unknown) => {
-		ending.abort();
+		eventStream.abort();
 		throw error;
 	});
 	while ((await lockHolder(homePaths(home).lock))?.pid === pid) await sleep(limits.watchMs);
-	ending.abort();
-	const failed = await unproven;
+	eventStream.abort();
+	const failed = await failureCount;
 	printResult(json, { stopping: true, pid, proofs, failed }, () => `The node (process ${pid}) has stopped.`);
 }
 
@@ -74,10 +77,8 @@ async function stopWhenIdle(node: ControlClient, onWait: (proofs: number) => voi
 async function watchFailures(events: AsyncIterable<ControlEvent>): Promise<number> {
 	let failed = 0;
 	try {
-		for await (const {
-			type,
-			facts: { reason, work, cause },
-		} of events) {
+		for await (const { type, facts } of events) {
+			const { reason, work, cause } = facts;
 			if (type !== 'release' || (reason !== 'failed' && reason !== 'unverified')) continue;
 			failed++;
 			printRemark(`The proof of ${String(work).slice(0, 8)} failed (${cause}). Another prover must repeat it.`);
@@ -88,7 +89,7 @@ async function watchFailures(events: AsyncIterable<ControlEvent>): Promise<numbe
 	return failed;
 }
 
-async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {
+async function warnIfDeadlineNeedsNode(node: ControlClient, id: string): Promise<void> {
 	try {
 		const query = { node: id, minutes: 1 };
 		const report = await node.get('/maintenance', { ...query, onlyNode: true }).catch((error: unknown) => {

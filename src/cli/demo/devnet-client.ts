@@ -145,9 +145,8 @@ export class DevnetClient {
 	}
 
 	async #receipt(cid: unknown): Promise<Receipt> {
-		const found = await this.call<{ Receipt: { ExitCode: number }; Height: number }>('Filecoin.StateWaitMsg', [
-			...[cid, 0, WHOLE_CHAIN, true],
-		]);
+		const params = [cid, 0, WHOLE_CHAIN, true];
+		const found = await this.call<{ Receipt: { ExitCode: number }; Height: number }>('Filecoin.StateWaitMsg', params);
 		return { exitCode: found.Receipt.ExitCode, height: found.Height };
 	}
 }

@@ -61,16 +61,13 @@ export interface GenesisContent {
 	readonly policy: Partial<Policy>;
 }
 
-function required(file: string, bytes: Buffer | undefined): string {
-	if (bytes === undefined) throw new Error(`${file} does not exist`);
-	return bytes.toString('utf8');
-}
-
 /** Rejects `devnet-genesis`. */
 export async function readGenesis(file: string): Promise<GenesisContent> {
 	let content: unknown;
 	try {
-		content = parseEditedJson(required(file, await readSmallFile(file, DEVNET_GENESIS_BYTES)));
+		const bytes = await readSmallFile(file, DEVNET_GENESIS_BYTES);
+		if (bytes === undefined) throw new Error(`${file} does not exist`);
+		content = parseEditedJson(bytes.toString('utf8'));
 	} catch (error) {
 		throw new PosterError('devnet-genesis', `${file} cannot be read: ${(error as Error).message}`, {
 			cause: error,

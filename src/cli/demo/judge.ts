@@ -30,11 +30,11 @@ export interface Evidence {
 
 export function judge(evidence: Evidence): DemoSummary {
 	const { stats, faults, kills, abandoned, tampered, holders, stageMs, died, wallMs } = evidence;
-	const own = stats.partitions.filter(({ miner }) => miner === minerAddress(MINER));
+	const meshPartitions = stats.partitions.filter(({ miner }) => miner === minerAddress(MINER));
 	const control = stats.partitions.filter(({ miner }) => miner === minerAddress(CONTROL_MINER));
-	const proven = own.filter(({ accepted }) => accepted > 0).length;
-	const missed = own.filter((partition) => partition.missed).length;
-	const duplicateSubmissions = own.reduce((sum, { messages }) => sum + Math.max(0, messages - 1), 0);
+	const proven = meshPartitions.filter(({ accepted }) => accepted > 0).length;
+	const missed = meshPartitions.filter((partition) => partition.missed).length;
+	const duplicateSubmissions = meshPartitions.reduce((sum, { messages }) => sum + Math.max(0, messages - 1), 0);
 	const takeoverMs = abandoned.flatMap(({ claim, wallMs: killMs }) =>
 		claim === undefined ? [] : claim.wallMs - killMs,
 	);

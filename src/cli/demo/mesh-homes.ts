@@ -44,7 +44,8 @@ export async function makeMeshHomes(plan: MeshPlan): Promise<ReadonlyMap<string,
 	for (const member of plan.members) {
 		const home = homeOf(homes, member.name);
 		await saveRoster(home, roster);
-		await writeConfig(home, plan, member);
+		const config = await exampleConfig(member.example, plan.config, member.config ?? {});
+		await writeFileAtomic(home.paths.config, config, 0o644);
 	}
 	return homes;
 }
@@ -70,8 +71,4 @@ function homeOf(homes: ReadonlyMap<string, Home>, name: string): Home {
 	const home = homes.get(name);
 	if (home === undefined) throw new Error(`no member ${name}`);
 	return home;
-}
-
-async function writeConfig(home: Home, plan: MeshPlan, { example, config = {} }: MemberPlan): Promise<void> {
-	await writeFileAtomic(home.paths.config, await exampleConfig(example, plan.config, config), 0o644);
 }

@@ -1,9 +1,14 @@
-/** Builds a timeline of claims, results and messages from the nodes' events. */
+/**
+ * Follows the events of the demo's nodes, and remembers who claimed, proved and sent each partition, and when. From
+ * that, the demo tells which partitions a killed prover left behind, and how soon another one took them over.
+ *
+ * `work` is a partition's ID. A holder is a storage node from which a prover got vanilla proofs.
+ */
 import type { ClaimsReport, ControlEvent } from '../../node/entry/reports.ts';
 import type { FoundHolder } from '../render/holders.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
-const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];
+const CLAIM_EVENTS: readonly string[] = ['claim', 'takeover', 'hedge'];
 
 export interface ObservedClaim {
 	readonly wallMs: number;
@@ -29,16 +34,16 @@ export class Observer {
 	take(event: ControlEvent, node: ClusterNode): void {
 		const { work, peer, partition, found } = event.facts;
 		if (typeof work !== 'string') return;
-		if (CLAIMS.includes(event.type) && typeof partition === 'number') {
+		if (CLAIM_EVENTS.includes(event.type) && typeof partition === 'number') {
 			this.#leases.push({ wallMs: event.wallMs, node: node.name, work, partition, endMs: undefined });
 		}
-		if (event.type === 'release') this.#end(node.name, event.wallMs, work);
+		if (event.type === 'release') this.#endLeases(node.name, event.wallMs, work);
 		if (event.type === 'result-stored' && typeof peer === 'string' && !this.#provers.has(work)) {
 			this.#provers.set(work, peer);
 		}
 		if (event.type === 'holder') this.#holders.set(`${peer}/${found}`, { id: String(peer), found: String(found) });
-		if (event.type === 'sign') earliest(this.#signings, work, event.wallMs);
-		if (event.type === 'included') earliest(this.#inclusions, work, event.wallMs);
+		if (event.type === 'sign') keepEarliest(this.#signings, work, event.wallMs);
+		if (event.type === 'included') keepEarliest(this.#inclusions, work, event.wallMs);
 	}
 
 	/**
@@ -68,7 +73,8 @@ export class Observer {
 	withoutGaps(report: ClaimsReport, previous: ClaimsReport | undefined): ClaimsReport {
 		const claims = report.claims.map((row) => {
 			const isInTransit = row.phase === 'open' && this.#provers.has(row.work);
-			return (isInTransit && previous?.claims.find(({ work }) => work === row.work)) || row;
+			if (!isInTransit) return row;
+			return previous?.claims.find(({ work }) => work === row.work) ?? row;
 		});
 		return { ...report, claims };
 	}
@@ -78,7 +84,7 @@ export class Observer {
 	 * notice its death before its claim.
 	 */
 	died(node: string, wallMs: number): readonly ObservedClaim[] {
-		return this.#end(node, wallMs)
+		return this.#endLeases(node, wallMs)
 			.filter(({ work }) => !this.#provers.has(work))
 			.sort((a, b) => a.partition - b.partition);
 	}
@@ -99,7 +105,7 @@ export class Observer {
 		return this.#leases.find((claim) => claim.work === work && claim.node !== victim && claim.wallMs >= wallMs);
 	}
 
-	#end(node: string, wallMs: number, work?: string): readonly Lease[] {
+	#endLeases(node: string, wallMs: number, work?: string): readonly Lease[] {
 		const ended = this.#leases.filter(
 			(lease) => lease.node === node && lease.endMs === undefined && (work === undefined || lease.work === work),
 		);
@@ -108,6 +114,6 @@ export class Observer {
 	}
 }
 
-function earliest(times: Map<string, number>, work: string, wallMs: number): void {
+function keepEarliest(times: Map<string, number>, work: string, wallMs: number): void {
 	times.set(work, Math.min(wallMs, times.get(work) ?? wallMs));
 }

@@ -24,13 +24,13 @@ export function epochsToMine({ height, report, isIdle }: Progress): number {
 	// Let the chain node catch up with the head first.
 	if (report === undefined || (report.epoch ?? -1) < height) return 0;
 	const claims = report.claims.filter(({ kind }) => kind === 'post');
-	const all = (holds: (claim: (typeof claims)[number]) => boolean): boolean =>
+	const everyPartition = (holds: (claim: (typeof claims)[number]) => boolean): boolean =>
 		claims.length === PARTITIONS && claims.every(holds);
-	if (isIdle && all(({ phase }) => phase === 'done')) return CLOSE - height;
+	if (isIdle && everyPartition(({ phase }) => phase === 'done')) return CLOSE - height;
 	// Do not hurry while the announcement, a proof or a message is overdue.
-	const isWaiting =
-		(height >= CHALLENGE + ANNOUNCE_EPOCHS && claims.length < PARTITIONS) ||
-		(height > OPEN && !all(({ result }) => result !== null)) ||
-		(height >= CLOSE - LANDING_EPOCHS && !(isIdle && all(({ phase }) => phase === 'included' || phase === 'done')));
-	return isWaiting ? 0 : 1;
+	const isAnnounced = claims.length >= PARTITIONS;
+	if (height >= CHALLENGE + ANNOUNCE_EPOCHS && !isAnnounced) return 0;
+	if (height > OPEN && !everyPartition(({ result }) => result !== null)) return 0;
+	const isSettled = isIdle && everyPartition(({ phase }) => phase === 'included' || phase === 'done');
+	return height >= CLOSE - LANDING_EPOCHS && !isSettled ? 0 : 1;
 }

@@ -46,12 +46,12 @@ export class Victims {
 	readonly #options: VictimsOptions;
 	#choice: VictimKind;
 	/** True until the first kill. */
-	#armed = true;
+	#awaitsFirstKill = true;
 	/** The kinds whose trigger event has already occurred. A key for one of them kills at once. */
-	readonly #passed = new Set<VictimKind>();
+	readonly #triggered = new Set<VictimKind>();
 	/** Chain nodes whose full node is dead. */
 	readonly #cutOff = new Set<string>();
-	readonly #printed = new Set<string>();
+	readonly #printedTakeovers = new Set<string>();
 	/** Serializes kills, so that each one sees which nodes remain. */
 	#killQueue: Promise<void> = Promise.resolve();
 	#restarts: Promise<void> = Promise.resolve();
@@ -68,13 +68,13 @@ export class Victims {
 	onEvent(event: ControlEvent, node: ClusterNode): void {
 		for (const kind of VICTIM_KINDS) {
 			if (!KILL_TRIGGERS[kind].moment(event)) continue;
-			this.#passed.add(kind);
-			if (this.#armed && kind === this.#choice) this.#enqueueKill(kind, node);
+			this.#triggered.add(kind);
+			if (this.#awaitsFirstKill && kind === this.#choice) this.#enqueueKill(kind, node);
 		}
 	}
 
 	press(kind: VictimKind): void {
-		if (!this.#armed || this.#passed.has(kind)) {
+		if (!this.#awaitsFirstKill || this.#triggered.has(kind)) {
 			this.#enqueueKill(kind, undefined);
 		} else if (kind !== this.#choice) {
 			this.#choice = kind;
@@ -86,7 +86,7 @@ export class Victims {
 	hint(): string {
 		const keys = VICTIM_KINDS.map((kind) => `${KILL_TRIGGERS[kind].key} ${KILL_TRIGGERS[kind].label}`).join(', ');
 		const { label, when } = KILL_TRIGGERS[this.#choice];
-		return this.#armed
+		return this.#awaitsFirstKill
 			? `To be killed: a ${label}, ${when}.\nChoose another: ${keys}. Ctrl-C quits.`
 			: `Kill one more: ${keys}. Ctrl-C quits.`;
 	}
@@ -105,8 +105,8 @@ export class Victims {
 	/** Prints each takeover once. */
 	printTakeovers(): void {
 		for (const { work, partition, wallMs, claim } of this.abandoned()) {
-			if (claim === undefined || this.#printed.has(work)) continue;
-			this.#printed.add(work);
+			if (claim === undefined || this.#printedTakeovers.has(work)) continue;
+			this.#printedTakeovers.add(work);
 			this.#options.note(
 				`${claim.node} took partition ${partition} over ${duration(claim.wallMs - wallMs)} after the kill.`,
 			);
@@ -130,7 +130,7 @@ export class Victims {
 	}
 
 	#enqueueKill(kind: VictimKind, node: ClusterNode | undefined): void {
-		this.#armed = false;
+		this.#awaitsFirstKill = false;
 		this.#killQueue = this.#track(this.#killQueue.then(() => this.#kill(kind, node)));
 	}
 
@@ -155,7 +155,7 @@ export class Victims {
 		if (victim === undefined || candidates.length < 2) {
 			this.#options.note(`Not killing the last ${KILL_TRIGGERS[kind].label}: the mesh needs it.`);
 		} else if (kind === 'full-node') {
-			await this.#cutOffFrom(victim);
+			await this.#killFullNode(victim);
 		} else {
 			await this.#killNode(victim);
 			if (kind === 'storage') this.#restart(victim);
@@ -176,15 +176,15 @@ export class Victims {
 	#restart(victim: ClusterNode): void {
 		const { clock, note, signal } = this.#options;
 		note(`Restarting ${victim.name} in ${duration(DEMO_RESTART_MS)}: some sectors have no other copy.`);
-		const back = async (): Promise<void> => {
+		const startAgain = async (): Promise<void> => {
 			await clock.sleep(DEMO_RESTART_MS, signal);
 			await this.#cluster.startNodes([victim.name], this.#cluster.node(BOOTSTRAP).addresses);
 			note(`${victim.name} is back.`);
 		};
-		this.#restarts = this.#track(Promise.all([this.#restarts, back()]).then(() => undefined));
+		this.#restarts = this.#track(Promise.all([this.#restarts, startAgain()]).then(() => undefined));
 	}
 
-	async #cutOffFrom(victim: ClusterNode): Promise<void> {
+	async #killFullNode(victim: ClusterNode): Promise<void> {
 		const { name } = victim;
 		this.#cutOff.add(name);
 		this.kills.push({ name: `full node of ${name}`, wallMs: this.#options.clock.wallMs(), works: [] });

@@ -1,4 +1,9 @@
-/** Compares a running node's settings with its config file. Only the node knows the flags and variables of its start. */
+/**
+ * Tells the operator where a running node does not follow its config file: an edit that waits for a reload or a
+ * restart, or a flag that overrides a setting.
+ *
+ * The source is `GET /reload`, which changes nothing. So its `applied` lists the keys that a reload would apply.
+ */
 import { stat } from 'node:fs/promises';
 import { expected, type PosterError } from '../../domain/errors.ts';
 import { type Origin, overrideText } from '../../node/entry/config.ts';
@@ -12,17 +17,18 @@ export function overrideFinding(override: Origin): Finding {
 	return override.overrides === null ? ok(overrideText(override)) : warn(overrideText(override), fix);
 }
 
-/** `edits` is the node's answer to `GET /reload`. The next start would fail with the same error. */
+/** `edits` is an error if the node cannot load the file. Its next start would fail in the same way. */
 export function checkConfig(file: string, edits: ReloadReport | PosterError): readonly Finding[] {
 	return edits instanceof Error ? [failure(edits)] : [ok(`${file} is valid`), ...editFindings(edits)];
 }
 
-/** For a node that does not check its own settings. One before release 0.5 cannot reload. */
+/** For a node that runs an older release, or that uses another file than the one that `doctor` checks. */
 export async function* checkEdits(file: string, { control, status }: Running): AsyncGenerator<Finding> {
 	const edits = await control.get('/reload').catch(expected);
 	if (!(edits instanceof Error)) return yield* editFindings(edits);
 	if (edits.code !== 'control-not-found')
 		return yield warn(`the running node cannot reload its config: ${edits.message}`, edits.advice ?? RELOAD);
+	// A node before release 0.5 cannot reload, so only the file's time shows an edit.
 	const changedMs = (await stat(file).catch(() => undefined))?.mtimeMs ?? 0;
 	if (changedMs > status.startedWallMs)
 		yield warn(`${file} changed after the node started`, 'Restart the node to apply the change.');

@@ -21,16 +21,15 @@ const storageNodeCount = ({ peers }: Roster): number => peers.filter(({ roles })
 
 /** A running node knows the whole mesh. */
 export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
-	return (storageNodeCount(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk }) => {
-		// Name the incident that already reports these sectors. Those that are due have an alarm about `sectors`. If none
-		// is due, they are already faulty, and their alarm is about lost `power`.
+	if (storageNodeCount(roster) === 0) return [];
+	return miners.map(({ miner, live, noHolder, atRisk }) => {
+		const finding = coverageFinding(miner, live, noHolder, atRisk);
+		if (noHolder === 0) return finding;
+		// Name the incident that already reports the missing sectors. Those that are due have an alarm about `sectors`. If
+		// none is due, they are already faulty, and their alarm is about lost `power`.
 		const component = atRisk > 0 ? 'sectors' : 'power';
-		const incident =
-			noHolder > 0 && meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));
-		return {
-			...coverage(miner, live, noHolder, atRisk),
-			...(incident && { incident: incident.causedBy ?? incident.id }),
-		};
+		const incident = meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));
+		return incident ? { ...finding, incident: incident.causedBy ?? incident.id } : finding;
 	});
 }
 
@@ -49,21 +48,21 @@ export async function* checkOwnCoverage(
 			// With several storage nodes, a sector that is missing here may be on another, so a comparison says nothing.
 			storageNodeCount(roster) === 1 ? chain.liveSectors(miner) : undefined,
 		]);
-		const held = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
+		const stored = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
 		// Each miner's holdings repeat the problems of the paths.
 		for (const { reason } of problems.filter(({ reason }) => !reported.has(reason))) {
 			reported.add(reason);
 			yield warn(reason, 'Repair that storage.');
 		}
-		const notCompared = `this node stores ${countOf(held.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
-		yield sectors === undefined
-			? { ...skip(notCompared), miner: address }
-			: coverage(address, sectors.live.size, sectors.live.subtract(held).size, sectors.due.subtract(held).size);
+		const notCompared = `this node stores ${countOf(stored.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
+		const missing = (wanted: Bitfield): number => wanted.subtract(stored).size;
+		if (sectors === undefined) yield { ...skip(notCompared), miner: address };
+		else yield coverageFinding(address, sectors.live.size, missing(sectors.live), missing(sectors.due));
 	}
 }
 
 /** `atRisk` are the missing sectors that are due to be proven. */
-function coverage(miner: string, live: number, missing: number, atRisk: number): Finding {
+function coverageFinding(miner: string, live: number, missing: number, atRisk: number): Finding {
 	if (missing === 0) return { ...ok(`all ${live} live sectors of ${miner} are stored`), miner };
 	const fix =
 		'Add the missing paths to [storage], or start their node. On a running node, `poster-node sectors` lists them.';

@@ -51,17 +51,19 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 async function* examineMember(target: Target, member: Member, log: Log): AsyncGenerator<CheckResult> {
 	const { running, home, roster } = member;
 	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
-	const peers = running?.status.meshAlarms && running.control.get('/nodes', { clocks: true });
+	const peersRequest = running?.status.meshAlarms && running.control.get('/nodes', { clocks: true });
 	// Awaited below. Avoid an unhandled rejection until then.
-	peers?.catch(expected);
-	const own = running && (yield* attempt('node', running.control.get('/config').catch(unlessOlder)));
-	const file = target.config ?? own?.file ?? home.paths.config;
-	const isInForce = running !== undefined && resolve(file) === own?.file;
+	peersRequest?.catch(expected);
+	const nodeConfig = running && (yield* attempt('node', running.control.get('/config').catch(unlessOlder)));
+	const file = target.config ?? nodeConfig?.file ?? home.paths.config;
+	const nodeUsesFile = running !== undefined && resolve(file) === nodeConfig?.file;
 	yield* run('node', [checkProcess(member)]);
-	const head = yield* isInForce ? examineRunning(member, running, own.file, log) : examineFile(member, file, log);
-	if (running !== undefined && !isInForce) yield* run('config', checkEdits(file, running));
+	const head = yield* nodeUsesFile
+		? examineRunning(member, running, nodeConfig.file, log)
+		: examineFile(member, file, log);
+	if (running !== undefined && !nodeUsesFile) yield* run('config', checkEdits(file, running));
 	yield* run('keys', checkOperatorKeys(member));
-	const { nodes = [] } = (peers && (yield* attempt('peers', peers))) ?? {};
+	const { nodes = [] } = (peersRequest && (yield* attempt('peers', peersRequest))) ?? {};
 	if (running !== undefined) {
 		yield* run('coverage', checkMeshCoverage(roster, running.status));
 		yield* run('rescue', checkRescue(member, running));
@@ -72,27 +74,31 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 	yield* run('alarms', checkAlarms(member));
 }
 
+/** Has the node check its settings and run the steps of its rehearsal, both at once. */
 async function* examineRunning(member: Member, { control }: Running, file: string, log: Log): Examination {
 	// Listing the miner software's workers needs its admin token, so `doctor` refreshes the node's list.
 	const lists = await askRoot('listWorkers', { home: member.home.paths.root });
 	await control.post('/software/workers', { lists }).catch(expected);
-	const asked = control.post('/doctor', {}, DOCTOR_ANSWER_MS);
-	const stepsMs = limits.checksWaitMs + limits.controlAnswerMs;
-	const steps = control.post('/checks', {}, stepsMs);
-	const [edits] = await Promise.all([control.get('/reload').catch(expected), Promise.allSettled([asked, steps])]);
+	const settingsRequest = control.post('/doctor', {}, DOCTOR_ANSWER_MS);
+	const rehearsalMs = limits.checksWaitMs + limits.controlAnswerMs;
+	const rehearsalRequest = control.post('/checks', {}, rehearsalMs);
+	const [edits] = await Promise.all([
+		control.get('/reload').catch(expected),
+		Promise.allSettled([settingsRequest, rehearsalRequest]),
+	]);
 	yield* run('config', checkConfig(file, edits));
 	yield* run('service', checkRunningService(member.home, file));
-	const { checks = [], head } = (yield* attempt('node', asked)) ?? {};
-	const results = [...checks, ...stepResults((yield* attempt('node', steps))?.checks ?? [])];
+	const { checks = [], head } = (yield* attempt('node', settingsRequest)) ?? {};
+	const results = [...checks, ...stepResults((yield* attempt('node', rehearsalRequest))?.checks ?? [])];
 	yield* results;
 	// If the file has edits that the node has not applied, check them here, and report only new failures. Skip that if
 	// flags override the file, because this process would then check other settings than the node gets.
-	if (edits instanceof Error || edits.overrides?.length || edits.applied.length + edits.needsRestart.length === 0)
-		return head;
-	const known = new Set(results.map(({ message }) => message));
+	if (edits instanceof Error || edits.overrides?.length) return head;
+	if (edits.applied.length === 0 && edits.needsRestart.length === 0) return head;
+	const reported = new Set(results.map(({ message }) => message));
 	for await (const result of examineFile(member, file, log)) {
-		if (result.status === 'fail' && result.check !== 'service' && !known.has(result.message))
-			yield { ...result, message: `with the edited config, ${result.message}` };
+		const isNewFailure = result.status === 'fail' && result.check !== 'service' && !reported.has(result.message);
+		if (isNewFailure) yield { ...result, message: `with the edited config, ${result.message}` };
 	}
 	return head;
 }

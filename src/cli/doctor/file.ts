@@ -1,4 +1,13 @@
-/** Checks a config file in this process: for a node that does not answer, for an older one, and for a file that the node does not use. */
+/**
+ * Checks a config file in the process of `doctor`, when no node can do it: the node does not answer, runs an older
+ * release, or does not use this file.
+ *
+ * It goes through the steps of a start, with the workers in a scratch directory, so that the home stays unchanged.
+ * Checks that would collide with a running node, such as binding its ports, are made only if it is stopped.
+ *
+ * `run` labels findings with the name of their check. `attempt` returns a step's value, or reports its error as a
+ * finding and returns undefined.
+ */
 import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -92,9 +101,11 @@ export async function* examineFile(
 		yield* run('coverage', checkOwnCoverage(node, chain, opened.workers.source));
 		yield* run('slots', probeSlots(config, opened));
 	}
-	const needed = chain.neededTypes(running?.status.miners ?? []);
-	const health = { summaries: () => [...needed].map(([minerId, proofType]) => ({ minerId, proofType })) };
-	yield* stepResults((yield* attempt('node', runStepsHere(node, { ...ports, ...opened, health }))) ?? []);
+	// The rehearsal takes each miner's proof type from the node's health summaries. Here, the chain checks supply it.
+	const proofTypes = chain.neededTypes(running?.status.miners ?? []);
+	const health = { summaries: () => [...proofTypes].map(([minerId, proofType]) => ({ minerId, proofType })) };
+	const reports = yield* attempt('node', rehearseHere(node, { ...ports, ...opened, health }));
+	yield* stepResults(reports ?? []);
 	return chain.head;
 }
 
@@ -129,14 +140,11 @@ async function* startInScratch(
 ): AsyncGenerator<CheckResult, OpenedWorkers | undefined> {
 	const { signal } = new AbortController();
 	if (!(yield* attempt('worker', nativeCommand(config, ports.log, signal)))) return undefined;
-	if (
-		isStopped &&
-		!(yield* attempt(
-			'gpu',
-			gpuCommand(config, ports.log, signal).then(() => true),
-		))
-	)
-		return undefined;
+	if (isStopped) {
+		// `gpuCommand` gives undefined if no slot needs that worker, which would look like a failed attempt.
+		const gpuWorkerCheck = gpuCommand(config, ports.log, signal).then(() => true);
+		if (!(yield* attempt('gpu', gpuWorkerCheck))) return undefined;
+	}
 	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
 	// The slots must find the cards that the node would use. A home without GPUs has no such file.
 	await copyFile(join(home.paths.root, CARDS_FILE), join(root, CARDS_FILE)).catch(() => undefined);
@@ -156,7 +164,8 @@ async function* probeSlots(config: Config, { workers }: OpenedWorkers): Findings
 	if (workers.builtIn.size > 0) yield ok(`[proofs] engine is "${engine}", so the node will use ${first}`);
 }
 
-function runStepsHere(
+/** Runs once the checks that a node repeats while it runs, with stand-ins for the parts of a node that they read. */
+function rehearseHere(
 	{ home, config, roster, isStopped }: ExaminedNode,
 	started: Started,
 ): Promise<readonly CheckReport[]> {

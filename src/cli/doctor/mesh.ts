@@ -61,9 +61,12 @@ export function* checkPeers(nodes: readonly NodeRow[], foreign?: StatusReport['f
 	if (peers.length > 0 && up.length === nodes.length) yield ok(`all ${nodes.length} members are up`);
 	for (const { name } of peers.filter(({ state }) => state === 'down'))
 		yield { ...warn(`${name} is unreachable`, fix), alarm: { code: 'member-down', subject: name } };
-	const own = nodes.find(({ self }) => self)?.version;
-	for (const { name, version } of up.filter((node) => node.version !== own)) {
-		yield warn(`${name} runs ${version ?? 'an older release'}, and this node runs ${own}`, 'Upgrade the older one.');
+	const ownVersion = nodes.find(({ self }) => self)?.version;
+	for (const { name, version } of up.filter((node) => node.version !== ownVersion)) {
+		yield warn(
+			`${name} runs ${version ?? 'an older release'}, and this node runs ${ownVersion}`,
+			'Upgrade the older one.',
+		);
 	}
 }
 
@@ -95,7 +98,9 @@ export function* checkAlarms({ running }: Member): Findings {
 	for (const group of groups) {
 		const { cause, consequences } = group;
 		const [miner, ...others] = new Set([cause, ...consequences].flatMap((one) => minersOf(one) ?? EVERY_MINER));
-		const finding = bySeverity(severityOf(group))(`${headline(leadOf(group))} [${cause.code}]`, fixOf(group));
-		yield { ...finding, ...(miner && others.length === 0 && { miner }), incident: cause.id };
+		const isAboutOneMiner = miner && others.length === 0;
+		const failOrWarn = bySeverity(severityOf(group));
+		const finding = failOrWarn(`${headline(leadOf(group))} [${cause.code}]`, fixOf(group));
+		yield { ...finding, ...(isAboutOneMiner && { miner }), incident: cause.id };
 	}
 }

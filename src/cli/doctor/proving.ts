@@ -17,7 +17,8 @@ export function* checkSlots(
 	}
 	// `checkAlarms` reports a WinningPoSt that is too slow.
 	for (const { proof, engine, whole } of proofTimes) {
-		if (!proof.startsWith('winning') || alarms.some(({ subject }) => subject === proof)) continue;
+		const hasAlarm = alarms.some(({ subject }) => subject === proof);
+		if (!proof.startsWith('winning') || hasAlarm) continue;
 		yield ok(`${proof} takes ${duration(whole.p50Ms)} with ${ENGINES[engine ?? 'external']}`);
 	}
 	for (const row of nodes.find(({ self }) => self)?.engines ?? []) {

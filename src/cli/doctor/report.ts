@@ -1,4 +1,10 @@
-/** Composes the file of `doctor --report`. A part that cannot be read holds its error, and the others are still written. */
+/**
+ * Composes the file of `doctor --report`, which an operator attaches to a bug report: versions, hardware, findings, the
+ * node's state, its settings and its last decisions.
+ *
+ * The node is probably broken, so a part that cannot be read holds its error, and the others are still written. The
+ * file leaves the machine, so every secret that we can find is removed from it.
+ */
 import { execFile } from 'node:child_process';
 import { cp, readdir, readFile } from 'node:fs/promises';
 import { arch, cpus, freemem, loadavg, release, type } from 'node:os';
@@ -39,11 +45,11 @@ export async function reportText(target: Target, findings: object, log: Log): Pr
 	const found = await findControl(target.home).catch(expected);
 	const running = found instanceof Error ? noAnswerOf(found) === 'busy' : found !== undefined;
 	const [settings, hardware, node, decisions] = await Promise.all([
-		part(readSettings(target, redaction)),
-		part(readHardware()),
-		found instanceof Error ? { error: found.message } : part(found ? askNode(found) : readStore(paths, log)),
-		part(recentDecisions(paths.recorder)),
-		learnSecrets(redaction, paths, target.config ?? paths.config),
+		orError(readSettings(target, redaction)),
+		orError(readHardware()),
+		found instanceof Error ? { error: found.message } : orError(found ? askNode(found) : readStore(paths, log)),
+		orError(recentDecisions(paths.recorder)),
+		collectSecrets(redaction, paths, target.config ?? paths.config),
 	]);
 	const versions = { program: programVersion(), nodejs: process.version, system: `${type()} ${release()} ${arch()}` };
 	const head = { written: new Date().toISOString(), versions, hardware, running };
@@ -51,33 +57,35 @@ export async function reportText(target: Target, findings: object, log: Log): Pr
 	return `${JSON.stringify(report, null, '\t')}\n`;
 }
 
-function part<T>(reading: Promise<T>): Promise<T | { readonly error: string }> {
+function orError<T>(reading: Promise<T>): Promise<T | { readonly error: string }> {
 	return reading.catch((error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }));
 }
 
 /** No part holds a secret by design, but the text of an error or of a server's answer could quote one. */
-async function learnSecrets(redaction: Redaction, paths: HomePaths, configFile: string): Promise<void> {
+async function collectSecrets(redaction: Redaction, paths: HomePaths, configFile: string): Promise<void> {
 	const loaded = await loadWithOrigins(configFile).catch(() => undefined);
 	if (loaded !== undefined) listSettings(loaded, redaction);
 	// An invalid config still holds secrets, which earlier errors may have quoted.
-	const text = String((await readSmallFile(configFile, limits.configFileBytes).catch(() => undefined)) ?? '');
-	for (const url of text.match(/\b\w+:\/\/[^\s"']+/g) ?? []) redaction.addUrl(url);
+	const configText = String((await readSmallFile(configFile, limits.configFileBytes).catch(() => undefined)) ?? '');
+	for (const url of configText.match(/\b\w+:\/\/[^\s"']+/g) ?? []) redaction.addUrl(url);
+
+	// In a file with a key or a token, every long word counts as a secret.
 	const { chain, storage } = loaded?.config ?? {};
-	const named = [chain, ...(chain?.fallback ?? []), storage?.lotusMiner].map((entry) => entry?.tokenFile);
+	const tokenFiles = [chain, ...(chain?.fallback ?? []), storage?.lotusMiner].map((entry) => entry?.tokenFile);
 	const names = await readdir(paths.root).catch(() => []);
-	const own = names.filter((name) => /\.key$|\.keyring$|-token|^control\.json$/.test(name));
-	for (const file of [...named, storage?.curioSecretFile, ...own.map((name) => join(paths.root, name))]) {
+	const homeSecrets = names.filter((name) => /\.key$|\.keyring$|-token|^control\.json$/.test(name));
+	for (const file of [...tokenFiles, storage?.curioSecretFile, ...homeSecrets.map((name) => join(paths.root, name))]) {
 		const bytes = file && (await readSmallFile(file, limits.configFileBytes).catch(() => undefined));
 		for (const secret of String(bytes ?? '').match(/[\w+/=.~-]{12,}/g) ?? [])
 			if (!NOT_SECRET.test(secret)) redaction.add(secret);
 	}
-	for (const [name, value = ''] of Object.entries(process.env)) {
-		if (/^(https?|all)_proxy$|^IPFS_GATEWAY$/i.test(name) && value !== '') redaction.addUrl(value);
+
+	const apiInfos = [configText];
+	for (const [name, value] of Object.entries(process.env)) {
+		if (!value) continue;
+		if (/^(https?|all)_proxy$|^IPFS_GATEWAY$/i.test(name)) redaction.addUrl(value);
+		if (name.endsWith('_API_INFO')) apiInfos.push(value);
 	}
-	const apiInfos = [
-		text,
-		...Object.entries(process.env).flatMap(([name, value]) => (/_API_INFO$/.test(name) && value) || []),
-	];
 	for (const token of apiInfos.join(' ').match(API_TOKEN) ?? []) redaction.add(token);
 }
 
@@ -96,8 +104,8 @@ async function readHardware(): Promise<object> {
 async function askNode(control: ControlClient): Promise<object> {
 	const [{ verdicts: _verdicts, meshAlarms, ...status }, members, history] = await Promise.all([
 		control.get('/status'),
-		part(control.get('/nodes')),
-		part(control.get('/history', { limit: REPORT_HISTORY_ROWS })),
+		orError(control.get('/nodes')),
+		orError(control.get('/history', { limit: REPORT_HISTORY_ROWS })),
 	]);
 	const engines = 'nodes' in members ? members.nodes.find(({ self }) => self)?.engines : undefined;
 	return { ...status, engines, meshAlarms, members, history };

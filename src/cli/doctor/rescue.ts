@@ -20,43 +20,50 @@ export async function* checkRescue({ home }: Member, { control, status }: Runnin
 	const miners = (status.modes ?? []).flatMap(({ miner, sender }) => (sender === null ? miner : []));
 	if (miners.length === 0) return;
 	const { wallets = [] } = (await control.get('/borrow').catch(unlessOlder)) ?? {};
-	const hasKey = existsSync(home.paths.operatorKey);
+	const hasOperatorKey = existsSync(home.paths.operatorKey);
 	// A rescue runs on the machine with the operator key, or with a spare key on a chain node. Elsewhere, say nothing.
-	if (!wallets.some(({ self }) => self || hasKey)) return;
+	const isChainNode = wallets.some(({ self }) => self);
+	if (wallets.length === 0 || !(isChainNode || hasOperatorKey)) return;
 	const inReach = await (await import('../loan-tokens.ts')).walletsInReach({ home: home.paths.root }, wallets);
-	const needs = miners.map((miner) => ({ miner, finding: needOf(actorIdOfAddress(miner), wallets, inReach) }));
+	const needs = miners.map((miner) => ({ miner, finding: rescueFinding(actorIdOfAddress(miner), wallets, inReach) }));
 	for (const [text, group] of Map.groupBy(needs, ({ finding }) => finding.message)) {
 		const message = `a rescue of ${minersText(group.map(({ miner }) => miner))} ${text}`;
 		yield { ...(group[0]?.finding as Finding), message };
 	}
-	if (!hasKey) yield skip('this machine has no operator key, so a rescue from here needs --operator-key FILE');
+	if (!hasOperatorKey) yield skip('this machine has no operator key, so a rescue from here needs --operator-key FILE');
 }
 
-/** The message continues "a rescue of f01000". `inReach` are the full nodes for which this machine has a token. */
-function needOf(miner: number, wallets: readonly WalletRow[], inReach: readonly WalletRow[]): Finding {
-	const holders = wallets.filter(({ miners, guessed }) => [...miners, ...guessed].includes(miner));
+/**
+ * The message continues "a rescue of f01000".
+ *
+ * A wallet is one full node of one member. It has a key of its `miners`, and may have one of the `guessed` ones.
+ * `canSign` says that the member's own token can sign there. `inReach` are the wallets for which this machine has such
+ * a token.
+ */
+function rescueFinding(miner: number, wallets: readonly WalletRow[], inReach: readonly WalletRow[]): Finding {
+	const walletsWithKey = wallets.filter(({ miners, guessed }) => [...miners, ...guessed].includes(miner));
 	const hasToken = (wallet: WalletRow): boolean => wallet.canSign || inReach.includes(wallet);
-	const wallet = holders.find(hasToken) ?? holders[0];
-	const otherWay =
+	const wallet = walletsWithKey.find(hasToken) ?? walletsWithKey[0];
+	const howToPrepare =
 		'add the full node with the keys to chain.fallback, or create a sender (docs/miners.md#create-the-senders).';
-	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${otherWay}`);
+	if (wallet === undefined) return skip(`has no key to borrow. To prepare one, ${howToPrepare}`);
 	const { label, member } = wallet;
-	const caveat = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${otherWay}` : '';
+	const caveat = wallet.guessed.includes(miner) ? ` If that wallet has no worker or control key, ${howToPrepare}` : '';
 	const { origin, hostname } = new URL(label);
 	// Under sudo, an admin token may be refused unless its file names the full node (token-file.ts). An operator who has
 	// prepared such a file must learn this before the outage.
-	const rule = isSeparated()
+	const tokenFileNote = isSeparated()
 		? ` If you keep an admin token for --token-file, write it as TOKEN:${origin} now, or the rescue may refuse it.`
 		: '';
 	if (!hasToken(wallet)) {
 		const advice = tokenFileAdvice(wallet, 'sign');
 		const search = wallet.searches ? ` ${member} will then search its own machine. If that fails too:` : '';
 		return skip(
-			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${rule}${caveat}`,
+			`will need a token that can sign at ${label} of ${member}, and this user finds none here.${search} ${advice}${tokenFileNote}${caveat}`,
 		);
 	}
 	const source = wallet.canSign ? `${member} holds` : 'the command finds on this machine';
 	// A remote daemon's token may come from the miner software's process, which is gone in an outage.
-	const isLasting = wallet.canSign || isLoopback(hostname);
-	return ok(`borrows a key from ${label}, with a token that ${source}.${isLasting ? '' : rule}${caveat}`);
+	const survivesOutage = wallet.canSign || isLoopback(hostname);
+	return ok(`borrows a key from ${label}, with a token that ${source}.${survivesOutage ? '' : tokenFileNote}${caveat}`);
 }

@@ -1,4 +1,6 @@
-/** Compares the installed unit with the config file. A running node would show the difference only at its next start. */
+/**
+ * Compares the installed unit with the config file. A running node would show the difference only at its next start.
+ */
 
 import { existsSync, realpathSync } from 'node:fs';
 import { access, constants, readlink } from 'node:fs/promises';
@@ -32,6 +34,7 @@ export async function* checkRunningService(home: Home, file: string): AsyncGener
 	if (!(config instanceof Error)) yield* checkService({ home, config }, file);
 }
 
+/** Yields nothing unless a unit starts this home with this config file. The usual fix is to install the unit again. */
 export async function* checkService(
 	{ home, config }: Pick<ExaminedNode, 'home' | 'config'>,
 	file: string,
@@ -53,16 +56,20 @@ export async function* checkService(
 	} else if (![owner.name, String(owner.uid)].includes(user)) {
 		add(fail, `runs as ${user}, but the home belongs to ${owner.name}`);
 	}
+
 	const [program = ''] = unit.words('ExecStart');
 	if (program.startsWith('/') && !existsSync(program)) add(fail, `starts ${program}, which does not exist`);
 	else if (program.endsWith('/poster-node') && realpathSync(program) !== PROGRAM) {
 		add(warn, `starts ${program}, but this command is ${PROGRAM}`);
 	}
+
 	for (const { path, use } of writable) {
 		if (unit.writable().some((folder) => isWithin(path, folder))) continue;
-		const isIdle = use === 'parameters' && missingParameters(config).length === 0;
-		add(isIdle ? warn : fail, `does not let the node write its ${use} to ${path}`);
+		const hasNothingToWrite = use === 'parameters' && missingParameters(config).length === 0;
+		add(hasNothingToWrite ? warn : fail, `does not let the node write its ${use} to ${path}`);
 	}
+
+	// Compare what the unit shows and hides of other users' files with what a new unit would (service/homes.ts).
 	if (user !== 'root') {
 		const { view, problems } = await askRoot('checkAccess', { home: root, config: file }, config);
 		for (const path of view.mounted)
@@ -76,6 +83,7 @@ export async function* checkService(
 		if (unit.words('TemporaryFileSystem').length > 0)
 			add(warn, 'does not notice when a disk in a closed home is unmounted');
 	}
+
 	if (await runsReplacedPackage(home)) {
 		const restart = `Run \`sudo systemctl restart ${unit.name}\` at a safe time: see docs/guides/operations.md#upgrade.`;
 		add(warn, 'has not been restarted since the package was upgraded', restart);
@@ -84,9 +92,10 @@ export async function* checkService(
 	else if (gpu && !unit.words('ExecStartPre').includes(LOAD_GPU_MODULE)) {
 		add(warn, 'does not load nvidia-uvm, which CUDA needs after a reboot');
 	}
-	// Only root can read an environment file.
-	const hasFile = unit.words('EnvironmentFile').some((path) => existsSync(path.replace(/^-/, '')));
-	for (const name of hasFile ? [] : await requiredVariables(file)) {
+
+	// Only root can read an environment file, so we assume that it sets every required variable.
+	const hasEnvironmentFile = unit.words('EnvironmentFile').some((path) => existsSync(path.replace(/^-/, '')));
+	for (const name of hasEnvironmentFile ? [] : await requiredVariables(file)) {
 		if (name in unit.variables()) continue;
 		add(fail, `does not set ${name}, which the config needs`, `Run \`${installCommand(root, [name])}\`.`);
 	}

@@ -1,4 +1,9 @@
-/** Shows the running node's verdicts. */
+/**
+ * Turns each miner's verdict, the running node's answer to "Is my power safe?", into a finding of `doctor`.
+ *
+ * A verdict's `cause` is a code, and its `causes` are the ids of the incidents behind it. The finding names the first
+ * of those, so that it is printed together with that alarm.
+ */
 import { type Finding, type StatusReport, skip, type Verdict } from '../../node/entry/reports.ts';
 import { verdictText } from '../render/verdict.ts';
 

@@ -1,4 +1,7 @@
-/** The variables that a command keeps when it leaves root. Every program that the config names inherits them. */
+/**
+ * Under sudo, a command starts as root and then becomes the node's user (index.ts). This file chooses the variables
+ * that it keeps. Root's shell may have admin tokens, and every program that the node's config names would inherit them.
+ */
 import { readFile } from 'node:fs/promises';
 import { parseEnv } from 'node:util';
 import { expected } from '../../domain/errors.ts';
@@ -6,7 +9,9 @@ import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
 import { findUnit } from '../service/installed.ts';
 import { environmentFile } from '../service/unit.ts';
 
-/** Any other variable could hold a secret. The lines are for the shell, the network, and the provers with their drivers. */
+/**
+ * Any other variable could hold a secret. The lines are for the shell, the network, and the provers with their drivers.
+ */
 const HARMLESS = [
 	/^(PATH|LD_LIBRARY_PATH|TERM|COLORTERM|COLUMNS|(NO|FORCE)_COLOR|LANG|LC_\w+|TZ)$/i,
 	/^(IPFS_GATEWAY|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i,

@@ -24,14 +24,14 @@ import type { Requests } from './requests.ts';
 /** Tells the child which user it must become. */
 const OWNER_VARIABLE = 'POSTER_HOME_OWNER';
 /** These first read the operator's own files as root, and then call `becomeOwner` themselves. */
-const PREPARED_BY_ROOT = ['init', 'restore', 'roster miner import'];
+const STARTS_AS_ROOT = ['init', 'restore', 'roster miner import'];
 /** These load the config, and so may need paths that the installed unit does not show. */
 const LOADS_CONFIG = /^(doctor|config|params|bench|roster (network|miner (import|senders)))\b/;
 /** The flags that may be relative, and that the child reads after it has left the working directory. */
 const PATH_FLAGS = ['home', 'config', 'dir', 'keys', 'params', 'testParameters'];
 
-/** Set in the child. */
-let separation: (Grant & { readonly owner: Account }) | undefined;
+/** The command, its flags and the user to become. Set only in the child. */
+let childGrant: (Grant & { readonly owner: Account }) | undefined;
 
 /**
  * Call this before a command runs. `words` is its name, such as `roster add`.
@@ -42,9 +42,12 @@ let separation: (Grant & { readonly owner: Account }) | undefined;
 export async function separatePrivileges(action: Command, words: string): Promise<void> {
 	if (process.getuid?.() !== 0 || action.optsWithGlobals()['home'] === undefined) return;
 	const { invite, bootstrap, home, config } = action.optsWithGlobals();
-	const isPrepared = PREPARED_BY_ROOT.includes(words) || (words === 'start' && (invite ?? bootstrap) !== undefined);
-	const given = process.send && process.env[OWNER_VARIABLE];
-	const uid = given ? Number(given) : await userFor(home, config, isPrepared && words !== 'roster miner import');
+	const joinsMesh = words === 'start' && (invite ?? bootstrap) !== undefined;
+	const startsAsRoot = STARTS_AS_ROOT.includes(words) || joinsMesh;
+	const mayCreateHome = startsAsRoot && words !== 'roster miner import';
+	// Set only in the child, which has an IPC channel to the monitor.
+	const uidFromMonitor = process.send && process.env[OWNER_VARIABLE];
+	const uid = uidFromMonitor ? Number(uidFromMonitor) : await userFor(home, config, mayCreateHome);
 	if (uid === 0) return;
 	for (const command of [action, action.parent]) {
 		for (const flag of PATH_FLAGS) {
@@ -54,13 +57,16 @@ export async function separatePrivileges(action: Command, words: string): Promis
 	}
 	const flags = { ...action.optsWithGlobals<Flags>(), file: action.processedArgs[0] };
 	const grant = { words, flags, owner: await accountOf(uid) };
-	if (!given) return void action.action(() => monitor(grant));
+	if (!uidFromMonitor) return void action.action(() => monitor(grant));
+
+	// This is the child. It ends if the monitor does.
 	delete process.env[OWNER_VARIABLE];
-	separation = grant;
+	childGrant = grant;
 	process.once('disconnect', () => process.kill(process.pid, 'SIGTERM')).channel?.unref();
-	if (!isPrepared) await becomeOwner();
+	if (!startsAsRoot) await becomeOwner();
 }
 
+/** Root's part: starts the child, in a mount namespace of its own if possible (view.ts), and answers its requests. */
 async function monitor(grant: Grant & { readonly owner: Account }): Promise<void> {
 	const [{ answer }, namespace, noSetuid] = await Promise.all([
 		import('./requests.ts'),
@@ -90,38 +96,38 @@ function isSupervised({ words, flags, owner }: Grant): boolean {
 
 /** True if this command has become another user, or will. */
 export function actsForOwner(): boolean {
-	return separation !== undefined;
+	return childGrant !== undefined;
 }
 
 /** Gives up root for good. It does nothing in a command that is not separated, or that has done so already. */
 export async function becomeOwner(): Promise<void> {
-	if (separation === undefined || isSeparated()) return;
-	const { words, flags, owner } = separation;
+	if (childGrant === undefined || isSeparated()) return;
+	const { words, flags, owner } = childGrant;
 	const { harmlessVariables, serviceVariables } = await import('./environment.ts');
-	const kept = isSupervised(separation)
+	const variables = isSupervised(childGrant)
 		? { ...process.env }
 		: { ...harmlessVariables(process.env), ...(await serviceVariables(flags.home)) };
-	const folder = process.cwd();
+	const workingDirectory = process.cwd();
 	markSeparated(flags.home);
 	await askRoot('showOwnFiles', flags);
 	for (const name of Object.keys(process.env)) delete process.env[name];
-	Object.assign(process.env, kept, { HOME: owner.folder, USER: owner.name, LOGNAME: owner.name });
+	Object.assign(process.env, variables, { HOME: owner.folder, USER: owner.name, LOGNAME: owner.name });
 	// An inherited working directory stays usable even if the new user may not enter its parents. So leave it, and enter
 	// it again as that user.
 	process.chdir('/');
 	dropPrivileges(owner);
-	await Promise.try(() => process.chdir(folder)).catch(() => undefined);
+	await Promise.try(() => process.chdir(workingDirectory)).catch(() => undefined);
 	if (LOADS_CONFIG.test(words)) await showConfiguredPaths(flags);
 }
 
 /** For a step in the home, before the command can give up root for good. */
 export function asOwner<T>(step: () => Promise<T>): Promise<T> {
-	return separation === undefined ? step() : asUser(separation.owner, step);
+	return childGrant === undefined ? step() : asUser(childGrant.owner, step);
 }
 
 /** Asks root to show the miner's directories that the config names. */
 export async function showConfiguredPaths(flags: Flags): Promise<void> {
-	if (separation === undefined) return;
+	if (childGrant === undefined) return;
 	const { configuredPaths } = await import('../configured-paths.ts');
 	for await (const paths of configuredPaths(flags)) await askRoot('showMinerFiles', flags, paths);
 }
@@ -132,7 +138,7 @@ type Arguments<Name extends keyof Requests> = Requests[Name] extends (grant: Gra
 type Result<Name extends keyof Requests> = Awaited<ReturnType<Requests[Name]>>;
 
 /** Answers carry no id, so only one request is open at a time. */
-let turn: Promise<unknown> = Promise.resolve();
+let lastRequest: Promise<unknown> = Promise.resolve();
 
 /** A command that is not separated answers the request itself. The monitor ignores `flags`, and uses its own. */
 export async function askRoot<Name extends keyof Requests>(
@@ -140,11 +146,11 @@ export async function askRoot<Name extends keyof Requests>(
 	flags: Flags,
 	...args: Arguments<Name>
 ): Promise<Result<Name>> {
-	if (separation === undefined) {
+	if (childGrant === undefined) {
 		const { REQUESTS } = await import('./requests.ts');
 		return (REQUESTS[name] as (...all: unknown[]) => Result<Name>)({ words: '', flags }, ...args);
 	}
-	const answered = turn.then(async () => {
+	const answered = lastRequest.then(async () => {
 		const answer = once(process, 'message');
 		process.channel?.ref();
 		process.send?.({ name, args });
@@ -152,6 +158,6 @@ export async function askRoot<Name extends keyof Requests>(
 		process.channel?.unref();
 		return outcome as Outcome;
 	});
-	turn = answered;
+	lastRequest = answered;
 	return resultOf(await answered) as Result<Name>;
 }

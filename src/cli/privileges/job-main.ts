@@ -1,9 +1,14 @@
-/** The process of one job in jobs.ts. It opens what only root may reach, and then becomes the job's user. */
+/**
+ * The process that downloads parameters or repairs sectors under sudo, as the owner of the target directory.
+ *
+ * jobs.ts starts it as root, and sends it one `Job`. It opens the files that only root may reach, becomes the job's
+ * user, does the work, and sends back the outcome.
+ */
 import { once } from 'node:events';
 import { existsSync, openSync } from 'node:fs';
 import { isUrl } from '../../node/entry/config.ts';
 import type { RepairPlan } from '../../node/entry/files.ts';
-import { type Download, downloadParameters } from '../params-download.ts';
+import { type Download, downloadParameters, type Source } from '../params-download.ts';
 import { openLine } from '../progress-line.ts';
 import { type RepairFlags, repairAll } from '../repair-run.ts';
 import type { Account } from '../service/account.ts';
@@ -19,9 +24,16 @@ export type Job = { readonly user: Account } & (
  * Opens a path while this process is still root. Call the result after the change of user: it returns the path if that
  * user can reach it, and otherwise the open descriptor under /proc/self/fd.
  */
-function opened(path: string): () => string {
+function openAsRoot(path: string): () => string {
 	const descriptor = existsSync(path) ? openSync(path, 'r') : undefined;
 	return () => (descriptor === undefined || existsSync(path) ? path : `/proc/self/fd/${descriptor}`);
+}
+
+/** The same for a source of parameters. Only a directory needs it. */
+function openSourceAsRoot(source: Source): () => Source {
+	if (typeof source !== 'string' || isUrl(source)) return () => source;
+	const path = openAsRoot(source);
+	return () => ({ name: source, folder: path() });
 }
 
 async function run(job: Job): Promise<unknown> {
@@ -29,20 +41,13 @@ async function run(job: Job): Promise<unknown> {
 	await import('undici');
 	openLine(process.stderr);
 	if ('repair' in job) {
-		const worker = job.repair.worker.map(opened);
+		const worker = job.repair.worker.map(openAsRoot);
 		dropPrivileges(job.user);
 		return repairAll({ ...job.repair, worker: worker.map((path) => path()) }, job.flags);
 	}
-	const { sources } = job.download;
-	const folders = sources.map((name) =>
-		typeof name === 'string' && !isUrl(name) ? { name, path: opened(name) } : undefined,
-	);
+	const sources = job.download.sources.map(openSourceAsRoot);
 	dropPrivileges(job.user);
-	const reachable = sources.map((source, index) => {
-		const folder = folders[index];
-		return folder === undefined ? source : { name: folder.name, folder: folder.path() };
-	});
-	return downloadParameters({ ...job.download, sources: reachable });
+	return downloadParameters({ ...job.download, sources: sources.map((source) => source()) });
 }
 
 const [job] = await once(process, 'message');

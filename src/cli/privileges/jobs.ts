@@ -28,21 +28,18 @@ import { accountOf, isFixedFile, writerOf } from './owners.ts';
 const STORE_MARKS = ['sectorstore.json', 'sealed', 'update'];
 
 /** Undefined if the command must download as its own user. */
-export async function fetchParameters({ flags, owner }: Grant, asked: Download): Promise<Fetched | undefined> {
-	const folder = resolve(asked.folder);
-	const known = [
-		flags.dir,
-		defaultParams({}),
-		defaultParams(process.env),
-		...(await runningParameterFolders(owner?.uid)),
-	];
+export async function fetchParameters({ flags, owner }: Grant, request: Download): Promise<Fetched | undefined> {
+	const folder = resolve(request.folder);
+	const softwareFolders = await runningParameterFolders(owner?.uid);
+	const trustedFolders = [flags.dir, defaultParams({}), defaultParams(process.env), ...softwareFolders];
 	const hasParameters = PUBLISHED_PARAMETERS.some(({ name }) => isFixedFile(join(folder, name), owner?.uid));
-	const writer = known.includes(asked.folder) || hasParameters ? await jobUser(folder, owner) : undefined;
-	if (writer === undefined || writer === owner?.uid) return undefined;
-	const files = PUBLISHED_PARAMETERS.filter(({ name }) => asked.files.some((file) => file.name === name));
+	if (!trustedFolders.includes(request.folder) && !hasParameters) return undefined;
+	const writer = await jobUser(folder, owner);
+	if (writer === owner?.uid) return undefined;
+	const files = PUBLISHED_PARAMETERS.filter(({ name }) => request.files.some((file) => file.name === name));
 	// A directory that only the config names could hold links to private files.
-	const named = flags.source?.map((source) => resolve(source)) ?? [];
-	const sources = asked.sources.filter((one) => typeof one !== 'string' || isUrl(one) || named.includes(one));
+	const flagSources = flags.source?.map((source) => resolve(source)) ?? [];
+	const sources = request.sources.filter((one) => typeof one !== 'string' || isUrl(one) || flagSources.includes(one));
 	if (sources.length === 0) {
 		throw usageError(`only the config names a source for ${folder}`, 'Name that directory with --source.');
 	}
@@ -53,24 +50,26 @@ export async function fetchParameters({ flags, owner }: Grant, asked: Download):
  * The node's plan also names a worker, but only this installation's own may run as another user. If the stores have
  * several owners, each one tries the sectors that are left. Undefined if the command must repair as its own user.
  */
-export async function repairSectors({ flags, owner }: Grant, asked: RepairPlan): Promise<Repaired | undefined> {
-	const stores = await storesAmong(asked.storage.filter((path) => !asked.unsearched.some((one) => one.path === path)));
-	const users = await Promise.all(stores.map((path) => jobUser(join(path, 'cache'), owner)));
-	const writers = new Set(flags.out === undefined ? users : [await jobUser(flags.out, owner)]);
+export async function repairSectors({ flags, owner }: Grant, request: RepairPlan): Promise<Repaired | undefined> {
+	const searched = request.storage.filter((path) => !request.unsearched.some((one) => one.path === path));
+	const stores = await storesAmong(searched);
+	const storeUsers = await Promise.all(stores.map((path) => jobUser(join(path, 'cache'), owner)));
+	const writers = new Set(flags.out === undefined ? storeUsers : [await jobUser(flags.out, owner)]);
 	if ([...writers].every((uid) => uid === owner?.uid)) return undefined;
 	// The owner of --out may be unable to read the replicas, so root tries what is left.
 	if (flags.out !== undefined) writers.add(0);
 
-	const { miner, minerId, node, proofType, threads } = asked;
+	const { miner, minerId, node, proofType, threads } = request;
 	const common = { miner, minerId, node, proofType, threads, worker: [await nativeWorker()] };
 	const reason = 'it does not answer, or has no sealed/ directory';
-	const others = asked.storage.filter((path) => !stores.includes(path)).map((path) => ({ path, reason }));
-	let result: Repaired = { rows: [], unsearched: [...others, ...asked.unsearched] };
-	let { sectors } = asked;
+	const notStores = request.storage.filter((path) => !stores.includes(path)).map((path) => ({ path, reason }));
+	let result: Repaired = { rows: [], unsearched: [...notStores, ...request.unsearched] };
+	// The sectors that the next user should try.
+	let { sectors } = request;
 	for (const uid of writers) {
 		// The home's owner could place links in a store that it can write. So another user's job gets no such store.
-		const storage = stores.filter((_, index) => uid === owner?.uid || users[index] !== owner?.uid);
-		const repair = { ...common, storage, sectors, unsearched: [...others, ...asked.unsearched] };
+		const storage = stores.filter((_, index) => uid === owner?.uid || storeUsers[index] !== owner?.uid);
+		const repair = { ...common, storage, sectors, unsearched: [...notStores, ...request.unsearched] };
 		const { rows, unsearched } = (await runJob({ user: await accountOf(uid), repair, flags })) as Repaired;
 		const finished = result.rows.filter((row) => !sectors.some(({ sector }) => sector === row.sector));
 		result = { rows: [...finished, ...rows], unsearched };
@@ -89,14 +88,15 @@ async function jobUser(folder: string, owner: Account | undefined): Promise<numb
 	if (owner === undefined || uid === owner.uid) return uid;
 	let existing = resolve(folder);
 	while (!existsSync(existing)) existing = dirname(existing);
-	return (await succeedsAs(owner, ['test', '-w', '.'], existing)) === false ? uid : owner.uid;
+	// A test that hangs gives undefined, and must not count as a denial.
+	const isOwnerDenied = (await succeedsAs(owner, ['test', '-w', '.'], existing)) === false;
+	return isOwnerDenied ? uid : owner.uid;
 }
 
 /** True if a repair may have failed for lack of permission, so that the next user should try. */
 function mayBeDenied({ error }: RepairRow): boolean {
-	return (
-		error !== null && !/-(damaged|mismatch|terminated|unknown-sector|other-layout|busy|disk-full)$/.test(error.code)
-	);
+	const sameForEveryUser = /-(damaged|mismatch|terminated|unknown-sector|other-layout|busy|disk-full)$/;
+	return error !== null && !sameForEveryUser.test(error.code);
 }
 
 /** The miner software marks a store with sectorstore.json, or at least with its directory of replicas. */

@@ -1,4 +1,7 @@
-/** The process that stays root. It starts the command again as its child, and answers that child's requests. */
+/**
+ * Under sudo, one process stays root: the monitor. It starts the command again as its child, and answers that child's
+ * requests (see index.ts). This file starts such children, and carries results and errors over their IPC channel.
+ */
 import { type ChildProcess, execFile, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { extname, join } from 'node:path';
@@ -12,9 +15,9 @@ export type Outcome =
 const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGWINCH'] as const;
 
 /**
- * Starts a module of this program as root, which it must give up itself. The child gets a session of its own, so neither
- * it nor its programs can type into root's terminal. Any process of its user may send it SIGUSR1, which must not start
- * Node's debugger.
+ * Starts a module of this program as root, which it must give up itself. The child gets a session of its own, so
+ * neither it nor its programs can type into root's terminal. Any process of its user may send it SIGUSR1, which must
+ * not start Node's debugger.
  */
 export function startChild(prefix: readonly string[], module: string, args: readonly string[], env: NodeJS.ProcessEnv) {
 	const main = join(import.meta.dirname, module + extname(import.meta.filename));
@@ -34,16 +37,16 @@ export function ifAllowed(...words: readonly [string, ...string[]]): Promise<rea
 
 /** The shell's `<(…)` names a descriptor, which the child must get under the same number. */
 function stdioFor(args: readonly string[]): StdioOptions {
-	const named = [0, 1, 2, ...args.flatMap((word) => /\/fd\/(\d+)$/.exec(word)?.[1] ?? []).map(Number)];
-	const all = Array.from({ length: Math.max(...named) + 1 }, (_, number) => (named.includes(number) ? number : null));
-	return [...all.map((number) => number ?? ('ignore' as const)), 'ipc'];
+	const inherited = [0, 1, 2, ...args.flatMap((word) => /\/fd\/(\d+)$/.exec(word)?.[1] ?? []).map(Number)];
+	const length = Math.max(...inherited) + 1;
+	return [...Array.from({ length }, (_, fd) => (inherited.includes(fd) ? fd : ('ignore' as const))), 'ipc'];
 }
 
 /** Answers one request at a time, and ends as the child does. */
 export async function serve(child: ChildProcess, answer: (request: unknown) => Promise<unknown>): Promise<void> {
-	let turn: Promise<unknown> = Promise.resolve();
+	let lastAnswer: Promise<unknown> = Promise.resolve();
 	child.on('message', (request) => {
-		turn = turn.then(async () => child.send(await outcomeOf(answer(request)), () => undefined));
+		lastAnswer = lastAnswer.then(async () => child.send(await outcomeOf(answer(request)), () => undefined));
 	});
 	const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
 	if (code !== null) process.exitCode = code;

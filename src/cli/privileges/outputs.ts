@@ -1,6 +1,12 @@
 /**
- * Root's requests to write the file that a flag names. Each writes as the owner of that file's directory, and replaces
- * only a file of its own kind. Without content, a request only checks the target, so that the command fails early.
+ * Writes a command's output file, such as a backup or an invitation.
+ *
+ * Under sudo, the command has become the node's user, who may be unable to write where the operator asks. So it sends
+ * the content to root, which runs these functions (requests.ts). The path comes from root's own command line, the
+ * `Grant`.
+ *
+ * Each function replaces only a file of its own kind. Without content, it only checks the target, so that the command
+ * fails early.
  */
 import { createReadStream } from 'node:fs';
 import { lstat, stat } from 'node:fs/promises';
@@ -21,9 +27,11 @@ const REPORT_START = '{\n\t"written"';
  * Root runs `write` as the directory's owner, and any other user as itself. If the node is root's own, that would give
  * its secrets to another user. Root then writes the file itself, unless the directory belongs to the caller of sudo.
  */
-async function inFolder<T>({ owner }: Grant, folder: string, write: () => Promise<T>): Promise<T> {
-	const uid = process.getuid?.() === 0 ? writerOf(folder, owner?.uid) : undefined;
-	if (uid === undefined || (owner === undefined && String(uid) !== process.env['SUDO_UID'])) return write();
+async function asFolderOwner<T>({ owner }: Grant, folder: string, write: () => Promise<T>): Promise<T> {
+	if (process.getuid?.() !== 0) return write();
+	const uid = writerOf(folder, owner?.uid);
+	const isRootsNode = owner === undefined;
+	if (isRootsNode && String(uid) !== process.env['SUDO_UID']) return write();
 	return asUser(await accountOf(uid), write);
 }
 
@@ -32,13 +40,13 @@ export async function saveBackup(grant: Grant, id: string, name: string, content
 	const { file: target = '.' } = grant.flags;
 	const isFolder = target.endsWith(sep) || (await unlessMissing(stat(target), target))?.isDirectory();
 	const file = resolve(isFolder ? join(target, `${basename(name)}.backup`) : target);
-	await inFolder(grant, dirname(file), () => writeBackup(file, id, content));
+	await asFolderOwner(grant, dirname(file), () => writeBackup(file, id, content));
 	return file;
 }
 
 export function saveInvite(grant: Grant, text?: string): Promise<void> {
 	const { out = '' } = grant.flags;
-	return inFolder(grant, dirname(out), async () => {
+	return asFolderOwner(grant, dirname(out), async () => {
 		await requireInviteTarget(out);
 		if (text !== undefined) await writeFileAtomic(out, text, 0o600);
 	});
@@ -47,11 +55,13 @@ export function saveInvite(grant: Grant, text?: string): Promise<void> {
 /** Returns the file. */
 export function saveReport(grant: Grant, text?: string): Promise<string> {
 	const file = resolve(grant.flags.report ?? '');
-	return inFolder(grant, dirname(file), async () => {
+	return asFolderOwner(grant, dirname(file), async () => {
 		const found = await unlessMissing(lstat(file), file);
-		const read = () => unlessMissing(createReadStream(file, { end: REPORT_START.length - 1 }).toArray(), file);
-		if (found !== undefined && (!found.isFile() || (found.size > 0 && (await read())?.join('') !== REPORT_START)))
-			throw usageError(`${file} exists and is not a report`, 'Choose another file for --report.');
+		if (found !== undefined) {
+			const readStart = () => unlessMissing(createReadStream(file, { end: REPORT_START.length - 1 }).toArray(), file);
+			const mayReplace = found.isFile() && (found.size === 0 || (await readStart())?.join('') === REPORT_START);
+			if (!mayReplace) throw usageError(`${file} exists and is not a report`, 'Choose another file for --report.');
+		}
 		if (text !== undefined) await writeFileAtomic(file, text, 0o600);
 		return file;
 	});
@@ -66,7 +76,7 @@ export interface ProofFile {
 /** Writes one JSON file for each proof, and returns the files. */
 export function saveProofs(grant: Grant, proofs: readonly ProofFile[]): Promise<string[]> {
 	const { out = '' } = grant.flags;
-	return inFolder(grant, out, async () => {
+	return asFolderOwner(grant, out, async () => {
 		await makeWritableFolder(out);
 		const files: string[] = [];
 		for (const proof of proofs) {
@@ -85,5 +95,5 @@ export function findSpareKey({ flags }: Grant): Promise<KeyTarget> {
 
 export function saveSpareKey(grant: Grant, key: Uint8Array): Promise<void> {
 	const file = resolve(grant.flags.out ?? '');
-	return inFolder(grant, dirname(file), () => createKeyFile(file, Ed25519Identity.fromProtobuf(key)));
+	return asFolderOwner(grant, dirname(file), () => createKeyFile(file, Ed25519Identity.fromProtobuf(key)));
 }

@@ -21,41 +21,53 @@ const STICKY = 0o1000;
 const MOST_LINKS = 40;
 
 /** The user that a command of root becomes, or 0. Rejects `home-owner` if root would then obey the service's config. */
-export async function userFor(home: string, config: string | undefined, creates: boolean): Promise<number> {
-	const uid = await homeOwner(home, creates);
-	// If the unit runs the node as root, the command stays root. Such a node cannot gain any rights from it, and only
-	// root can read the files that the node writes.
-	const unit = uid === 0 ? undefined : await findUnit(resolve(home));
-	if (unit !== undefined && ['root', '0'].includes(unit.words('User').at(-1) ?? 'root')) return 0;
-	const service = uid === 0 && config !== undefined ? serviceUid() : undefined;
-	if (config === undefined || service === undefined || writerOf(config, service) !== service) return uid;
+export async function userFor(home: string, config: string | undefined, mayCreate: boolean): Promise<number> {
+	const uid = await homeOwner(home, mayCreate);
+	if (uid !== 0) {
+		// If the unit runs the node as root, the command stays root. Such a node cannot gain any rights from it, and only
+		// root can read the files that the node writes.
+		const unit = await findUnit(resolve(home));
+		const runsAsRoot = unit !== undefined && ['root', '0'].includes(unit.words('User').at(-1) ?? 'root');
+		return runsAsRoot ? 0 : uid;
+	}
+	if (config === undefined) return 0;
+	const service = serviceUid();
+	if (service === undefined || writerOf(config, service) !== service) return 0;
 	throw new PosterError('home-owner', `root does not obey ${config}, because the service can write it`, {
 		advice: "Pass the service's own --home, or a copy of that config which you have read.",
 	});
 }
 
 /**
- * Whose a home is. `creates` says that the command may create it.
- *
- * Whoever can write a directory can replace what is in it, and so its files cannot prove much. A home therefore belongs
- * to the owner of its directory, unless it has another user's private keys, which nobody else can create. That happens
- * in a container's volume, for example.
+ * The uid to which a home belongs. Whoever can write a directory can replace what is in it, so the way to the home
+ * counts before its files. The first of these decides:
+ * 1. The service's user, if it owns any directory or link on the way.
+ * 2. The owner of a link on the way, other than root.
+ * 3. The owner of the private keys, which nobody else can create. This covers a container's volume.
+ * 4. The owner of the directory, or else of the identity key, other than root.
+ * 5. Root, if the command may create the home. Otherwise the nearest owner of a directory above it, other than root.
  */
-export async function homeOwner(home: string, creates = false): Promise<number> {
+export async function homeOwner(home: string, mayCreate = false): Promise<number> {
 	const { root, identityKey, meshKey } = homePaths(home);
 	const steps = stepsTo(root);
-	const [folder, key] = [steps.at(-1), look(identityKey)];
+	const [folder, key] = [steps.at(-1), tryLstat(identityKey)];
 	const service = serviceUid();
 	if (steps.some(({ uid }) => uid === service)) return service ?? 0;
 	const link = steps.find((step) => step.isSymbolicLink() && step.uid !== 0);
 	if (link !== undefined) return link.uid;
-	if (key !== undefined && [key, look(meshKey)].every((file) => isSecretOf(key.uid, file))) return key.uid;
-	const owner = (look(root) && folder?.uid) || key?.uid;
+	if (key !== undefined && [key, tryLstat(meshKey)].every((file) => isPrivateFileOf(key.uid, file))) return key.uid;
+	const folderOwner = tryLstat(root) && folder?.uid;
+	const nonRootOwner = folderOwner || key?.uid;
+	if (nonRootOwner) return nonRootOwner;
+	if (mayCreate) return 0;
 	// If /home/lotus/node is missing or root's, lotus can still put a directory of its own there after this check.
-	return owner || (creates ? 0 : (steps.findLast(({ uid }) => uid !== 0)?.uid ?? 0));
+	return steps.findLast(({ uid }) => uid !== 0)?.uid ?? 0;
 }
 
-/** The user who writes into a directory that the operator has named. Where `suspect` could redirect it, that user. */
+/**
+ * The user as whom root writes into a directory: the owner of that directory, or of its nearest existing parent. If
+ * `suspect` owns any step on the way, it could redirect the write, which therefore gets only its rights.
+ */
 export function writerOf(folder: string, suspect: number | undefined): number {
 	const steps = stepsTo(resolve(folder));
 	return (steps.find(({ uid }) => uid === suspect) ?? steps.at(-1))?.uid ?? 0;
@@ -87,7 +99,7 @@ export async function ownerOf(home: string): Promise<Account> {
 	});
 }
 
-function isSecretOf(uid: number, file: Stats | undefined): boolean {
+function isPrivateFileOf(uid: number, file: Stats | undefined): boolean {
 	return file?.isFile() === true && file.uid === uid && file.nlink === 1 && (file.mode & 0o077) === 0;
 }
 
@@ -99,7 +111,7 @@ function stepsTo(path: string): Stats[] {
 	let links = 0;
 	for (let name = names.shift(); name !== undefined && links < MOST_LINKS; name = names.shift()) {
 		current = join(current, name);
-		const step = look(current);
+		const step = tryLstat(current);
 		if (step === undefined) break;
 		steps.push(step);
 		if (!step.isSymbolicLink()) continue;
@@ -111,7 +123,7 @@ function stepsTo(path: string): Stats[] {
 	return steps;
 }
 
-function look(path: string): Stats | undefined {
+function tryLstat(path: string): Stats | undefined {
 	try {
 		return lstatSync(path);
 	} catch {

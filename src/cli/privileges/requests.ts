@@ -9,7 +9,7 @@ import { readKey } from '../../node/entry/home.ts';
 import type { Grant } from './grant.ts';
 
 /** Loads a request's module when it is needed, because most commands need none. */
-function from<Module, Name extends keyof Module>(load: () => Promise<Module>, name: Name): Module[Name] {
+function lazy<Module, Name extends keyof Module>(load: () => Promise<Module>, name: Name): Module[Name] {
 	return (async (...args: unknown[]) => ((await load())[name] as (...all: unknown[]) => unknown)(...args)) as never;
 }
 
@@ -20,31 +20,31 @@ const jobs = () => import('./jobs.ts');
 const unit = () => import('./unit.ts');
 
 export const REQUESTS = {
-	showOwnFiles: from(view, 'showOwnFiles'),
-	showMinerFiles: from(view, 'showMinerFiles'),
+	showOwnFiles: lazy(view, 'showOwnFiles'),
+	showMinerFiles: lazy(view, 'showMinerFiles'),
 
 	readOperatorKey: async ({ flags }: Grant) => (await readKey(flags.operatorKey ?? '')).toProtobuf(),
 
-	listWorkers: from(tokens, 'listWorkers'),
-	findSigners: from(tokens, 'findSigners'),
-	findWeakTokens: from(tokens, 'findWeakTokens'),
-	weakenTokenFile: from(tokens, 'weakenTokenFile'),
+	listWorkers: lazy(tokens, 'listWorkers'),
+	findSigners: lazy(tokens, 'findSigners'),
+	findWeakTokens: lazy(tokens, 'findWeakTokens'),
+	weakenTokenFile: lazy(tokens, 'weakenTokenFile'),
 
-	saveBackup: from(outputs, 'saveBackup'),
-	saveInvite: from(outputs, 'saveInvite'),
-	saveReport: from(outputs, 'saveReport'),
-	saveProofs: from(outputs, 'saveProofs'),
-	findSpareKey: from(outputs, 'findSpareKey'),
-	saveSpareKey: from(outputs, 'saveSpareKey'),
+	saveBackup: lazy(outputs, 'saveBackup'),
+	saveInvite: lazy(outputs, 'saveInvite'),
+	saveReport: lazy(outputs, 'saveReport'),
+	saveProofs: lazy(outputs, 'saveProofs'),
+	findSpareKey: lazy(outputs, 'findSpareKey'),
+	saveSpareKey: lazy(outputs, 'saveSpareKey'),
 
-	fetchParameters: from(jobs, 'fetchParameters'),
-	repairSectors: from(jobs, 'repairSectors'),
+	fetchParameters: lazy(jobs, 'fetchParameters'),
+	repairSectors: lazy(jobs, 'repairSectors'),
 
-	checkAccess: from(unit, 'checkAccess'),
-	prepareMachine: from(unit, 'prepareMachine'),
-	prepareUnit: from(unit, 'prepareUnit'),
-	setUpUnit: from(unit, 'setUpUnit'),
-	enableUnit: from(unit, 'enableUnit'),
+	checkAccess: lazy(unit, 'checkAccess'),
+	prepareMachine: lazy(unit, 'prepareMachine'),
+	prepareUnit: lazy(unit, 'prepareUnit'),
+	setUpUnit: lazy(unit, 'setUpUnit'),
+	enableUnit: lazy(unit, 'enableUnit'),
 };
 
 export type Requests = typeof REQUESTS;

@@ -33,6 +33,7 @@ export async function findSigners(_: Grant, urls: readonly string[]): Promise<st
 	return (await findTokens(urls, 'sign', process.env)).map(({ url }) => url);
 }
 
+/** Searches this machine for tokens of these full nodes. Without --borrow, it drops any that may be able to sign. */
 export async function findWeakTokens({ flags }: Grant, urls: readonly string[]): Promise<FoundToken[]> {
 	const found = await findTokens(urls, permissionOf(flags), process.env);
 	return found.filter(({ token }) => flags.borrow || claimedPermissions(token)?.includes('sign') === false);
@@ -40,18 +41,18 @@ export async function findWeakTokens({ flags }: Grant, urls: readonly string[]):
 
 /**
  * Reads --token-file, and exchanges an admin token for a weaker one. Any other token is returned as it is. If the
- * exchange fails, a separated command fails too, and any other keeps the admin token.
+ * exchange fails, a command that has become the home's `owner` fails too. Any other keeps the admin token.
  *
- * `first` is the node's first full node. Root trusts that address only if its own FULLNODE_API_INFO or the unit's has
- * it too, because the service can change neither.
+ * `fullNodeUrl` is the node's first full node. Root trusts that address only if its own FULLNODE_API_INFO or the unit's
+ * has it too, because the service can change neither.
  */
-export async function weakenTokenFile({ flags, owner }: Grant, first: string | undefined): Promise<GivenToken> {
+export async function weakenTokenFile({ flags, owner }: Grant, fullNodeUrl: string | undefined): Promise<GivenToken> {
 	const given = await readGivenToken(flags.tokenFile ?? '');
 	// `lotus auth api-info` on another machine may print 0.0.0.0, which reads as loopback here. So only an address other
 	// than loopback settles which full node the token is for.
-	const isPlaced = given.issuer !== undefined && !isLoopback(new URL(given.issuer).hostname);
-	const variables = owner === undefined || isPlaced ? [] : [process.env, await serviceVariables(flags.home)];
-	const known = variables.flatMap((env) => addressesIn(env['FULLNODE_API_INFO'] ?? '', 'v1'));
-	const trusted = known.find((url) => first !== undefined && isSameServer(url, first));
+	const hasCertainAddress = given.issuer !== undefined && !isLoopback(new URL(given.issuer).hostname);
+	const variables = owner === undefined || hasCertainAddress ? [] : [process.env, await serviceVariables(flags.home)];
+	const trustedUrls = variables.flatMap((env) => addressesIn(env['FULLNODE_API_INFO'] ?? '', 'v1'));
+	const trusted = trustedUrls.find((url) => fullNodeUrl !== undefined && isSameServer(url, fullNodeUrl));
 	return weakenGivenToken(given, permissionOf(flags), { env: process.env, mustWeaken: owner !== undefined, trusted });
 }

@@ -1,6 +1,10 @@
 /**
- * Root's requests to install a service. The unit's name, user, program and home come from the grant. The config only
- * proposes paths: access.ts decides which of them the unit shows, and root creates none of them.
+ * Installs a systemd unit, for `service` and `start --service`. Under sudo, root runs these functions at the request of
+ * the command, which has become the node's user (see index.ts).
+ *
+ * The service can write its config, so root neither reads nor trusts it. The unit's name, user, program and home come
+ * from root's own command line, the `Grant`. The config only proposes paths: service/access.ts decides which of them
+ * the unit shows, and root creates none of them.
  *
  * The command calls `prepareUnit` to learn the service's user and variables, reads the config with them, and passes it
  * to `setUpUnit`. `start --service` then calls `enableUnit`.
@@ -57,27 +61,27 @@ export function prepareMachine(): Promise<Account> {
 	return createServiceUser();
 }
 
-/** The unit of the grant's home. */
-async function targetOf({ flags, owner }: Grant) {
+/** The unit that the command is about. A setting without a flag keeps the value of the `installed` unit, if any. */
+async function unitOf({ flags, owner }: Grant) {
 	const home = resolve(flags.home);
 	const installed = await findUnit(home);
 	// The --name of `start` is the member's.
 	const name = (flags.service ? undefined : flags.name) ?? installed?.name ?? DEFAULT_UNIT;
-	const ownConfig = flags.config === undefined ? installed?.path('--config') : resolve(flags.config);
-	const configFile = ownConfig ?? join(home, 'config.toml');
+	const configFlag = flags.config === undefined ? installed?.path('--config') : resolve(flags.config);
+	const configFile = configFlag ?? join(home, 'config.toml');
 	const install = (flags.install ?? flags.service) === true;
-	return { home, installed, name, ownConfig, configFile, install, presentOwner: owner ?? (await ownerOf(home)) };
+	return { home, installed, name, configFlag, configFile, install, presentOwner: owner ?? (await ownerOf(home)) };
 }
 
 /** Checks that the unit can be installed. Returns the service's user and variables, with which to read the config. */
 export async function prepareUnit(grant: Grant, required: readonly string[]) {
 	const { flags } = grant;
-	const { home, installed, name, install, presentOwner } = await targetOf(grant);
-	const command = installCommand(home, Object.keys(carriedVariables(required, process.env)), [
-		...(flags.name === undefined || flags.service ? [] : ['--name', name]),
-		...(flags.ownUser ? ['--own-user'] : []),
-		...(flags.config === undefined ? [] : ['--config', resolve(flags.config)]),
-	]);
+	const { home, installed, name, install, presentOwner } = await unitOf(grant);
+	const repeatedFlags: string[] = [];
+	if (flags.name !== undefined && !flags.service) repeatedFlags.push('--name', name);
+	if (flags.ownUser) repeatedFlags.push('--own-user');
+	if (flags.config !== undefined) repeatedFlags.push('--config', resolve(flags.config));
+	const command = installCommand(home, Object.keys(carriedVariables(required, process.env)), repeatedFlags);
 	if (install) {
 		requireRootAndSystemd(`Run: ${command}`);
 		requireFreeName(name, installed?.name);
@@ -85,12 +89,12 @@ export async function prepareUnit(grant: Grant, required: readonly string[]) {
 	// A service that was taken over could name any variable in its config, to get a token from root's shell. So once a
 	// unit is installed, those variables are copied only under `sudo poster-node`, which passes just the ones that the
 	// operator names.
-	const mayAsk = grant.owner === undefined || installed === undefined || isCalledBySudo();
+	const mayCopyFromShell = grant.owner === undefined || installed === undefined || isCalledBySudo();
 	const saved = install ? await readText(environmentFile(name)) : '';
 	const variables = {
 		...carriedVariables(required, installed?.variables() ?? {}),
 		...parseEnv(saved),
-		...carriedVariables(mayAsk || !install ? required : [], process.env),
+		...carriedVariables(mayCopyFromShell || !install ? required : [], process.env),
 	};
 	const unset = required.filter((variable) => !variables[variable]);
 	if (install && unset.length > 0) {
@@ -109,15 +113,16 @@ function isCalledBySudo(): boolean {
 /** Composes the unit, and installs it if the grant says so. */
 export async function setUpUnit(grant: Grant, facts: HomeFacts): Promise<ServiceSetup> {
 	const { config } = facts;
-	const { home, installed, name, ownConfig, configFile, install, presentOwner } = await targetOf(grant);
+	const { home, installed, name, configFlag, configFile, install, presentOwner } = await unitOf(grant);
 	const { owner, variables, saved, command } = await prepareUnit(grant, facts.required);
 	const node = { config, configFile, home, owner };
 	const needs = needsOf(config, home, owner);
 	const view = await planView(node, needs.writable, installed?.mounted());
-	const plan = { name, user: owner.name, program: [PROGRAM], home, config: ownConfig, ...needs, view };
+	const plan = { name, user: owner.name, program: [PROGRAM], home, config: configFlag, ...needs, view };
 	const unit = HEADER + unitText({ ...plan, type: await unitType() });
 	const file = join(UNIT_FOLDER, `${name}.service`);
 	const isChanged = install && unit !== (await readText(file));
+
 	const notes: string[] = [];
 	if (install) {
 		await requireRunnable(owner);
@@ -130,20 +135,20 @@ export async function setUpUnit(grant: Grant, facts: HomeFacts): Promise<Service
 	for (const { path, fix } of await accessProblems(node, view)) notes.push(`${owner.name} cannot read ${path}. ${fix}`);
 	notes.push(...flagNotes(installed), ...workerNotes(config, plan, { ...process.env, ...variables }));
 
-	const outside = facts.isRunning ? 'terminal' : 'stopped';
-	const state = (await hasMainProcess(name)) ? 'service' : outside;
+	const stateWithoutService = facts.isRunning ? 'terminal' : 'stopped';
+	const state = (await hasMainProcess(name)) ? 'service' : stateWithoutService;
 	const next = install ? startCommands(plan, state, installed) : [command];
 	const report = { name, file, user: owner.name, unit, variables: Object.keys(variables), notes, next };
 	return { report, state, isChanged };
 }
 
 export async function enableUnit(grant: Grant): Promise<void> {
-	await enable((await targetOf(grant)).name);
+	await enable((await unitOf(grant)).name);
 }
 
 /** For `doctor`: what a new unit would show, and what the service could still not read. */
 export async function checkAccess(grant: Grant, config: Config) {
-	const { home, installed, configFile, presentOwner: owner } = await targetOf(grant);
+	const { home, installed, configFile, presentOwner: owner } = await unitOf(grant);
 	const node = { config, configFile, home, owner };
 	const view = await planView(node, needsOf(config, home, owner).writable, installed?.mounted());
 	return { view, problems: await accessProblems(node, view) };

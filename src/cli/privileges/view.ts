@@ -1,8 +1,8 @@
 /**
  * Gives a command the view of the files that its service has.
  *
- * The node's home, this program or the miner's repo can be stored in a directory that the node's user cannot enter, such
- * as /root. In the command's own mount namespace, we cover that directory with an empty one, and mount the needed
+ * The node's home, this program or the miner's repo can be stored in a directory that the node's user cannot enter,
+ * such as /root. In the command's own mount namespace, we cover that directory with an empty one, and mount the needed
  * subdirectories into it. Inside those, the usual permissions apply.
  */
 
@@ -16,8 +16,11 @@ import { confirmedFolders, isClosed, subdirectoryOf } from '../service/homes.ts'
 import { findUnit, INSTALLATION } from '../service/installed.ts';
 import type { Grant } from './grant.ts';
 
-/** Covers `$1`, and shows `$2` in it. The first call for a directory keeps the original inside the cover, where only root can reach it. */
-const SHOW = `
+/**
+ * Covers `$1`, and shows `$2` in it. The first call for a directory keeps the original inside the cover, where only
+ * root can reach it.
+ */
+const COVER_AND_SHOW = `
 all=.poster-node-covered/all
 if ! [ -d "$1/$all" ]; then
 	cover=$(mktemp -d)
@@ -37,16 +40,16 @@ mount --rbind "$source" "$1/$2"`;
 export async function showOwnFiles(grant: Grant): Promise<void> {
 	const { home, config, dir, params, testParameters, source = [] } = grant.flags;
 	const program = [INSTALLATION, join(INSTALLATION, 'node_modules'), process.execPath];
-	const trusted = [...program, dir, params, testParameters, ...source.map((path) => resolve(path))].filter(
-		(path) => path !== undefined,
-	);
-	// The owner may be able to make a link of these, so the target counts only if it is the owner's.
-	const own = await Promise.all([home, config ?? home].map((path) => targetOf(path, grant.owner?.uid)));
-	const targets = await Promise.all(trusted.map((path) => targetOf(path)));
+	const flagPaths = [dir, params, testParameters, ...source.map((path) => resolve(path))];
+	const trusted = [...program, ...flagPaths].filter((path) => path !== undefined);
+	// The node's user may be able to replace its home or config with a link. So we follow such a link only to a target
+	// that belongs to that user.
+	const nodePaths = [home, config ?? home];
+	const nodeTargets = await Promise.all(nodePaths.map((path) => followLinks(path, grant.owner?.uid)));
+	const trustedTargets = await Promise.all(trusted.map((path) => followLinks(path)));
 	const unit = await findUnit(home);
-	const ofUnit = unit?.mounted() ?? [];
-	await show(grant, [home, config ?? home, ...own, ...trusted, ...targets, ...ofUnit]);
-	// A group can admit the service to a home that its unit hides.
+	await show(grant, [...nodePaths, ...nodeTargets, ...trusted, ...trustedTargets, ...(unit?.mounted() ?? [])]);
+	// A group may let the node's user enter a home that the unit hides. Hide that one from the command too.
 	for (const path of unit?.words('InaccessiblePaths') ?? []) {
 		const closed = /^-?(\/root|\/home\/[^/]+)$/.exec(path)?.[1];
 		if (closed && grant.owner && (await succeedsAs(grant.owner, ['test', '-x', closed]))) await cover(grant, closed);
@@ -66,14 +69,17 @@ async function show(grant: Grant, paths: readonly string[]): Promise<void> {
 	}
 }
 
+/** Runs the script in the mount namespace of the command, whose pid is `viewer`. */
 async function cover({ viewer }: Grant, closed: string, shown = ''): Promise<void> {
 	if (viewer === undefined) return;
-	const words = ['-t', String(viewer), '-m', 'sh', '-ec', SHOW, 'sh', closed, shown];
+	const words = ['-t', String(viewer), '-m', 'sh', '-ec', COVER_AND_SHOW, 'sh', closed, shown];
 	await promisify(execFile)('nsenter', words, { timeout: limits.pathProbeMs }).catch(() => undefined);
 }
 
-/** A link such as /opt/poster-node can lead into a home directory. */
-async function targetOf(path: string, uid?: number): Promise<string> {
+/** A link such as /opt/poster-node can lead into a home directory. Returns `path` if the target has the wrong owner. */
+async function followLinks(path: string, requiredOwner?: number): Promise<string> {
 	const target = await realpath(path).catch(() => path);
-	return uid === undefined || (await lstat(target).catch(() => undefined))?.uid === uid ? target : path;
+	if (requiredOwner === undefined) return target;
+	const stats = await lstat(target).catch(() => undefined);
+	return stats?.uid === requiredOwner ? target : path;
 }

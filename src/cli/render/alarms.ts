@@ -27,7 +27,7 @@ import {
 } from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
 import { dateText } from './date.ts';
-import { alike, firstLines, inScope, nodesText, type Scope } from './fleet.ts';
+import { firstLines, groupRows, inScope, nodesText, type Scope } from './fleet.ts';
 
 type Alarm = StatusReport['alarms'][number];
 
@@ -36,7 +36,7 @@ const CODES_NAMED = 4;
 
 /** For a node of release 0.1, which reports no incidents. */
 export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
-	const lines = alarms.map((alarm) => styleText('red', `ALARM    ${textOf(alarm)} [${alarm.code}]`));
+	const lines = alarms.map((alarm) => styleText('red', `ALARM    ${alarmText(alarm)} [${alarm.code}]`));
 	return lines.length === 0 ? [] : [...lines, 'See docs/alarms.md for the meaning and fix of each alarm.'];
 }
 
@@ -70,7 +70,7 @@ export function renderIncidents(
 				b.consequences.length - a.consequences.length,
 		);
 	}
-	const summaryLines = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
+	const summaryLines = groupRows(groups.slice(most), ({ cause }) => cause.code).map((same) =>
 		titleOf(same[0], consequenceText(same.map(({ cause }) => cause))),
 	);
 	return [
@@ -91,17 +91,22 @@ function groupLines(group: Group, wallMs: number, all: boolean): readonly string
 	const { id, code, detail, nodes, sinceWallMs, silenced } = cause;
 	// If several members are down together, the lead has one title for all of them. Usually it is the cause itself.
 	const lead = leadOf(group);
-	const state = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
-	const also = (same: readonly Incident[]): string => `  Also:  ${consequenceText(same)} [${same[0]?.code}]`;
+	const silenceWord = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
+	const alsoLine = (same: readonly Incident[]): string => `  Also:  ${consequenceText(same)} [${same[0]?.code}]`;
 	// A consequence with the code of its cause, such as a second dead member, needs its own repair.
-	const inFull = (one: Incident): string[] => [also([one]), ...(one.code === code ? [`         Fix: ${one.fix}`] : [])];
+	const withOwnFix = (one: Incident): string[] =>
+		one.code === code ? [alsoLine([one]), `         Fix: ${one.fix}`] : [alsoLine([one])];
+	// The title may already name some of the consequences. If the others are many, those with one code share a line.
+	const consequenceLines = all
+		? consequences.flatMap(withOwnFix)
+		: consequenceGroups(unnamedIn(lead, consequences)).map(alsoLine);
 	return [
 		titleOf(group, headline(lead)),
 		...(detail === '' ? [] : [`  Cause: ${detail}`]),
 		`  Fix:   ${all ? cause.fix : fixOf(group)}`,
-		...(all ? consequences.flatMap(inFull) : consequenceGroups(unnamedIn(lead, consequences)).map(also)),
+		...consequenceLines,
 		`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${nodesText(nodes)} (docs/alarms.md#${code})`,
-		`  Id:    ${shortId(id)}${silenced ? `, ${state} until ${dateText(silenced.untilWallMs)} UTC` : ''}`,
+		`  Id:    ${shortId(id)}${silenced ? `, ${silenceWord} until ${dateText(silenced.untilWallMs)} UTC` : ''}`,
 	];
 }
 
@@ -121,10 +126,10 @@ function shortId(id: string): string {
 }
 
 /** Shows a partition or recovery by its miner and deadline. Its job id appears only in `--json` and the log. */
-function textOf({ code, subject, facts }: Alarm): string {
+function alarmText({ code, subject, facts }: Alarm): string {
 	const { work, ...shown } = facts;
 	// If the facts name a job, the subject is the member that caused the alarm.
-	const isJob = work === undefined && deadlineText(facts) !== undefined;
+	const subjectIsJobId = work === undefined && deadlineText(facts) !== undefined;
 	const pairs = Object.entries(shown).map(([key, value]) => `${key}=${value}`);
-	return [`${TEXTS[code]?.title ?? code}:`, ...(isJob ? [] : [subject]), ...pairs].join(' ');
+	return [`${TEXTS[code]?.title ?? code}:`, ...(subjectIsJobId ? [] : [subject]), ...pairs].join(' ');
 }

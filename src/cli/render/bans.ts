@@ -2,14 +2,14 @@
 
 import type { BanRow } from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const columns: readonly Column<BanRow>[] = [
-	{ title: 'Name', align: 'left', cell: ({ name }) => name },
-	{ title: 'Reason', align: 'left', cell: ({ reason }) => reason },
-	{ title: 'Left', align: 'right', cell: ({ leftMs }) => duration(leftMs) },
-	{ title: 'In a row', align: 'right', cell: ({ times }) => String(times) },
-	{ title: 'Peer id', align: 'left', cell: ({ id }) => id },
+	textColumn('Name', ({ name }) => name),
+	textColumn('Reason', ({ reason }) => reason),
+	numberColumn('Left', ({ leftMs }) => duration(leftMs)),
+	numberColumn('In a row', ({ times }) => times),
+	textColumn('Peer id', ({ id }) => id),
 ];
 
 export function renderBans(bans: readonly BanRow[]): string {

@@ -12,7 +12,7 @@ import type {
 	StockResult,
 } from '../../node/entry/bench.ts';
 import { countOf, duration } from '../../text/format.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 interface Row extends Spread {
 	readonly what: string;
@@ -23,10 +23,10 @@ interface Row extends Spread {
 const PERCENT = 100;
 
 const columns: readonly Column<Row>[] = [
-	{ title: 'Phase', align: 'left', cell: ({ what }) => what },
-	{ title: 'p50', align: 'right', cell: ({ p50Ms }) => duration(p50Ms) },
-	{ title: 'p95', align: 'right', cell: ({ p95Ms }) => duration(p95Ms) },
-	{ title: 'Share', align: 'right', cell: ({ share }) => `${Math.round(share * PERCENT)} %` },
+	textColumn('Phase', ({ what }) => what),
+	numberColumn('p50', ({ p50Ms }) => duration(p50Ms)),
+	numberColumn('p95', ({ p95Ms }) => duration(p95Ms)),
+	numberColumn('Share', ({ share }) => `${Math.round(share * PERCENT)} %`),
 ];
 
 /** `on` is `cpu` or the slot's device. */
@@ -59,11 +59,11 @@ function engineTable(engines: readonly EngineResult[]): string {
 	const ratio = ({ whole }: EngineResult): string => (whole && stockMs ? (whole.p50Ms / stockMs).toFixed(2) : '-');
 	const table = renderTable<EngineResult>(
 		[
-			{ title: 'Engine', align: 'left', cell: ({ engine }) => engine },
-			{ title: 'Kernels', align: 'left', cell: ({ kernels }) => kernels ?? 'CPU' },
-			{ title: 'p50', align: 'right', cell: ({ whole }) => (whole ? duration(whole.p50Ms) : 'failed') },
-			{ title: 'Ratio to stock', align: 'right', cell: ratio },
-			{ title: 'In use', align: 'left', cell: ({ selected }) => (selected ? 'yes' : 'no') },
+			textColumn('Engine', ({ engine }) => engine),
+			textColumn('Kernels', ({ kernels }) => kernels ?? 'CPU'),
+			numberColumn('p50', ({ whole }) => (whole ? duration(whole.p50Ms) : 'failed')),
+			numberColumn('Ratio to stock', ratio),
+			textColumn('In use', ({ selected }) => (selected ? 'yes' : 'no')),
 		],
 		engines,
 	);

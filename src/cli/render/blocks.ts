@@ -1,4 +1,7 @@
-/** The tables and the CSV of `poster-node blocks`. */
+/**
+ * The tables and the CSV of `poster-node blocks`. The first table has a row for each WinningPoSt request. The second
+ * compares each miner's blocks with the number that it could expect.
+ */
 
 import {
 	type BlockRow,
@@ -12,35 +15,31 @@ import { safeText } from '../../text/safe-text.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
 import { namesOf } from './fleet.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const OUTCOME_STYLE = { included: 'green', lost: 'red', unknown: 'yellow', test: 'dim' } as const;
 const time = (ms: number | null): string => (ms === null ? '-' : duration(ms));
 
 const columns: readonly Column<BlockRow>[] = [
-	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
-	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
-	{ title: 'Epoch', align: 'right', cell: ({ epoch }) => String(epoch ?? '-') },
-	{ title: 'Block', align: 'left', cell: ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] }) },
-	{ title: 'Read', align: 'right', cell: ({ readMs }) => time(readMs) },
-	{ title: 'Proof', align: 'right', cell: ({ proofMs }) => time(proofMs) },
-	{ title: 'Total', align: 'right', cell: ({ totalMs }) => time(totalMs) },
-	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
-	{
-		title: 'Prover',
-		align: 'left',
-		cell: ({ prover, error }) => (error === null ? (prover ?? '-') : { text: error.code, style: 'red' }),
-	},
-	{ title: 'Disk', align: 'left', cell: diskText },
+	textColumn('Time (UTC)', ({ wallMs }) => dateText(wallMs).slice(5, -3)),
+	textColumn('Miner', ({ miner }) => miner),
+	numberColumn('Epoch', ({ epoch }) => epoch),
+	textColumn('Block', ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] })),
+	numberColumn('Read', ({ readMs }) => time(readMs)),
+	numberColumn('Proof', ({ proofMs }) => time(proofMs)),
+	numberColumn('Total', ({ totalMs }) => time(totalMs)),
+	numberColumn('Margin', ({ marginMs }) => time(marginMs)),
+	textColumn('Prover', ({ prover, error }) => (error === null ? (prover ?? '-') : { text: error.code, style: 'red' })),
+	textColumn('Disk', diskText),
 ];
 
 const minerColumns: readonly Column<MinerBlocks>[] = [
-	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
-	{ title: 'Included', align: 'right', cell: ({ included }) => String(included) },
-	{ title: 'Lost', align: 'right', cell: ({ lost }) => String(lost) },
-	{ title: 'Unknown', align: 'right', cell: ({ unknown }) => String(unknown) },
-	{ title: 'On chain', align: 'right', cell: ({ onChain }) => String(onChain ?? '-') },
-	{ title: 'Expected', align: 'right', cell: ({ expected }) => expected?.toFixed(1) ?? '-' },
+	textColumn('Miner', ({ miner }) => miner),
+	numberColumn('Included', ({ included }) => included),
+	numberColumn('Lost', ({ lost }) => lost),
+	numberColumn('Unknown', ({ unknown }) => unknown),
+	numberColumn('On chain', ({ onChain }) => onChain),
+	numberColumn('Expected', ({ expected }) => expected?.toFixed(1) ?? '-'),
 ];
 
 const csvColumns: CsvColumns<BlockRow> = {
@@ -69,15 +68,13 @@ export function blocksCsv({ rows }: BlocksReport): string {
 export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows }: BlocksReport): string {
 	const lost = perChallenge(rows).filter(({ outcome }) => outcome === 'lost');
 	// Of several miners, show only those that have won a block or should have.
-	const { shown = [], quiet = [] } = Object.groupBy(miners, (one) =>
-		miners.length === 1 || one.included || one.lost || one.unknown || one.onChain || (one.expected ?? 0) >= 1
-			? 'shown'
-			: 'quiet',
-	);
-	const short = miners.filter(({ tooFew }) => tooFew);
+	const isShown = (one: MinerBlocks): boolean => miners.length === 1 || hasWins(one) || (one.expected ?? 0) >= 1;
+	const { shown = [], quiet = [] } = Object.groupBy(miners, (one) => (isShown(one) ? 'shown' : 'quiet'));
+	const belowExpected = miners.filter(({ tooFew }) => tooFew);
 	const notes = [
 		quiet.length > 0 && `Not shown: ${countOf(quiet.length, 'miner')} with no known win and no expected block.`,
-		short.length > 0 && `Bad luck does not explain so few blocks of ${namesOf(short)}. Check the block producer's log.`,
+		belowExpected.length > 0 &&
+			`Bad luck does not explain so few blocks of ${namesOf(belowExpected)}. Check the block producer's log.`,
 		...miners.flatMap(({ miner, ineligibleReason: why }) =>
 			why === null ? [] : `Warning: ${miner} is not eligible for blocks. ${safeText(why)}`,
 		),
@@ -97,6 +94,10 @@ export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows 
 	]
 		.filter(Boolean)
 		.join('\n\n');
+}
+
+function hasWins({ included, lost, unknown, onChain }: MinerBlocks): boolean {
+	return [included, lost, unknown, onChain].some(Boolean);
 }
 
 function diskText({ readMs, storage, path, source }: BlockRow): string {

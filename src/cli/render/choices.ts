@@ -18,10 +18,7 @@ export interface Choice {
 
 export function choicesOf(roster: Roster, config: Config, findings: Findings): Choice[] {
 	const { chain, storage, prover, winning, submitter, proofs, network } = config;
-	const gpuOrCpu =
-		prover?.slots.map(({ kind, device = 0, reserve }) =>
-			kind === 'gpu' ? `GPU ${device}` : reserve ? 'reserve CPU' : 'CPU',
-		) ?? [];
+	// A row without a value is left out. `fact` is the key under which discovery has recorded the value's origin.
 	const rows: [setting: string, value: string | readonly string[] | undefined, fact?: keyof Facts][] = [
 		['network', roster.network, 'network'],
 		['miners', roster.miners.map(({ miner }) => minerAddress(miner)), 'miners'],
@@ -32,11 +29,7 @@ export function choicesOf(roster: Roster, config: Config, findings: Findings): C
 		['token file', chain?.tokenFile],
 		['wallet', submitter && walletsOf(submitter).map((wallet) => (wallet === 'node' ? "the full node's" : wallet))],
 		['storage', storage && findings.get('storage')?.paths, 'storage'],
-		[
-			'slots',
-			prover && ([...gpuOrCpu, ...prover.external.map(({ bin }) => bin)].join(', ') || 'none, only WinningPoSt'),
-			'prover',
-		],
+		['slots', prover && slotsText(prover), 'prover'],
 		['WinningPoSt', winning?.worker?.[0], 'winning'],
 		proofs.testParameters === undefined
 			? ['parameters', proofs.params, 'params']
@@ -51,6 +44,14 @@ export function choicesOf(roster: Roster, config: Config, findings: Findings): C
 	});
 }
 
+function slotsText({ slots, external }: NonNullable<Config['prover']>): string {
+	const builtIn = slots.map(({ kind, device = 0, reserve }) => {
+		if (kind === 'gpu') return `GPU ${device}`;
+		return reserve ? 'reserve CPU' : 'CPU';
+	});
+	return [...builtIn, ...external.map(({ bin }) => bin)].join(', ') || 'none, only WinningPoSt';
+}
+
 function softwareText({ program, api }: NonNullable<Config['minerSoftware']>[number]): string {
 	const [first] = api;
 	if (api.length > 1) return `${program} on ${api.length} machines`;
@@ -60,14 +61,14 @@ function softwareText({ program, api }: NonNullable<Config['minerSoftware']>[num
 export function renderChoices(choices: readonly Choice[], notes: readonly string[]): string {
 	const width = Math.max(...choices.map(({ setting }) => setting.length));
 	const lines = choices.map(({ setting, value, source }) => {
-		const origin = source === 'default' ? source : `from ${brief('', source ?? '')}`;
-		return `  ${setting.padEnd(width)}  ${brief(setting, value)}${source === null ? '' : `  (${origin})`}`;
+		const origin = source === 'default' ? source : `from ${shortList('', source ?? '')}`;
+		return `  ${setting.padEnd(width)}  ${shortList(setting, value)}${source === null ? '' : `  (${origin})`}`;
 	});
 	return [...lines, ...notes.map((note) => `Note: ${safeText(note)}`)].join('\n');
 }
 
 /** A fleet has hundreds of paths. The miners appear in full, because the operator must check them. */
-function brief(setting: string, list: string): string {
+function shortList(setting: string, list: string): string {
 	const items = setting === 'senders' ? [...new Set(list.split(', '))] : list.split(', ');
 	if (setting === 'miners' || items.length <= 2 * ITEMS_NAMED) return items.join(', ');
 	return `${items.slice(0, ITEMS_NAMED).join(', ')} and ${items.length - ITEMS_NAMED} more`;

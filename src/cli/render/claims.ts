@@ -1,4 +1,13 @@
-/** The table of `poster-node claims`. */
+/**
+ * The output of `poster-node claims`: one row for each partition that is due, with its prover and why it waits.
+ *
+ * A row's `kind` is `post` for a real deadline and `dry` for a run of `compute`. Any other row is a request of the
+ * miner software. Its `holders` are the provers that have a lease on it, and `result` is its proof. It can give three
+ * reasons:
+ * - `why`: why this node has not claimed the partition, or `own` if it has
+ * - `submission.reason`: why this node has not sent the proof
+ * - `meshWait`: the same from another member, if this node cannot do the next step itself
+ */
 
 import { UNSENT_REASONS, WAIT_REASONS } from '../../domain/wait-reasons.ts';
 import { type Attempt, type ClaimRow, type ClaimsReport, type Incident, UNSUITED } from '../../node/entry/reports.ts';
@@ -11,11 +20,11 @@ import { dateText } from './date.ts';
 import { holdersText } from './holders.ts';
 import { membersText, notReadyReason } from './readiness.ts';
 import { sendsFirstLines } from './status.ts';
-import { type Cell, type Column, renderTable } from './table.ts';
+import { type Cell, type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 // A node of a later release may give a reason without a text. It is shown as its code.
-const WHY: Readonly<Record<string, string>> = WAIT_REASONS;
-const UNSENT: Readonly<Record<string, string>> = UNSENT_REASONS;
+const WHY_UNCLAIMED: Readonly<Record<string, string>> = WAIT_REASONS;
+const WHY_UNSENT: Readonly<Record<string, string>> = UNSENT_REASONS;
 
 /** What to do about the reasons that time alone does not end. */
 const ADVICE: readonly (readonly [reasons: readonly string[], advice: string])[] = [
@@ -47,42 +56,34 @@ const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 };
 
 /** Phases in which a message exists or none is needed. */
-const SENT: readonly string[] = ['signed', 'pending', 'posted', 'included', 'done'];
+const SENT_PHASES: readonly string[] = ['signed', 'pending', 'posted', 'included', 'done'];
 const ID_CHARS = 8;
 /** With less time left than this, an unfinished partition's time is shown in red. */
 const HURRY_MS = 10 * 60_000;
 
-const claimColumns = (blindMiners: readonly string[]): readonly Column<ClaimRow>[] => [
-	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
-	{ title: 'Miner', align: 'left', cell: ({ miner, kind }) => (kind === 'post' ? miner : `${miner} ${kind}`) },
-	{ title: 'Deadline', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.deadline) : '-') },
-	{ title: 'Partition', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.partition) : '-') },
-	{ title: 'Sectors', align: 'right', cell: ({ sectors }) => String(sectors) },
-	{ title: 'Prover', align: 'left', cell: holder },
-	{ title: 'Phase', align: 'left', cell: ({ phase }) => ({ text: phaseText(phase), style: PHASE_STYLE[phase] }) },
-	{ title: 'Progress', align: 'right', cell: progress },
-	{ title: 'Closes in', align: 'right', cell: (row) => closesIn(row, blindMiners) },
-	{ title: 'Reason', align: 'left', cell: (row) => ({ text: reason(row), style: 'dim' }) },
+const claimColumns = (chainlessMiners: readonly string[]): readonly Column<ClaimRow>[] => [
+	textColumn('ID', ({ work }) => work.slice(0, ID_CHARS)),
+	textColumn('Miner', ({ miner, kind }) => (kind === 'post' ? miner : `${miner} ${kind}`)),
+	numberColumn('Deadline', (row) => (hasDeadline(row) ? String(row.deadline) : '-')),
+	numberColumn('Partition', (row) => (hasDeadline(row) ? String(row.partition) : '-')),
+	numberColumn('Sectors', ({ sectors }) => sectors),
+	textColumn('Prover', proverText),
+	textColumn('Phase', ({ phase }) => ({ text: phaseText(phase), style: PHASE_STYLE[phase] })),
+	numberColumn('Progress', progressText),
+	{ title: 'Closes in', align: 'right', cell: (row) => closesIn(row, chainlessMiners) },
+	textColumn('Reason', (row) => ({ text: reasonText(row), style: 'dim' })),
 ];
 
 const attemptColumns: readonly Column<Attempt>[] = [
-	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
-	{ title: 'Attempt', align: 'right', cell: ({ term }) => String(term) },
-	{ title: 'Node', align: 'left', cell: ({ node }) => node },
-	{
-		title: 'State',
-		align: 'left',
-		cell: ({ state, error }) => (error === null ? state : { text: state, style: 'red' }),
-	},
-	{ title: 'Start (UTC)', align: 'left', cell: ({ startedWallMs }) => dateText(startedWallMs).slice(5) },
-	{ title: 'Elapsed', align: 'right', cell: ({ elapsedMs }) => duration(elapsedMs) },
-	{
-		title: 'Heartbeat',
-		align: 'right',
-		cell: ({ silentMs }) => (silentMs === null ? '-' : `${duration(silentMs)} ago`),
-	},
-	{ title: 'Holders', align: 'left', cell: ({ holders = [] }) => holdersText(holders) || '-' },
-	{ title: 'Error', align: 'left', cell: ({ error }) => error ?? '-' },
+	textColumn('ID', ({ work }) => work.slice(0, ID_CHARS)),
+	numberColumn('Attempt', ({ term }) => term),
+	textColumn('Node', ({ node }) => node),
+	textColumn('State', ({ state, error }) => (error === null ? state : { text: state, style: 'red' })),
+	textColumn('Start (UTC)', ({ startedWallMs }) => dateText(startedWallMs).slice(5)),
+	numberColumn('Elapsed', ({ elapsedMs }) => duration(elapsedMs)),
+	numberColumn('Heartbeat', ({ silentMs }) => (silentMs === null ? '-' : `${duration(silentMs)} ago`)),
+	textColumn('Holders', ({ holders = [] }) => holdersText(holders) || '-'),
+	textColumn('Error', ({ error }) => error ?? '-'),
 ];
 
 /** `width` is the terminal's width, or undefined without a terminal. */
@@ -112,7 +113,7 @@ export function waitNotes(rows: readonly ClaimRow[], defaultAdvice?: string): re
 		// proof, or why it has not claimed the partition.
 		const code = row.meshWait?.reason ?? (row.result && row.submission?.reason) ?? row.why;
 		const advice = ADVICE.find(([reasons]) => reasons.includes(code))?.[1] ?? defaultAdvice;
-		return advice === undefined ? [] : safeText(`Waiting (${reason(row)}). ${advice}`);
+		return advice === undefined ? [] : safeText(`Waiting (${reasonText(row)}). ${advice}`);
 	});
 	return [...new Set(notes)];
 }
@@ -128,7 +129,9 @@ function hasDeadline({ kind }: ClaimRow): boolean {
 }
 
 function isFinished({ kind, phase, leftMs, result }: ClaimRow): boolean {
-	return leftMs <= 0 || ['done', 'posted', 'cancelled'].includes(phase) || (kind !== 'post' && result !== null);
+	if (leftMs <= 0 || ['done', 'posted', 'cancelled'].includes(phase)) return true;
+	// A dry run or a request sends no message, so it ends with its proof.
+	return kind !== 'post' && result !== null;
 }
 
 function heading(report: ClaimsReport): string {
@@ -149,13 +152,13 @@ function idleText(report: ClaimsReport): string {
 	].join('\n');
 }
 
-function holder({ holders, result }: ClaimRow): Cell | string {
+function proverText({ holders, result }: ClaimRow): Cell | string {
 	const [first, ...more] = holders;
 	if (first === undefined) return result?.prover ?? '-';
 	return more.length === 0 ? first.name : `${first.name} +${more.length}`;
 }
 
-function progress({ holders, result, gathered, sectors, phase, why }: ClaimRow): string {
+function progressText({ holders, result, gathered, sectors, phase, why }: ClaimRow): string {
 	if (result !== null) return '100%';
 	const first = holders[0];
 	if (first === undefined) return '-';
@@ -170,31 +173,32 @@ function minersWithoutChain(incidents: readonly Incident[] = []): readonly strin
 		.flatMap(({ endangers = [] }) => endangers);
 }
 
-function closesIn({ kind, miner, leftMs, phase, result }: ClaimRow, blindMiners: readonly string[]): Cell | string {
+function closesIn({ kind, miner, leftMs, phase, result }: ClaimRow, chainlessMiners: readonly string[]): Cell | string {
 	if (leftMs <= 0) return 'closed';
-	if (blindMiners.includes(miner)) return 'unknown';
-	const isOpen = kind !== 'post' ? result === null : !SENT.includes(phase);
-	return { text: duration(leftMs), style: leftMs < HURRY_MS && isOpen ? 'red' : undefined };
+	if (chainlessMiners.includes(miner)) return 'unknown';
+	const isPending = kind === 'post' ? !SENT_PHASES.includes(phase) : result === null;
+	return { text: duration(leftMs), style: leftMs < HURRY_MS && isPending ? 'red' : undefined };
 }
 
 /** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
-function reason({ phase, result, submission, why, meshWait }: ClaimRow): string {
-	if (SENT.includes(phase)) return '-';
+function reasonText({ phase, result, submission, why, meshWait }: ClaimRow): string {
+	if (SENT_PHASES.includes(phase)) return '-';
 	if (typeof result?.heldUntil === 'number') {
 		const until = result.heldFor === 'sectors-arriving' ? 'their files finish arriving' : 'they return';
 		return `held: skips ${result.skipped}, sent at epoch ${result.heldUntil} unless ${until}`;
 	}
 	if (meshWait !== undefined) return meshWaitText(meshWait);
-	if (result !== null) return submission === null ? '-' : `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
+	if (result !== null)
+		return submission === null ? '-' : `not sent: ${WHY_UNSENT[submission.reason] ?? submission.reason}`;
 	// Once a partition has a prover, it does not matter that this node could not prove it.
 	if (UNSUITED.includes(why) && phase !== 'open') return '-';
-	return WHY[why] ?? why;
+	return WHY_UNCLAIMED[why] ?? why;
 }
 
 /** For a step that this node cannot do itself: why the members with that role have not done it. */
 function meshWaitText({ role, node, reason: code }: NonNullable<ClaimRow['meshWait']>): string {
 	const texts: Readonly<Record<string, string>> = {
-		...(role === 'prover' ? WHY : UNSENT),
+		...(role === 'prover' ? WHY_UNCLAIMED : WHY_UNSENT),
 		'no-member': `this miner has no ${role}`,
 		'members-down': `every ${role} is down`,
 		'no-answer': `no ${role} has given a reason`,

@@ -1,4 +1,9 @@
-/** The tables of `deadlines` and `faults`. */
+/**
+ * The output of `deadlines` and `faults`, and the line about a miner's sectors that other reports share.
+ *
+ * A report about several miners is a summary by default, which the functions named `Fleet` render. The others show one
+ * miner in full.
+ */
 
 import {
 	type DeadlineSummary,
@@ -9,15 +14,7 @@ import {
 } from '../../node/entry/reports.ts';
 import { countOf, duration, powerText } from '../../text/format.ts';
 import { DETAIL_HINT, namesOf, total } from './fleet.ts';
-import { type Column, renderTable } from './table.ts';
-
-export function numberColumn<Row>(title: string, value: (row: Row) => number | null): Column<Row> {
-	return { title, align: 'right', cell: (row) => String(value(row) ?? '-') };
-}
-
-export function textColumn<Row>(title: string, cell: Column<Row>['cell']): Column<Row> {
-	return { title, align: 'left', cell };
-}
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 type Totals = Pick<MinerSummary, 'miner' | 'live' | 'faulty' | 'recovering' | 'atRisk' | 'sectorSize'>;
 
@@ -26,18 +23,19 @@ const ROWS_SHOWN = 10;
 
 const needsAttention = ({ faulty, atRisk }: Pick<Totals, 'faulty' | 'atRisk'>): boolean => faulty + atRisk > 0;
 
-/** One line on a miner's sectors. */
+/** For example: "f01000: 100 live sectors (3.13 TiB), 2 FAULTY (2.00%, 64 GiB), 0 recovering". */
 export function minerText(miner: Totals): string {
 	return `${miner.miner}: ${sectorsText([miner], () => '')}`;
 }
 
 /** One line on the sectors of all miners, which names those that need attention. */
 export function fleetText(miners: readonly Totals[]): string {
-	const where = (key: 'faulty' | 'atRisk'): string => ` in ${namesOf(miners.filter((miner) => miner[key] > 0))}`;
-	return `${countOf(miners.length, 'miner')}: ${sectorsText(miners, where)}`;
+	const affectedMiners = (key: 'faulty' | 'atRisk'): string =>
+		` in ${namesOf(miners.filter((miner) => miner[key] > 0))}`;
+	return `${countOf(miners.length, 'miner')}: ${sectorsText(miners, affectedMiners)}`;
 }
 
-function sectorsText(miners: readonly Totals[], where: (key: 'faulty' | 'atRisk') => string): string {
+function sectorsText(miners: readonly Totals[], affectedMiners: (key: 'faulty' | 'atRisk') => string): string {
 	const count = (key: Exclude<keyof Totals, 'miner'>): number => total(miners, (miner) => miner[key]);
 	const power = (key: 'live' | 'faulty'): string => powerText(total(miners, (miner) => miner[key] * miner.sectorSize));
 	const live = count('live');
@@ -45,8 +43,11 @@ function sectorsText(miners: readonly Totals[], where: (key: 'faulty' | 'atRisk'
 	const atRisk = count('atRisk');
 	const share = `${((100 * faulty) / live).toFixed(2)}%, ${power('faulty')}`;
 	const faults =
-		faulty === 0 ? 'no faults' : `${faulty} FAULTY (${share})${where('faulty')}, ${count('recovering')} recovering`;
-	return `${countOf(live, 'live sector')} (${power('live')}), ${faults}${atRisk > 0 ? `, ${atRisk} AT RISK${where('atRisk')}` : ''}`;
+		faulty === 0
+			? 'no faults'
+			: `${faulty} FAULTY (${share})${affectedMiners('faulty')}, ${count('recovering')} recovering`;
+	const risk = atRisk > 0 ? `, ${atRisk} AT RISK${affectedMiners('atRisk')}` : '';
+	return `${countOf(live, 'live sector')} (${power('live')}), ${faults}${risk}`;
 }
 
 /** A titled table of the first rows, followed by an empty line. Nothing without a row. */
@@ -59,17 +60,19 @@ export function firstRows<Row>(
 	return rows.length === 0 ? [] : [`${title}${part}:`, renderTable(columns, rows.slice(0, ROWS_SHOWN)), ''];
 }
 
-/** The deadlines of all miners that need attention, and the next ones. With `index`, only the deadlines of that index. */
+/**
+ * The deadlines of all miners that need attention, and the next ones. With `index`, only the deadlines of that index.
+ */
 export function renderFleetDeadlines(miners: readonly MinerSummary[], epochMs: number, index?: number): string {
 	const rows = miners
 		.flatMap((summary) => summary.deadlines.map((deadline) => ({ ...deadline, summary })))
-		.filter((row) => row.live > 0 && (index ?? row.index) === row.index)
+		.filter((row) => row.live > 0 && (index === undefined || row.index === index))
 		.sort((a, b) => a.close - b.close);
 	const columns: readonly Column<(typeof rows)[number]>[] = [
 		textColumn('Miner', ({ summary }) => summary.miner),
 		...countColumns<(typeof rows)[number]>(({ summary }) => summary),
-		textColumn('Opens', ({ summary, open }) => timeOf(summary, epochMs)(open)),
-		textColumn('Closes', ({ summary, close }) => timeOf(summary, epochMs)(close)),
+		textColumn('Opens', ({ summary, open }) => epochFormatter(summary, epochMs)(open)),
+		textColumn('Closes', ({ summary, close }) => epochFormatter(summary, epochMs)(close)),
 	];
 	const healthy = rows.filter((row) => !needsAttention(row));
 	return [
@@ -86,20 +89,26 @@ export function renderFleetFaults(miners: readonly MinerSummary[], epochMs: numb
 	const powerOf = ({ faulty, sectorSize }: MinerSummary): number => faulty * sectorSize;
 	const rows = miners.filter(({ faulty }) => faulty > 0).sort((a, b) => powerOf(b) - powerOf(a));
 	if (rows.length === 0) return fleetText(miners);
-	const nextStep = (summary: MinerSummary): string => {
-		const undeclared = summary.deadlines.filter(({ faulty, recovering }) => faulty > recovering);
-		const closes = summary.deadlines.flatMap(({ faulty, close }) => (faulty > 0 ? close : []));
-		const epochs = undeclared.length > 0 ? undeclared.map((deadline) => cutoffOf(summary, deadline)) : closes;
-		return `${undeclared.length > 0 ? 'declare' : 'prove'} before ${timeOf(summary, epochMs)(Math.min(...epochs))}`;
-	};
 	const columns: readonly Column<MinerSummary>[] = [
 		textColumn('Miner', (row) => row.miner),
 		numberColumn('Faulty', (row) => row.faulty),
 		numberColumn('Recovering', (row) => row.recovering),
-		{ title: 'Power', align: 'right', cell: (row) => powerText(powerOf(row)) },
-		textColumn('Next step', nextStep),
+		numberColumn('Power', (row) => powerText(powerOf(row))),
+		textColumn('Next step', (row) => nextStep(row, epochMs)),
 	];
 	return [fleetText(miners), '', ...firstRows('Miners with faulty sectors', columns, rows), DETAIL_HINT].join('\n');
+}
+
+/**
+ * A faulty sector must be declared recovered before its deadline's fault cutoff, and then be proven before the close.
+ */
+function nextStep(summary: MinerSummary, epochMs: number): string {
+	const when = epochFormatter(summary, epochMs);
+	const undeclared = summary.deadlines.filter(({ faulty, recovering }) => faulty > recovering);
+	const cutoffs = undeclared.map((deadline) => cutoffOf(summary, deadline));
+	if (cutoffs.length > 0) return `declare before ${when(Math.min(...cutoffs))}`;
+	const closes = summary.deadlines.flatMap(({ faulty, close }) => (faulty > 0 ? close : []));
+	return `prove before ${when(Math.min(...closes))}`;
 }
 
 function countColumns<Row extends DeadlineSummary>(summaryOf: (row: Row) => MinerSummary): readonly Column<Row>[] {
@@ -121,7 +130,7 @@ function cutoffOf({ epoch, provingPeriod }: MinerSummary, { faultCutoff }: Deadl
 
 export function renderDeadlines(summary: MinerSummary, epochMs: number): string {
 	const { epoch, periodStart, provingPeriod, currentDeadline } = summary;
-	const when = timeOf(summary, epochMs);
+	const when = epochFormatter(summary, epochMs);
 	const columns: readonly Column<DeadlineSummary>[] = [
 		...countColumns(() => summary),
 		textColumn('Opens', (row) =>
@@ -146,32 +155,28 @@ export function renderDeadline(
 	const isCurrent = index === summary.currentDeadline;
 	const head = `Deadline ${index} of ${summary.miner}${isCurrent ? ' (current)' : ''}: ${windowText(summary, index, epochMs)}`;
 	if (partitions.length === 0) return `${head}\nIt has no sectors.`;
-	const blocks = partitions.map((row) =>
-		[
-			`Partition ${row.partition}${isCurrent ? (row.proven ? ': proven' : ': not proven') : ''}`,
-			...(['all', 'live', 'active', 'faulty', 'recovering'] as const).map(
-				(set) =>
-					`  ${set.padEnd(10)} ${String(row[set].length).padStart(5)}${row[set].length > 0 ? `  [${rangesText(row[set])}]` : ''}`,
-			),
-		].join('\n'),
-	);
-	return [head, ...blocks].join('\n\n');
+	return [head, ...partitions.map((row) => partitionText(row, isCurrent))].join('\n\n');
+}
+
+function partitionText(row: PartitionRow, isCurrent: boolean): string {
+	const state = row.proven ? ': proven' : ': not proven';
+	const sets = (['all', 'live', 'active', 'faulty', 'recovering'] as const).map((set) => {
+		const ranges = row[set].length > 0 ? `  [${rangesText(row[set])}]` : '';
+		return `  ${set.padEnd(10)} ${String(row[set].length).padStart(5)}${ranges}`;
+	});
+	return [`Partition ${row.partition}${isCurrent ? state : ''}`, ...sets].join('\n');
 }
 
 export function renderFaults(summary: MinerSummary, all: readonly FaultRow[], epochMs: number): string {
-	const when = timeOf(summary, epochMs);
+	const when = epochFormatter(summary, epochMs);
 	const rows = all
 		.filter(({ miner }) => miner === summary.miner)
 		.flatMap((row) => {
 			const deadline = summary.deadlines[row.deadline] as DeadlineSummary;
 			const declared = new Set(row.recovering);
+			const undeclared = row.sectors.filter((sector) => !declared.has(sector));
 			return [
-				{
-					...row,
-					state: 'faulty',
-					sectors: row.sectors.filter((sector) => !declared.has(sector)),
-					next: `declare before ${when(cutoffOf(summary, deadline))}`,
-				},
+				{ ...row, state: 'faulty', sectors: undeclared, next: `declare before ${when(cutoffOf(summary, deadline))}` },
 				{ ...row, state: 'recovering', sectors: row.recovering, next: `prove before ${when(deadline.close)}` },
 			].filter(({ sectors }) => sectors.length > 0);
 		});
@@ -188,13 +193,15 @@ export function renderFaults(summary: MinerSummary, all: readonly FaultRow[], ep
 
 function windowText(summary: MinerSummary, index: number, epochMs: number): string {
 	const { faultCutoff, challenge, open, close } = summary.deadlines[index] as DeadlineSummary;
-	const when = timeOf(summary, epochMs);
+	const when = epochFormatter(summary, epochMs);
 	return `fault cutoff ${when(faultCutoff)}, challenge ${when(challenge)}, open ${when(open)}, close ${when(close)}`;
 }
 
-function timeOf({ epoch }: MinerSummary, epochMs: number): (target: number) => string {
+/** Returns a function that shows an epoch with its distance from now, such as "4120 (in 12m30s)". */
+function epochFormatter({ epoch }: MinerSummary, epochMs: number): (target: number) => string {
 	return (target) => {
+		if (target === epoch) return `${target} (now)`;
 		const span = duration(Math.abs(target - epoch) * epochMs);
-		return `${target} (${target === epoch ? 'now' : target > epoch ? `in ${span}` : `${span} ago`})`;
+		return target > epoch ? `${target} (in ${span})` : `${target} (${span} ago)`;
 	};
 }

@@ -8,6 +8,7 @@ import { defaultHome, forOperator, SERVICE_HOME } from '../../node/entry/home.ts
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';
 import { shellCommand } from '../../text/shell.ts';
+import { groupRows } from './fleet.ts';
 
 export interface Evaluation {
 	/** No step failed, and the run was not interrupted. */
@@ -64,9 +65,8 @@ function groupLines(results: readonly StepResult[]): string[] {
 	const [first] = results;
 	if (first === undefined) return [];
 	const isSummed = results.length > MINERS_SHOWN && first.status === 'passed';
-	const all = isSummed
-		? [summed(first, results)]
-		: [...Map.groupBy(results, ({ text, details }) => JSON.stringify([text, details])).values()].map(together);
+	const sameText = groupRows(results, ({ text, details }) => JSON.stringify([text, details]));
+	const all = isSummed ? [countMiners(first, results)] : sameText.map(nameMiners);
 	const lines = all.flatMap((one) => [resultLine(one), ...(one.details ?? []).map((line) => INDENT + line)]);
 	const more = lines.length - LINES_SHOWN;
 	return [
@@ -75,12 +75,14 @@ function groupLines(results: readonly StepResult[]): string[] {
 	];
 }
 
-function summed(first: StepResult, results: readonly StepResult[]): StepResult {
+/** One result that says only how many miners passed. */
+function countMiners(first: StepResult, results: readonly StepResult[]): StepResult {
 	const details = results.flatMap(({ miner, details: lines = [] }) => lines.map((line) => `${miner}: ${line}`));
 	return { ...first, miner: null, text: `${results.length} miners`, details };
 }
 
-function together(equal: readonly StepResult[]): StepResult {
+/** One result for miners with the same text, which names them all. */
+function nameMiners(equal: readonly StepResult[]): StepResult {
 	return { ...(equal[0] as StepResult), miner: minersText(equal.flatMap(({ miner }) => miner ?? [])) || null };
 }
 
@@ -108,15 +110,21 @@ export function nextCommand(flags: SurveyFlags, steps: readonly StepResult[]): s
 		'test-parameters': flags.testParameters,
 		epoch: epoch && `${epoch}ms`,
 	};
-	const cards = typeof gpus === 'object' ? (gpus.length === 0 ? 'none' : `device=${gpus.join()}`) : gpus;
-	const [command, own] = canWatch(steps) ? ['init', { roles: 'chain,storage' }] : ['evaluate', { gpus: cards, slots }];
-	const words = Object.entries({ ...own, ...setup }).flatMap(([name, values]) =>
+	const command = canWatch(steps) ? 'init' : 'evaluate';
+	const commandFlags = command === 'init' ? { roles: 'chain,storage' } : { gpus: gpusValue(gpus), slots };
+	// An unset flag is left out, and one with a list is repeated for each value.
+	const words = Object.entries({ ...commandFlags, ...setup }).flatMap(([name, values]) =>
 		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
 	);
 	// The home of the packaged service gets weak tokens without the flag.
-	const weak =
-		command === 'init' && !(process.getuid?.() === 0 && defaultHome() === SERVICE_HOME) ? ['--weak-tokens'] : [];
-	return forOperator(shellCommand(['poster-node', command, ...words, ...weak]));
+	const usesServiceHome = (): boolean => process.getuid?.() === 0 && defaultHome() === SERVICE_HOME;
+	if (command === 'init' && !usesServiceHome()) words.push('--weak-tokens');
+	return forOperator(shellCommand(['poster-node', command, ...words]));
+}
+
+function gpusValue(gpus: SurveyFlags['gpus']): string | undefined {
+	if (typeof gpus !== 'object') return gpus;
+	return gpus.length === 0 ? 'none' : `device=${gpus.join()}`;
 }
 
 function withoutSecret(apiInfo: string): string {

@@ -28,9 +28,9 @@ export function inScope<Row extends OfMiner>(rows: readonly Row[], { miner = [] 
 	return wanted.size === 0 ? rows : rows.filter((row) => wanted.has(row.miner));
 }
 
-/** `known` has a row for each miner in the roster. Throws `unknown-miner`. */
-export function requireMiners(known: readonly OfMiner[], { miner = [] }: Scope): void {
-	const addresses = known.map((row) => row.miner);
+/** `rosterRows` has a row for each miner in the roster. Throws `unknown-miner`. */
+export function requireMiners(rosterRows: readonly OfMiner[], { miner = [] }: Scope): void {
+	const addresses = rosterRows.map((row) => row.miner);
 	const unknown = miner.map(minerAddress).filter((address) => !addresses.includes(address));
 	if (unknown.length === 0) return;
 	throw new PosterError('unknown-miner', `the roster has no miner ${minersText(unknown)}`, {
@@ -51,7 +51,7 @@ export function total<Row>(rows: readonly Row[], of: (row: Row) => number): numb
 }
 
 /** Rows with the same key form a group, in the order of their first rows. */
-export function alike<Row>(rows: readonly Row[], keyOf: (row: Row) => unknown): [Row, ...Row[]][] {
+export function groupRows<Row>(rows: readonly Row[], keyOf: (row: Row) => unknown): [Row, ...Row[]][] {
 	return [...Map.groupBy(rows, keyOf).values()] as [Row, ...Row[]][];
 }
 

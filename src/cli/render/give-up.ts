@@ -1,4 +1,9 @@
-/** The texts of `sectors give-up`. */
+/**
+ * The texts of `sectors give-up`.
+ *
+ * The mesh holds back a proof that skips unreadable sectors until shortly before the close, in case they return. An
+ * operator who knows that they are lost gives them up, and the mesh then sends such proofs at once.
+ */
 
 import { limits } from '../../domain/limits.ts';
 import type { GiveUpList, GiveUpResult, HeldRow, SectorSet } from '../../node/entry/reports.ts';
@@ -9,7 +14,8 @@ type Time = Pick<GiveUpList, 'epoch' | 'epochMs'>;
 
 export function renderGiveUpList(list: GiveUpList): string {
 	const givenUp = list.givenUp.map(
-		(row) => `Given up: ${setText([row])}, on ${row.by}, for deadlines that close by ${timeText(row.lastClose, list)}.`,
+		(row) =>
+			`Given up: ${sectorsText([row])}, on ${row.by}, for deadlines that close by ${timeText(row.lastClose, list)}.`,
 	);
 	return [
 		...(list.held.length > 0 ? list.held.map((row) => heldText(row, list)) : ['No proof is held.']),
@@ -20,13 +26,12 @@ export function renderGiveUpList(list: GiveUpList): string {
 /** `results` has one entry per miner. */
 export function renderGiveUp(results: readonly GiveUpResult[]): string {
 	const first = results[0] as GiveUpResult;
-	const { dryRun } = first;
+	const lines = first.undo ? undoLines(first, results) : giveUpLines(first, results);
+	if (first.dryRun) return [...lines, 'Nothing was changed.'].join('\n');
+	const notes = results.flatMap(({ held }) => held.map((row) => heldText(row, first)));
 	const unreached = [...new Set(results.flatMap((result) => result.unreached))];
-	return [
-		...(first.undo ? undoLines(first, results) : giveUpLines(first, results)),
-		...(dryRun ? ['Nothing was changed.'] : results.flatMap(({ held }) => held.map((row) => heldText(row, first)))),
-		...(dryRun || unreached.length === 0 ? [] : [`Submitters that are down learn it later: ${unreached.join(', ')}.`]),
-	].join('\n');
+	if (unreached.length > 0) notes.push(`Submitters that are down learn it later: ${unreached.join(', ')}.`);
+	return [...lines, ...notes].join('\n');
 }
 
 function giveUpLines(first: GiveUpResult, results: readonly GiveUpResult[]): readonly string[] {
@@ -36,7 +41,7 @@ function giveUpLines(first: GiveUpResult, results: readonly GiveUpResult[]): rea
 	const selection = results.length === 1 && sectors.split(',').length <= limits.sectorsNamed ? ` ${sectors}` : '';
 	const miners = results.map(({ miner }) => miner).join();
 	return [
-		`${dryRun ? 'Would give up' : 'Gave up'} ${setText(results)}.`,
+		`${dryRun ? 'Would give up' : 'Gave up'} ${sectorsText(results)}.`,
 		`The mesh sends proofs that skip them without a wait, for deadlines that close by ${timeText(first.lastClose, first)}.`,
 		'A skipped sector loses its power and pays a fault fee each proving period, until it recovers or is terminated.',
 		'If the storage returns, its sectors are proven again, and recovery restores those that became faulty.',
@@ -50,7 +55,7 @@ function giveUpLines(first: GiveUpResult, results: readonly GiveUpResult[]): rea
 
 function undoLines({ dryRun }: GiveUpResult, results: readonly GiveUpResult[]): readonly string[] {
 	return [
-		`The mesh ${dryRun ? 'would wait' : 'waits'} again for ${setText(results)}.`,
+		`The mesh ${dryRun ? 'would wait' : 'waits'} again for ${sectorsText(results)}.`,
 		'A proof that is already sent cannot be recalled. Recovery restores its skipped sectors once they are readable.',
 	];
 }
@@ -59,17 +64,18 @@ function heldText(row: HeldRow, time: Time): string {
 	const next = row.returning
 		? 'Some of them are readable again, so it waits for a better proof.'
 		: `To send it now: poster-node sectors give-up --miner ${row.miner} --deadline ${row.deadline}`;
-	return `Held until ${timeText(row.sendEpoch, time)}: deadline ${row.deadline} without ${setText([row])}.\n  ${next}`;
+	return `Held until ${timeText(row.sendEpoch, time)}: deadline ${row.deadline} without ${sectorsText([row])}.\n  ${next}`;
 }
 
-/** Lists the sector numbers only for a single miner. */
-function setText(sets: readonly SectorSet[]): string {
+/** "3 sectors of f01000 (7,10-11), 96 GiB of raw power". It lists the sector numbers only for a single miner. */
+function sectorsText(sets: readonly SectorSet[]): string {
 	const sum = (key: 'count' | 'powerBytes'): number => sets.reduce((total, set) => total + (set[key] ?? 0), 0);
 	const ranges = sets[0]?.sectors.split(',') ?? [];
 	const shown = `${ranges.slice(0, limits.sectorsNamed).join(',')}${ranges.length > limits.sectorsNamed ? ',…' : ''}`;
 	const owners = `${minersText(sets.map(({ miner }) => miner))}${sets.length === 1 ? ` (${shown})` : ''}`;
-	const isKnown = sets.every(({ powerBytes }) => powerBytes !== null);
-	return `${countOf(sum('count'), 'sector')} of ${owners}${isKnown ? `, ${powerText(sum('powerBytes'))} of raw power` : ''}`;
+	const isPowerKnown = sets.every(({ powerBytes }) => powerBytes !== null);
+	const power = isPowerKnown ? `, ${powerText(sum('powerBytes'))} of raw power` : '';
+	return `${countOf(sum('count'), 'sector')} of ${owners}${power}`;
 }
 
 function timeText(target: number, { epoch, epochMs }: Time): string {

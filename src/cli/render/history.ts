@@ -4,40 +4,32 @@ import { gatherMs, type HistoryReport, type HistoryRow, type PastEvent } from '.
 import { countOf, duration } from '../../text/format.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const OUTCOME_STYLE = { proven: 'cyan', missed: 'red', posted: 'green', landed: 'green' } as const;
 const FIL_DIGITS = 18;
 
 const columns: readonly Column<HistoryRow>[] = [
-	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
-	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
-	{
-		title: 'Dl/Part',
-		align: 'right',
-		cell: (row) => (row.kind === 'post' ? `${row.deadline}/${row.partition}` : row.kind),
-	},
-	{ title: 'Outcome', align: 'left', cell: ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] }) },
-	{ title: 'Prover', align: 'left', cell: ({ prover }) => prover ?? '-' },
-	{ title: 'Signer', align: 'left', cell: ({ signer }) => signer ?? '-' },
-	{ title: 'Read', align: 'right', cell: (row) => time(gatherMs(row)) },
-	{ title: 'Prove', align: 'right', cell: ({ proveMs }) => time(proveMs) },
-	{ title: 'Skips', align: 'right', cell: (row) => String(shownSkips(row) ?? '-') },
-	{ title: 'Gas', align: 'right', cell: ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`) },
-	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
+	textColumn('Time (UTC)', ({ wallMs }) => dateText(wallMs).slice(5, -3)),
+	textColumn('Miner', ({ miner }) => miner),
+	numberColumn('Dl/Part', (row) => (row.kind === 'post' ? `${row.deadline}/${row.partition}` : row.kind)),
+	textColumn('Outcome', ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] })),
+	textColumn('Prover', ({ prover }) => prover ?? '-'),
+	textColumn('Signer', ({ signer }) => signer ?? '-'),
+	numberColumn('Read', (row) => time(gatherMs(row))),
+	numberColumn('Prove', ({ proveMs }) => time(proveMs)),
+	numberColumn('Skips', shownSkips),
+	numberColumn('Gas', ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`)),
+	numberColumn('Margin', ({ marginMs }) => time(marginMs)),
 ];
 /** How long before or after the miner software's proof landed the mesh had its own ready. */
-const lead: Column<HistoryRow> = { title: 'Mesh was', align: 'right', cell: leadText };
-const message: Column<HistoryRow> = { title: 'Message', align: 'left', cell: (row) => row.message ?? '-' };
+const leadColumn: Column<HistoryRow> = numberColumn('Mesh was', leadText);
+const messageColumn: Column<HistoryRow> = textColumn('Message', (row) => row.message ?? '-');
 
 const eventColumns: readonly Column<PastEvent>[] = [
-	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
-	{
-		title: 'Lasted',
-		align: 'right',
-		cell: (one) => (one.kind === 'incident' ? duration(one.endWallMs - one.wallMs) : '-'),
-	},
-	{ title: 'Event', align: 'left', cell: eventText },
+	textColumn('Time (UTC)', ({ wallMs }) => dateText(wallMs).slice(5, -3)),
+	numberColumn('Lasted', (one) => (one.kind === 'incident' ? duration(one.endWallMs - one.wallMs) : '-')),
+	textColumn('Event', eventText),
 ];
 
 const csvColumns: CsvColumns<HistoryRow> = {
@@ -74,11 +66,9 @@ export function renderHistory(report: HistoryReport): string {
 }
 
 function eventText({ kind, code, id, summary, sectors, cause }: PastEvent): string {
-	const notes = [
-		kind === 'incident' ? [] : id,
-		sectors === undefined ? [] : countOf(sectors, 'sector'),
-		cause === undefined ? [] : `caused by ${cause}`,
-	].flat();
+	const notes = kind === 'incident' ? [] : [id];
+	if (sectors !== undefined) notes.push(countOf(sectors, 'sector'));
+	if (cause !== undefined) notes.push(`caused by ${cause}`);
 	return `${summary}${notes.length === 0 ? '' : ` (${notes.join(', ')})`} [${code ?? kind}]`;
 }
 
@@ -88,12 +78,12 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 	const total = landed + posted + proven + missed;
 	// A requested proof and the partition that it proves each have a row.
 	const isMixed = new Set(rows.map(({ kind }) => kind)).size > 1;
-	const leads = rows.some(({ leadMs }) => leadMs !== null) ? [lead] : [];
+	const leads = rows.some(({ leadMs }) => leadMs !== null) ? [leadColumn] : [];
 	const counts = Object.entries({ landed, posted, proven }).flatMap(([name, count]) =>
 		count > 0 ? `${count} ${name}` : [],
 	);
 	const lines = [
-		renderTable([...columns, ...leads, message], rows),
+		renderTable([...columns, ...leads, messageColumn], rows),
 		'',
 		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.`,
 	];

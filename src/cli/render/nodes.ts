@@ -4,56 +4,52 @@ import { isLargeMesh } from '../../domain/neighbours.ts';
 import type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { alike, firstLines, nodesText, type Scope, total } from './fleet.ts';
-import { type Cell, type Column, renderTable } from './table.ts';
+import { firstLines, groupRows, nodesText, type Scope, total } from './fleet.ts';
+import { type Cell, type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const GIB = 2 ** 30;
 const SHOWN_WARNINGS = 4;
 const ALL_HINT = 'Add --all for every member, with its hardware and proof times.';
 const STATE_STYLE = { up: 'green', draining: 'yellow', down: 'red' } as const;
 
-const service: readonly Column<NodeRow>[] = [
-	{ title: 'Node', align: 'left', cell: ({ name }) => name },
-	{ title: 'State', align: 'left', cell: stateCell },
-	{ title: 'Heartbeat', align: 'right', cell: heartbeat },
-	{ title: 'Version', align: 'left', cell: ({ version }) => version ?? 'unknown' },
-	{ title: 'Roles', align: 'left', cell: rolesText },
-	{ title: 'Slots', align: 'right', cell: (row) => slotsText([row]) },
-	{ title: 'Proof p50/p95', align: 'left', cell: ({ proofTimes }) => proofTimes.map(proofTime).join(', ') || '-' },
+const memberColumns: readonly Column<NodeRow>[] = [
+	textColumn('Node', ({ name }) => name),
+	textColumn('State', stateCell),
+	numberColumn('Heartbeat', heartbeat),
+	textColumn('Version', ({ version }) => version ?? 'unknown'),
+	textColumn('Roles', rolesText),
+	numberColumn('Slots', (row) => slotsText([row])),
+	textColumn('Proof p50/p95', ({ proofTimes }) => proofTimes.map(proofTime).join(', ') || '-'),
 ];
 
-const groups: readonly Column<readonly [NodeRow, ...NodeRow[]]>[] = [
-	{ title: 'Nodes', align: 'right', cell: ({ length }) => String(length) },
-	{ title: 'State', align: 'left', cell: ([row]) => stateCell(row) },
-	{ title: 'Site', align: 'left', cell: ([{ site }]) => site },
-	{ title: 'Version', align: 'left', cell: ([{ version }]) => version ?? 'unknown' },
-	{ title: 'Roles', align: 'left', cell: ([row]) => rolesText(row) },
-	{ title: 'Slots', align: 'right', cell: slotsText },
-	{ title: 'Names', align: 'left', cell: (rows) => nodesText(rows.map(({ name }) => name)) },
+const groupColumns: readonly Column<readonly [NodeRow, ...NodeRow[]]>[] = [
+	numberColumn('Nodes', ({ length }) => length),
+	textColumn('State', ([row]) => stateCell(row)),
+	textColumn('Site', ([{ site }]) => site),
+	textColumn('Version', ([{ version }]) => version ?? 'unknown'),
+	textColumn('Roles', ([row]) => rolesText(row)),
+	numberColumn('Slots', slotsText),
+	textColumn('Names', (rows) => nodesText(rows.map(({ name }) => name))),
 ];
 
-const hardware: readonly Column<NodeRow>[] = [
-	{ title: 'Node', align: 'left', cell: ({ name }) => name },
-	{ title: 'Cores', align: 'right', cell: ({ cpu }) => String(cpu?.cores) },
-	{ title: 'RAM', align: 'right', cell: ({ memoryBytes }) => `${((memoryBytes ?? 0) / GIB).toFixed(1)} GiB` },
-	{ title: 'CPU', align: 'left', cell: ({ cpu }) => cpu?.model || '-' },
-	{ title: 'GPUs', align: 'left', cell: gpuText },
+const hardwareColumns: readonly Column<NodeRow>[] = [
+	textColumn('Node', ({ name }) => name),
+	numberColumn('Cores', ({ cpu }) => String(cpu?.cores)),
+	numberColumn('RAM', ({ memoryBytes }) => `${((memoryBytes ?? 0) / GIB).toFixed(1)} GiB`),
+	textColumn('CPU', ({ cpu }) => cpu?.model || '-'),
+	textColumn('GPUs', gpuText),
 ];
 
 interface EngineLine extends NodeEngine {
 	readonly node: string;
 }
 
-const engines: readonly Column<EngineLine>[] = [
-	{ title: 'Node', align: 'left', cell: ({ node }) => node },
-	{ title: 'Slot', align: 'left', cell: ({ slot }) => slot },
-	{ title: 'Proof', align: 'left', cell: ({ proof }) => proof },
-	{ title: 'Engine', align: 'left', cell: engineText },
-	{
-		title: 'Why',
-		align: 'left',
-		cell: ({ reason, fix }) => (fix === null ? reason : { text: reason, style: 'yellow' }),
-	},
+const engineColumns: readonly Column<EngineLine>[] = [
+	textColumn('Node', ({ node }) => node),
+	textColumn('Slot', ({ slot }) => slot),
+	textColumn('Proof', ({ proof }) => proof),
+	textColumn('Engine', engineText),
+	textColumn('Why', ({ reason, fix }) => (fix === null ? reason : { text: reason, style: 'yellow' })),
 ];
 
 function stateCell({ state, joining }: NodeRow): Cell {
@@ -80,20 +76,20 @@ export function renderNodes({ nodes }: NodesReport, { all }: Scope = {}): string
 /** Members that are alike share a row. Those that are not up come first. */
 function summary(nodes: readonly NodeRow[]): readonly string[] {
 	const ordered = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
-	const rows = alike(ordered, (row) => [row.state, row.joining, row.site, row.version, rolesText(row)].join());
+	const rows = groupRows(ordered, (row) => [row.state, row.joining, row.site, row.version, rolesText(row)].join());
 	const slow = engineLines(nodes).filter(({ fix }) => fix !== null);
-	const warnings = alike(slow, ({ reason }) => reason).map((lines) => {
+	const warnings = groupRows(slow, ({ reason }) => reason).map((lines) => {
 		const names = nodesText(lines.map(({ node }) => node));
 		return safeText(`${engineText(lines[0])} on ${names}: ${lines[0].reason}`);
 	});
-	return [renderTable(groups, rows), [...firstLines(warnings, SHOWN_WARNINGS), ALL_HINT].join('\n')];
+	return [renderTable(groupColumns, rows), [...firstLines(warnings, SHOWN_WARNINGS), ALL_HINT].join('\n')];
 }
 
 function details(nodes: readonly NodeRow[]): readonly string[] {
 	const described = nodes.filter(({ cpu }) => cpu !== null);
 	const lines = engineLines(nodes);
-	const parts = [renderTable(service, nodes), renderTable(hardware, described)];
-	if (lines.length > 0) parts.push(renderTable(engines, lines));
+	const parts = [renderTable(memberColumns, nodes), renderTable(hardwareColumns, described)];
+	if (lines.length > 0) parts.push(renderTable(engineColumns, lines));
 	if (isLargeMesh(nodes)) parts.push('In a large mesh, the heartbeat of a healthy storage node can be minutes old.');
 	return parts;
 }

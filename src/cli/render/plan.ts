@@ -1,4 +1,9 @@
-/** The output of `plan` and `maintenance`. */
+/**
+ * The output of `plan` and `maintenance`, which both come from the node's forecast.
+ *
+ * `plan` says whether each coming deadline fits, which means that its proofs would be ready before the safety margin.
+ * `maintenance` gives the next interval in which no deadline needs a member, the miner software or a full node.
+ */
 
 import { limits } from '../../domain/limits.ts';
 import {
@@ -19,54 +24,40 @@ import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { dateText } from './date.ts';
 import { firstRows } from './deadlines.ts';
-import { alike, DETAIL_HINT, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
-import { type Column, renderTable } from './table.ts';
+import { DETAIL_HINT, groupRows, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
+import { type Cell, type Column, numberColumn, renderTable, textColumn } from './table.ts';
 import { renderVerdicts } from './verdict.ts';
 
 const ALARMS_NAMED = 5;
 const MINUTE_MS = 60_000;
 
 const columns: readonly Column<PlannedDeadline>[] = [
-	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
-	{ title: 'Deadline', align: 'right', cell: ({ deadline }) => String(deadline) },
-	{ title: 'Opens in', align: 'right', cell: ({ openInMs }) => duration(openInMs) },
-	{ title: 'Partitions', align: 'right', cell: ({ partitions }) => String(partitions) },
-	{ title: 'Slots', align: 'right', cell: ({ slots }) => String(slots) },
-	{ title: 'Needs', align: 'right', cell: ({ neededMs }) => (neededMs === null ? '-' : duration(neededMs)) },
-	{ title: 'Spare', align: 'right', cell: ({ spareMs }) => (spareMs === null ? '-' : duration(spareMs)) },
-	{
-		title: 'Fits',
-		align: 'left',
-		cell: (row) => {
-			if (!row.fits) return { text: `no: ${whyNot(row)}`, style: 'red' };
-			if (row.neededMs === null) return { text: 'storage only', style: 'green' };
-			return row.reservePartitions > 0
-				? { text: 'with the reserve', style: 'yellow' }
-				: { text: 'yes', style: 'green' };
-		},
-	},
+	textColumn('Miner', ({ miner }) => miner),
+	numberColumn('Deadline', ({ deadline }) => deadline),
+	numberColumn('Opens in', ({ openInMs }) => duration(openInMs)),
+	numberColumn('Partitions', ({ partitions }) => partitions),
+	numberColumn('Slots', ({ slots }) => slots),
+	numberColumn('Needs', ({ neededMs }) => (neededMs === null ? '-' : duration(neededMs))),
+	numberColumn('Spare', ({ spareMs }) => (spareMs === null ? '-' : duration(spareMs))),
+	textColumn('Fits', fitsCell),
 ];
 
-/**
- * The report's `attached` miners are proven only on request. The mesh does not see their deadlines, so they get a
- * sentence instead of table rows.
- */
+function fitsCell(row: PlannedDeadline): Cell {
+	if (!row.fits) return { text: `no: ${whyNot(row)}`, style: 'red' };
+	if (row.neededMs === null) return { text: 'storage only', style: 'green' };
+	if (row.reservePartitions > 0) return { text: 'with the reserve', style: 'yellow' };
+	return { text: 'yes', style: 'green' };
+}
+
+/** A brief report has its sentences first, and then only the tightest deadlines. A full one starts with all of them. */
 export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	const { attached = [], verdicts } = report;
 	const brief = isBrief(scope, new Set([...report.deadlines, ...attached].map(({ miner }) => miner)).size);
-	const outlookOf = ({ problems, reserveOnly }: PlanReport['attached'][number]): string => {
-		const serves = reserveOnly ? 'Only a reserve slot can serve it, which may be too slow' : 'The mesh can serve it';
-		return problems.length === 0 ? serves : `The mesh cannot serve it: ${problemList(problems)}`;
-	};
-	const onRequest = alike(inScope(attached, scope), brief ? outlookOf : (row) => row).map((rows) => {
-		const subject = `${rows.length > 1 ? 'Each of ' : ''}${namesOf(rows)}`;
-		return `${subject} is proven on request, and the mesh does not see its deadlines. ${outlookOf(rows[0])}.`;
-	});
 	const deadlines = inScope(report.deadlines, scope);
 	const byMargin = tightestFirst(deadlines);
 	const [tightest] = byMargin;
 	const summary = tightest === undefined ? [] : summaryLines({ ...report, deadlines }, tightest);
-	const parts = [...summary, ...onRequest];
+	const parts = [...summary, ...attachedLines(inScope(attached, scope), brief)];
 	if (parts.length === 0) parts.push('No deadline has a partition to prove.');
 	const independent = inScope(verdicts ?? [], scope).filter((verdict) => verdict.independent);
 	if (independent.length > 0)
@@ -75,6 +66,19 @@ export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	if (brief) return [...text, '', ...firstRows('Tightest deadlines', columns, byMargin), DETAIL_HINT].join('\n');
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
 	return [...(tightest === undefined ? [] : [renderTable(columns, due), '']), ...text].join('\n');
+}
+
+/** An attached miner is proven only on request. The mesh does not see its deadlines, so it gets no table rows. */
+function attachedLines(attached: PlanReport['attached'], brief: boolean): string[] {
+	const outlookOf = ({ problems, reserveOnly }: PlanReport['attached'][number]): string => {
+		if (problems.length > 0) return `The mesh cannot serve it: ${problemList(problems)}`;
+		return reserveOnly ? 'Only a reserve slot can serve it, which may be too slow' : 'The mesh can serve it';
+	};
+	// In a brief report, miners with the same outlook share a sentence.
+	return groupRows(attached, brief ? outlookOf : (row) => row).map((rows) => {
+		const miners = `${rows.length > 1 ? 'Each of ' : ''}${namesOf(rows)}`;
+		return `${miners} is proven on request, and the mesh does not see its deadlines. ${outlookOf(rows[0])}.`;
+	});
 }
 
 /** The verdict describes the mesh as it runs now, whatever the report assumes. */
@@ -92,21 +96,16 @@ function summaryLines(
 	if (lose !== null) lines.push(`Planned without ${lose}.`);
 	if (add !== null) lines.push(`Planned with ${countOf(add.partitions, 'more partition')} for ${add.miner}.`);
 	if (down.length > 0) lines.push(`Not counted, because down or draining: ${down.join(', ')}.`);
-	lines.push(
-		failing.length === 0
-			? `Deadlines with sectors: ${due.length}. All fit.`
-			: `${failing.length} of ${countOf(due.length, 'deadline')} with sectors will not fit.`,
-	);
+	if (failing.length === 0) lines.push(`Deadlines with sectors: ${due.length}. All fit.`);
+	else lines.push(`${failing.length} of ${countOf(due.length, 'deadline')} with sectors will not fit.`);
 	if (failing.some(({ miner }) => miner !== tightest.miner)) lines.push(`They belong to ${namesOf(failing)}.`);
 	const spare = `${duration(tightest.spareMs ?? 0)} to spare before the ${limits.marginEpochs}-epoch safety margin`;
-	if (tightest.fits && tightest.spareMs === null)
-		lines.push('Without a prover, the plan covers only the sectors and their disks.');
-	else
-		lines.push(
-			`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
-		);
-	const saved = due.filter(({ fits, reservePartitions }) => fits && reservePartitions > 0).length;
-	if (saved > 0) lines.push(`A reserve slot, the last resort, is needed for ${countOf(saved, 'deadline')}.`);
+	const outlook = tightest.fits ? spare : whyNot(tightest);
+	const isStorageOnly = tightest.fits && tightest.spareMs === null;
+	if (isStorageOnly) lines.push('Without a prover, the plan covers only the sectors and their disks.');
+	else lines.push(`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${outlook}.`);
+	const onReserve = due.filter(({ fits, reservePartitions }) => fits && reservePartitions > 0).length;
+	if (onReserve > 0) lines.push(`A reserve slot, the last resort, is needed for ${countOf(onReserve, 'deadline')}.`);
 	lines.push(...fixesOf(failing));
 	lines.push(...alarmLines(alarms));
 	return lines.map(safeText);
@@ -121,19 +120,16 @@ function alarmLines(alarms: readonly string[]): readonly string[] {
 
 export function renderMaintenance(report: MaintenanceAnswer): string {
 	const { minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
-	const subject = subjectText(report);
+	const stoppedPart = stoppedPartText(report);
 	const lines: string[] = [];
 	if (interval === null) {
-		lines.push(`${subject} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
+		lines.push(`${stoppedPart} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
 		if (longest !== null) lines.push(`The longest safe interval is ${intervalText(longest)}.`);
 	} else {
-		lines.push(`${subject} can be down ${intervalText(interval)}.`);
+		lines.push(`${stoppedPart} can be down ${intervalText(interval)}.`);
 		const { endedBy } = interval;
-		lines.push(
-			endedBy === null
-				? 'No deadline needs it, as long as everything else stays up.'
-				: `Then deadline ${endedBy.deadline} of ${endedBy.miner} needs it.`,
-		);
+		if (endedBy === null) lines.push('No deadline needs it, as long as everything else stays up.');
+		else lines.push(`Then deadline ${endedBy.deadline} of ${endedBy.miner} needs it.`);
 	}
 	if (down.length > 0) lines.push(`Already down or draining: ${down.join(', ')}.`);
 	if (problems.length > 0) lines.push(`Without it: ${problemList(problems)}.`);
@@ -179,7 +175,7 @@ function stopSteps(report: MaintenanceAnswer): readonly string[] {
 	];
 }
 
-function subjectText({ part, node }: MaintenanceAnswer): string {
+function stoppedPartText({ part, node }: MaintenanceAnswer): string {
 	const where = node === 'all' ? '' : ` at ${node}`;
 	if (part === 'software') return `The miner software${where}`;
 	return part === 'full-node' ? `The full node${where}` : node;

@@ -1,15 +1,19 @@
+/**
+ * The progress and the result of `recover`. It checks each faulty sector, and finds it `good` or `bad`. A good one
+ * counts as `recovering` once its declaration is on chain.
+ */
 import type { DeadlineRecovery, RecoverReport } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const COLUMNS: readonly Column<DeadlineRecovery>[] = [
-	{ title: 'Deadline', align: 'right', cell: ({ deadline }) => String(deadline) },
-	{ title: 'Faulty', align: 'right', cell: ({ faulty }) => String(faulty) },
-	{ title: 'Bad', align: 'right', cell: ({ good, bad }) => (good + bad === 0 ? '-' : String(bad)) },
-	{ title: 'Recovering', align: 'right', cell: ({ recovering }) => String(recovering) },
-	{ title: 'Result', align: 'left', cell: resultOf },
+	numberColumn('Deadline', ({ deadline }) => deadline),
+	numberColumn('Faulty', ({ faulty }) => faulty),
+	numberColumn('Bad', ({ good, bad }) => (good + bad === 0 ? '-' : String(bad))),
+	numberColumn('Recovering', ({ recovering }) => recovering),
+	textColumn('Result', resultOf),
 ];
 
 function resultOf({ state, reason, close, faultCutoff, good }: DeadlineRecovery): string {
@@ -41,6 +45,12 @@ export function renderRecoveries(reports: readonly RecoverReport[]): string {
 	return [...others, ...(healthy.length > 0 ? [summary] : [])].join('\n\n');
 }
 
+function problemText({ sector, node, path, cause, detail }: RecoverReport['problems'][number]): string {
+	const onNode = node ? ` on ${node}` : '';
+	const inPath = path && !detail.includes(path) ? ` in ${path}` : '';
+	return safeText(`Sector ${sector}${onNode}${inPath}: ${cause} (${detail})`);
+}
+
 function renderRecover(report: RecoverReport): string {
 	const { miner, deadlines, notFaulty, problems } = report;
 	const healthy = notFaulty.length === 0 ? [] : [`Not faulty, so nothing to declare: ${notFaulty.join(', ')}.`];
@@ -50,11 +60,7 @@ function renderRecover(report: RecoverReport): string {
 		`${miner}: ${total(report, 'recovering')} of ${total(report, 'faulty')} faulty sectors are declared recovered.`,
 		renderTable(COLUMNS, deadlines),
 		...deadlines.flatMap(({ deadline, messages }) => messages.map((cid) => `Message for deadline ${deadline}: ${cid}`)),
-		...problems.map(({ sector, node, path, cause, detail }) =>
-			safeText(
-				`Sector ${sector}${node ? ` on ${node}` : ''}${path && !detail.includes(path) ? ` in ${path}` : ''}: ${cause} (${detail})`,
-			),
-		),
+		...problems.map(problemText),
 		...(unlisted > 0
 			? [`${unlisted} more are bad. See \`poster-node check --miner ${miner} --deadline N --faulty --only-bad\`.`]
 			: []),

@@ -1,8 +1,12 @@
-/** The output of `poster-node replay`. */
+/**
+ * The output of `poster-node replay`. A node records the events of its core in files, which are called segments. A
+ * replay feeds one to the core again, one event per step, and compares the effects and decisions with the recorded
+ * ones.
+ */
 
 import type { DescribedDecision, Difference, SegmentHeader } from '../../node/entry/replay.ts';
 
-const SHORT = 12;
+const HASH_CHARS = 12;
 
 export interface ReplayLine extends DescribedDecision {
 	readonly wallMs: number;
@@ -29,7 +33,7 @@ export interface SegmentReport {
 }
 
 export function renderHead(file: string, { name, network, program, core, wallMs, step }: SegmentHeader): string {
-	const of = `${name} on ${network}, poster-node ${program}, core ${core.slice(0, SHORT)}`;
+	const of = `${name} on ${network}, poster-node ${program}, core ${core.slice(0, HASH_CHARS)}`;
 	return `${file}: ${of}, from ${timeText(wallMs)}, step ${step}`;
 }
 
@@ -48,10 +52,12 @@ export function renderSummary(report: SegmentReport): string {
 		if (recorded === null) lines.push('  the decisions are the same');
 		else {
 			lines.push(`  first decision that differs: step ${step}`);
-			const then = recorded.map(decisionText);
-			const now = replayed.map(decisionText);
-			lines.push(...listed('recorded', then, now, failedThen ? 'the core failed' : 'nothing'));
-			lines.push(...listed('replayed', now, then, failure === null ? 'nothing' : `the core fails: ${failure}`));
+			const recordedTexts = recorded.map(decisionText);
+			const replayedTexts = replayed.map(decisionText);
+			const ifNoneRecorded = failedThen ? 'the core failed' : 'nothing';
+			const ifNoneReplayed = failure === null ? 'nothing' : `the core fails: ${failure}`;
+			lines.push(...differingLines('recorded', recordedTexts, replayedTexts, ifNoneRecorded));
+			lines.push(...differingLines('replayed', replayedTexts, recordedTexts, ifNoneReplayed));
 		}
 	} else if (failure !== null) {
 		lines.push(`  the core fails on the last event, as in the recording: ${failure}`);
@@ -61,14 +67,14 @@ export function renderSummary(report: SegmentReport): string {
 }
 
 /** Lists the decisions that `other` lacks, or all of them if only the order differs. */
-function listed(title: string, decisions: readonly string[], other: readonly string[], none: string): string[] {
+function differingLines(title: string, decisions: readonly string[], other: readonly string[], none: string): string[] {
 	if (decisions.length === 0) return [`    ${title}: ${none}`];
-	const own = decisions.filter((text) => !other.includes(text));
-	return (own.length > 0 ? own : decisions).map((text) => `    ${title}: ${text}`);
+	const unique = decisions.filter((text) => !other.includes(text));
+	return (unique.length > 0 ? unique : decisions).map((text) => `    ${title}: ${text}`);
 }
 
 function decisionText({ decision, reason, work, item, peer, facts }: DescribedDecision): string {
-	const about = item ?? work?.slice(0, SHORT);
+	const about = item ?? work?.slice(0, HASH_CHARS);
 	const details = Object.entries(facts)
 		.sort(([a], [b]) => (a < b ? -1 : 1))
 		.map(([key, value]) => `${key}=${value}`);

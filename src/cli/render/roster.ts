@@ -3,16 +3,16 @@ import { minerAddress } from '../../codec/chain/address.ts';
 import { hasSender, type Roster, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
 import type { OperatorKey } from '../../node/entry/roster.ts';
 import { compareNames } from '../../text/format.ts';
-import { type Column, renderTable } from './table.ts';
+import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const columns: readonly Column<RosterPeer>[] = [
-	{ title: 'Name', align: 'left', cell: ({ name }) => name },
-	{ title: 'Site', align: 'left', cell: ({ site }) => site },
-	{ title: 'Weight', align: 'right', cell: ({ weight }) => String(weight) },
-	{ title: 'Slots', align: 'right', cell: ({ slots }) => String(slots) },
-	{ title: 'Roles', align: 'left', cell: ({ roles }) => roles.join(',') },
-	{ title: 'Miners', align: 'left', cell: ({ miners }) => miners.map(minerAddress).join(',') || 'all' },
-	{ title: 'Peer id', align: 'left', cell: ({ id }) => id },
+	textColumn('Name', ({ name }) => name),
+	textColumn('Site', ({ site }) => site),
+	numberColumn('Weight', ({ weight }) => weight),
+	numberColumn('Slots', ({ slots }) => slots),
+	textColumn('Roles', ({ roles }) => roles.join(',')),
+	textColumn('Miners', ({ miners }) => miners.map(minerAddress).join(',') || 'all'),
+	textColumn('Peer id', ({ id }) => id),
 ];
 
 export function renderRoster(roster: Roster): string {
@@ -32,9 +32,9 @@ export interface KeyRow extends OperatorKey {
 }
 
 const keyColumns: readonly Column<KeyRow>[] = [
-	{ title: 'Operator key', align: 'left', cell: ({ name }) => name },
-	{ title: 'In this home', align: 'left', cell: ({ inHome }) => (inHome ? 'yes' : 'no') },
-	{ title: 'Id', align: 'left', cell: ({ id }) => id },
+	textColumn('Operator key', ({ name }) => name),
+	textColumn('In this home', ({ inHome }) => (inHome ? 'yes' : 'no')),
+	textColumn('Id', ({ id }) => id),
 ];
 
 export function renderOperatorKeys(keys: readonly KeyRow[]): string {

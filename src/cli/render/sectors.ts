@@ -1,4 +1,11 @@
-/** The tables of `sectors` and `check`. */
+/**
+ * The tables of `sectors` and `check`. `sectors` has three views:
+ * - the coverage, by default: how many copies the live sectors have, and on which paths
+ * - the locations of the sectors that the operator has named
+ * - a selection: the sectors that match a filter, such as --no-holder
+ *
+ * The functions named `Fleet` sum up several miners. A holder is a storage node that has a copy of a sector.
+ */
 
 import {
 	type CheckedSector,
@@ -15,9 +22,9 @@ import {
 } from '../../node/entry/reports.ts';
 import { coarseDuration, countOf, powerText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { firstRows, fleetText, minerText, numberColumn, textColumn } from './deadlines.ts';
-import { alike, DETAIL_HINT, namesOf, total } from './fleet.ts';
-import { type Cell, type Column, renderTable } from './table.ts';
+import { firstRows, fleetText, minerText } from './deadlines.ts';
+import { DETAIL_HINT, groupRows, namesOf, total } from './fleet.ts';
+import { type Cell, type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 /** A miner's sectors that match a filter. */
 export interface Selection {
@@ -65,7 +72,7 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 		textColumn('Miners', (row) => minersText(row.miners) || '-'),
 		textColumn('Status', (row) => statusCell(row.problem)),
 	];
-	const nodes = alike(paths, ({ node }) => node);
+	const nodes = groupRows(paths, ({ node }) => node);
 	const nodeColumns: readonly Column<(typeof nodes)[number]>[] = [
 		textColumn('Node', ([{ node }]) => node),
 		numberColumn('Paths in use', (rows) => rows.length),
@@ -80,21 +87,16 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 	const behind = miners.filter(({ precheck }) => precheck?.behind);
 	const checked = total(miners, (miner) => miner.precheck?.checked ?? 0);
 	const sectors = total(miners, ({ live }) => live);
-	const precheck = [
-		`Pre-checked recently: ${checked} of ${countOf(sectors, 'live sector')}.`,
-		behind.length > 0 ? `The pre-check is behind for ${namesOf(behind)}.` : [],
-		unchecked.length > 0 ? `No recent pre-check is known for ${namesOf(unchecked)}.` : [],
-	];
+	const precheck = [`Pre-checked recently: ${checked} of ${countOf(sectors, 'live sector')}.`];
+	if (behind.length > 0) precheck.push(`The pre-check is behind for ${namesOf(behind)}.`);
+	if (unchecked.length > 0) precheck.push(`No recent pre-check is known for ${namesOf(unchecked)}.`);
+	const unavailable = paths.filter(({ problem }) => problem !== null);
 	return [
 		fleetText(miners),
 		copiesText(miners),
-		precheck.flat().join(' '),
+		precheck.join(' '),
 		'',
-		...firstRows(
-			'Unavailable paths',
-			pathColumns,
-			paths.filter(({ problem }) => problem !== null),
-		),
+		...firstRows('Unavailable paths', pathColumns, unavailable),
 		...firstRows('Storage nodes', nodeColumns, nodes),
 		DETAIL_HINT,
 	].join('\n');
@@ -141,11 +143,12 @@ export function renderLocations(sectors: readonly (SectorLocation & { readonly m
 export function renderFleetSelection(miners: readonly Selection[], filter: SectorFilter): string {
 	const rows = miners.filter(({ count }) => count > 0).sort((a, b) => b.powerBytes - a.powerBytes);
 	const sectors = total(rows, ({ count }) => count);
-	const head = `${countOf(miners.length, 'miner')}: ${countOf(sectors, 'sector')} (${powerText(total(rows, (row) => row.powerBytes))}) ${filterText(filter)}`;
+	const power = powerText(total(rows, (row) => row.powerBytes));
+	const head = `${countOf(miners.length, 'miner')}: ${countOf(sectors, 'sector')} (${power}) ${filterText(filter)}`;
 	const columns: readonly Column<Selection>[] = [
 		textColumn('Miner', (row) => row.miner),
 		numberColumn('Sectors', (row) => row.count),
-		{ title: 'Power', align: 'right', cell: (row) => powerText(row.powerBytes) },
+		numberColumn('Power', (row) => powerText(row.powerBytes)),
 		textColumn('Deadlines', (row) => rangesText(row.deadlines.map(({ deadline }) => deadline))),
 	];
 	return rows.length === 0 ? head : [head, '', ...firstRows('Miners', columns, rows), DETAIL_HINT].join('\n');
@@ -187,9 +190,10 @@ export function renderCheckedSectors(sectors: readonly CheckedSector[]): string 
 		numberColumn('Partition', (row) => row.partition),
 		numberColumn('Sector', (row) => row.sector),
 		textColumn('On chain', (row) => (row.faulty ? 'faulty' : 'live')),
-		textColumn('Status', ({ status, problem }) =>
-			status === 'bad' ? { text: status, style: 'red' } : problem ? 'good elsewhere' : status,
-		),
+		textColumn('Status', ({ status, problem }) => {
+			if (status === 'bad') return { text: status, style: 'red' };
+			return problem ? 'good elsewhere' : status;
+		}),
 		textColumn('Node', ({ problem }) => problem?.node ?? '-'),
 		textColumn('Path', ({ problem }) => problem?.path ?? '-'),
 		textColumn('Cause', ({ problem }) => (problem ? `${problem.cause}: ${problem.detail}` : '-')),

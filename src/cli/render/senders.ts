@@ -47,10 +47,14 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 		.trimStart();
 }
 
+/**
+ * What the miners' owners have yet to do. A row's `fund` is the command that sends the sender its first FIL, and its
+ * `control` is the one that makes it a control address. Each is unset once it is no longer needed.
+ */
 function ownerLines(rows: readonly SenderRow[]): string[] {
-	const funds = rows.flatMap(({ fund, miner }) => (fund ? `${fund}    # ${miner}` : []));
+	const fundCommands = rows.flatMap(({ fund, miner }) => (fund ? `${fund}    # ${miner}` : []));
 	const byOwner = [...Map.groupBy(rows, ({ owner }) => owner).values()].flat();
-	const controls = byOwner.flatMap(({ control, owner }) => (control ? `${control}    # owner ${owner}` : []));
+	const controlCommands = byOwner.flatMap(({ control, owner }) => (control ? `${control}    # owner ${owner}` : []));
 	const notes = [...Map.groupBy(rows, ({ warning }) => warning)].flatMap(([warning, group]) =>
 		warning ? `Note on ${minersText(group.map(({ miner }) => miner))}: ${warning}` : [],
 	);
@@ -60,10 +64,13 @@ function ownerLines(rows: readonly SenderRow[]): string[] {
 	});
 	const totalFil = rows.reduce((sum, { fund, tool }) => sum + (fund ? firstFundsFil(tool) : 0), 0);
 	return [
-		...block(`Send ${totalFil} FIL in all, from any wallet, and wait until it has arrived:`, funds),
+		...block(`Send ${totalFil} FIL in all, from any wallet, and wait until it has arrived:`, fundCommands),
 		...programSteps.flatMap(({ title, lines }) => block(title, lines)),
-		...(controls.length > 0 ? ['', SENDER_POWER] : []),
-		...block('Let each owner add its senders as control addresses. The commands keep the current ones:', controls),
+		...(controlCommands.length > 0 ? ['', SENDER_POWER] : []),
+		...block(
+			'Let each owner add its senders as control addresses. The commands keep the current ones:',
+			controlCommands,
+		),
 		...notes,
 	];
 }

@@ -12,7 +12,7 @@ import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
 import { fleetText, minerText } from './deadlines.ts';
-import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, nodesText, type Scope } from './fleet.ts';
+import { DETAIL_HINT, firstLines, groupRows, inScope, isBrief, namesOf, nodesText, type Scope } from './fleet.ts';
 import { membersText, notReadyReason } from './readiness.ts';
 import { shownVerdicts, verdictLine } from './verdict.ts';
 
@@ -32,45 +32,58 @@ const MODES: Readonly<Record<MinerMode['mode'], string>> = {
 type Line = readonly [name: string, value: string];
 
 export function renderStatus(report: StatusReport, wallMs: number, scope: Scope = {}): string {
-	const { verdicts = [], miners = [], meshAlarms, foreignBootstrap: foreign } = report;
+	const { verdicts = [], foreignBootstrap } = report;
 	const brief = isBrief(scope, verdicts.length);
-	// The lines of one topic. `most` limits them only in a brief report.
-	const some = (name: string, values: readonly string[], most: number): Line[] =>
-		(brief ? firstLines(values, most) : values).map((value) => [name, value]);
+	const facts = factLines(report, wallMs, scope, brief).map(lineText);
+	const alarms = alarmLines(report, wallMs, scope, brief);
+	const lines = verdictLines(report, scope).map(lineText);
+	if (brief) lines.push(...alarms, ...facts, DETAIL_HINT);
+	else lines.push(...facts, ...alarms);
+	if (foreignBootstrap) lines.push('', foreignBootstrap.reason, foreignBootstrap.advice);
+	return lines.join('\n');
+}
+
+const lineText = ([name, value]: Line): string => `${name.padEnd(11)}${value}`;
+
+function factLines(report: StatusReport, wallMs: number, scope: Scope, brief: boolean): Line[] {
+	const { miners = [] } = report;
+	const lines: Line[] = [];
+	const add = (name: string, values: readonly string[], mostIfBrief = Infinity): void => {
+		for (const value of brief ? firstLines(values, mostIfBrief) : values) lines.push([name, value]);
+	};
+	add('Node', [`${report.name}, version ${report.version}, up ${duration(wallMs - report.startedWallMs)}`]);
+	add('Mesh', [`${report.network}, roster version ${report.rosterVersion}, ${membersText(report)}`]);
+	add('Roles', [rolesText(report)]);
+	if (report.unnamedMiners.length > 0) add('Miners', [unnamedText(report.unnamedMiners)]);
+	add('Chain', [chainText(report)]);
+	add('Full node', fullNodeLines(report, brief), 3);
+	add('State', [notReadyReason(report) ?? syncText(report)]);
 	const minerLines = inScope(miners, scope).map((miner) => `${minerText(miner)}, at epoch ${miner.epoch}`);
-	const facts: readonly Line[] = [
-		['Node', `${report.name}, version ${report.version}, up ${duration(wallMs - report.startedWallMs)}`],
-		['Mesh', `${report.network}, roster version ${report.rosterVersion}, ${membersText(report)}`],
-		['Roles', rolesText(report)],
-		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
-		[
-			'Chain',
-			report.chainNodes === 0
-				? 'no chain node; the mesh proves only on request'
-				: `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
-		],
-		...some('Full node', fullNodeLines(report, brief), 3),
-		['State', notReadyReason(report) ?? syncText(report)],
-		...(brief && miners.length > 0 ? some('Fleet', [fleetText(miners)], 1) : some('Miner', minerLines, Infinity)),
-		...some('Mode', modeLines(report, scope, brief), 1),
-		...some('Standby', sendsFirstLines(inScope(report.modes ?? [], scope)), 2),
-		...some('Adapter', adapterLines(report, wallMs, scope, brief), 4),
-		['Slots', slotsText(report)],
-		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
-		...(report.storeStalledMs === 0 ? [] : [['Database', storeText(report.storeStalledMs)] as const]),
-	];
-	const critical = groupsOf(meshAlarms ?? []).filter((group) => severityOf(group) === 'critical');
-	const most = !brief ? Infinity : critical.length > 1 ? 2 : 1;
-	const alarms = meshAlarms
-		? renderIncidents(incidentsIn(meshAlarms, verdicts, scope), wallMs, { all: scope.all, most })
-		: renderAlarms(report.alarms);
-	const texts = (lines: readonly Line[]): string[] => lines.map(([name, value]) => `${name.padEnd(11)}${value}`);
-	const rest = brief ? [...alarms, ...texts(facts), DETAIL_HINT] : [...texts(facts), ...alarms];
-	return [
-		...texts(verdictLines(report, scope)),
-		...rest,
-		...(foreign ? ['', foreign.reason, foreign.advice] : []),
-	].join('\n');
+	if (brief && miners.length > 0) add('Fleet', [fleetText(miners)]);
+	else add('Miner', minerLines);
+	add('Mode', modeLines(report, scope, brief), 1);
+	add('Standby', sendsFirstLines(inScope(report.modes ?? [], scope)), 2);
+	add('Adapter', adapterLines(report, wallMs, scope, brief), 4);
+	add('Slots', [slotsText(report)]);
+	if (report.sectors !== null) add('Sectors', [sectorsText(report.sectors)]);
+	if (report.storeStalledMs !== 0) add('Database', [storeText(report.storeStalledMs)]);
+	return lines;
+}
+
+/** A brief report shows one cause in full, or two if several are critical. */
+function alarmLines(report: StatusReport, wallMs: number, scope: Scope, brief: boolean): readonly string[] {
+	const { meshAlarms, verdicts = [] } = report;
+	// A node of release 0.1 reports only its own alarms.
+	if (!meshAlarms) return renderAlarms(report.alarms);
+	const critical = groupsOf(meshAlarms).filter((group) => severityOf(group) === 'critical');
+	const mostIfBrief = critical.length > 1 ? 2 : 1;
+	const incidents = incidentsIn(meshAlarms, verdicts, scope);
+	return renderIncidents(incidents, wallMs, { all: scope.all, most: brief ? mostIfBrief : Infinity });
+}
+
+function chainText({ chainNodes, chainStalled, chain, epoch, epochMs }: StatusReport): string {
+	if (chainNodes === 0) return 'no chain node; the mesh proves only on request';
+	return `${epochText(epoch)} (${duration(epochMs)} per epoch), ${chainStalled ? 'FULL NODE STALLED' : CHAIN[chain]}`;
 }
 
 function syncText({ chain, chainStalled }: StatusReport): string {
@@ -88,21 +101,24 @@ function verdictLines({ verdicts = [] }: StatusReport, scope: Scope): Line[] {
 
 function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief: boolean): readonly string[] {
 	if (modes.some(({ known }) => known === false)) return ['not known until this node has synced with a peer'];
+	// Shadow mode without a prover can only watch, and is shown as that.
 	const shown = inScope(modes, scope).map((row) => ({ ...row, mode: row.onlyWatched ? 'watch' : row.mode }));
-	const groups = alike(shown, ({ mode }) => mode);
+	const groups = groupRows(shown, ({ mode }) => mode);
 	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ')];
 	return groups.map((rows) => {
-		const usual = rows.every((row) => row.onlyWatched) ? ', until the mesh has a prover' : MODES[rows[0].mode];
-		const now = sendsFirstLines(rows).length > 0 ? '' : usual;
-		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : now;
-		return `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}${meaning}`;
+		const text = `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}`;
+		if (chainNodes === 0) return `${text}, which has no effect without a chain node`;
+		// The Standby line says what the mesh does instead.
+		if (sendsFirstLines(rows).length > 0) return text;
+		if (rows.every((row) => row.onlyWatched)) return `${text}, until the mesh has a prover`;
+		return `${text}${MODES[rows[0].mode]}`;
 	});
 }
 
 /** Standby normally waits for the miner software's proof. This gives one line for each reason why it does not now. */
 export function sendsFirstLines(modes: StatusReport['modes'] = []): string[] {
 	const rows = modes.filter(({ mode, sendsFirst }) => mode === 'standby' && sendsFirst);
-	return alike(rows, (row) => `${row.sendsFirst}`).map((all) => `${namesOf(all)}: the mesh ${all[0].sendsFirst}.`);
+	return groupRows(rows, (row) => `${row.sendsFirst}`).map((all) => `${namesOf(all)}: the mesh ${all[0].sendsFirst}.`);
 }
 
 /** A summary lists the connections that need attention first, and gives those with the same kind and state one line. */
@@ -113,7 +129,7 @@ function connectionGroups<Row extends Connection>(
 ): [Row, ...Row[]][] {
 	if (!brief) return rows.map((row) => [row]);
 	const failingFirst = rows.toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'));
-	return alike(failingFirst, (row) => `${kindOf(row)} ${stateText(row)}`);
+	return groupRows(failingFirst, (row) => `${kindOf(row)} ${stateText(row)}`);
 }
 
 const hostsText = (rows: readonly Connection[]): string => nodesText(rows.map(({ node }) => node));
@@ -137,9 +153,8 @@ function adapterLines(
 		const [first] = rows;
 		if (rows.length === 1) return adapterText(first, wallMs);
 		const name = countOf(rows.length, `${first.caller} adapter`);
-		const miners = rows.some((row) => row.miners === null)
-			? null
-			: [...new Set(rows.flatMap((row) => row.miners ?? []))];
+		const servesAnyMiner = rows.some((row) => row.miners === null);
+		const miners = servesAnyMiner ? null : [...new Set(rows.flatMap((row) => row.miners ?? []))];
 		const lastRequestWallMs = Math.max(...rows.map((row) => row.lastRequestWallMs ?? 0)) || null;
 		return adapterText({ ...first, name, node: hostsText(rows), miners, lastRequestWallMs }, wallMs);
 	});
@@ -149,9 +164,8 @@ function adapterText(adapter: AdapterRow, wallMs: number): string {
 	const { name, node, miners, lastRequestWallMs: last } = adapter;
 	const request =
 		last === null ? 'no request since the start' : `last request ${duration(Math.max(0, wallMs - last))} ago`;
-	return safeText(
-		`${name} on ${node}${miners === null ? '' : ` for ${minersText(miners)}`}: ${stateText(adapter)}, ${request}`,
-	);
+	const forMiners = miners === null ? '' : ` for ${minersText(miners)}`;
+	return safeText(`${name} on ${node}${forMiners}: ${stateText(adapter)}, ${request}`);
 }
 
 function stateText({ state, alarm }: Connection): string {

@@ -16,6 +16,15 @@ export interface Column<Row> {
 	readonly cell: (row: Row) => Cell | string;
 }
 
+export function textColumn<Row>(title: string, cell: Column<Row>['cell']): Column<Row> {
+	return { title, align: 'left', cell };
+}
+
+/** For counts, sizes and durations. An unknown value is shown as a dash. */
+export function numberColumn<Row>(title: string, value: (row: Row) => number | string | null | undefined): Column<Row> {
+	return { title, align: 'right', cell: (row) => String(value(row) ?? '-') };
+}
+
 const GAP = '  ';
 
 /**
@@ -28,18 +37,16 @@ export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly
 		cells.reduce((width, line) => Math.max(width, widthOf(line[i]?.text ?? '')), title.length),
 	);
 	const last = columns.length - 1;
-	const before = widths.slice(0, last).reduce((sum, width) => sum + width + GAP.length, 0);
-	const room = maxWidth - before;
-	if (last > 0 && room < (columns[last]?.title.length ?? 0)) return renderTable(columns.slice(0, last), rows);
-	widths[last] = Math.min(widths[last] as number, room);
-	const line = (parts: readonly Cell[]): string =>
-		parts
-			.map((part, i) =>
-				styled(pad(part.text, widths[i] as number, columns[i]?.align === 'right', i === last), part.style),
-			)
-			.join(GAP);
+	const usedWidth = widths.slice(0, last).reduce((sum, width) => sum + width + GAP.length, 0);
+	const roomForLast = maxWidth - usedWidth;
+	if (last > 0 && roomForLast < (columns[last]?.title.length ?? 0)) return renderTable(columns.slice(0, last), rows);
+	widths[last] = Math.min(widths[last] as number, roomForLast);
+	const cellText = ({ text, style }: Cell, i: number): string => {
+		const padded = pad(text, widths[i] as number, columns[i]?.align === 'right', i === last);
+		return style === undefined ? padded : styleText(style, padded);
+	};
 	const head = columns.map(({ title }): Cell => ({ text: title, style: 'bold' }));
-	return [head, ...cells].map(line).join('\n');
+	return [head, ...cells].map((line) => line.map(cellText).join(GAP)).join('\n');
 }
 
 /** Any cell may hold text from a peer. */
@@ -51,8 +58,4 @@ function pad(text: string, width: number, toRight: boolean, isLast: boolean): st
 	if (widthOf(text) > width) return `${cutTo(text, width - 1)}…`;
 	if (toRight) return padding(text, width) + text;
 	return isLast ? text : text + padding(text, width);
-}
-
-function styled(text: string, style: Style | undefined): string {
-	return style === undefined ? text : styleText(style, text);
 }

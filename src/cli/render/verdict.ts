@@ -1,9 +1,15 @@
-/** Formats the miners' verdicts, the same way for every command. */
+/**
+ * Formats the miners' verdicts, the same way for every command. A verdict says whether a miner's power is safe:
+ *
+ *     f01000: AT RISK (640 GiB of power, 3h10m left). <reason>
+ *
+ * One dead disk can put 40 miners at risk. So a summary merges the verdicts that have the same state and cause.
+ */
 import { styleText } from 'node:util';
 import { jointRescueAdvice, shownState, type Verdict } from '../../node/entry/reports.ts';
 import { compareNames, countOf, duration, powerText } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
+import { groupRows, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
 /** Worst first. */
 const STATES = {
@@ -26,16 +32,17 @@ export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): reado
 	return Object.keys(STATES).flatMap((wanted) => {
 		const inState = soonestFirst.filter((verdict) => shownState(verdict) === wanted);
 		if (!isBrief(scope, verdicts.length)) return inScope(inState, scope);
-		const groups = alike(inState, ({ cause, causes }) => causes[0] ?? cause);
-		if (groups.length <= CAUSES_NAMED + 1) return groups.map(merged);
+		// Group by the incident behind the verdict, or by its code if there is none.
+		const groups = groupRows(inState, ({ cause, causes }) => causes[0] ?? cause);
+		if (groups.length <= CAUSES_NAMED + 1) return groups.map(mergeVerdicts);
 		const rest = groups.slice(CAUSES_NAMED).flat();
 		const reason = `Other causes: ${[...new Set(rest.map(({ cause }) => cause))].join(', ')}.`;
-		return [...groups.slice(0, CAUSES_NAMED).map(merged), { ...merged(rest), reason, advice: null }];
+		return [...groups.slice(0, CAUSES_NAMED).map(mergeVerdicts), { ...mergeVerdicts(rest), reason, advice: null }];
 	});
 }
 
 /** One verdict for miners with the same state. The first is the most urgent, and gives it its time and advice. */
-function merged(group: readonly Verdict[]): Verdict {
+function mergeVerdicts(group: readonly Verdict[]): Verdict {
 	const first = group[0] as Verdict;
 	if (group.length === 1) return first;
 	const despite = group.find((one) => one.despite)?.despite;
@@ -71,14 +78,14 @@ export function verdictLine(verdict: Verdict): string {
 
 export function verdictText(verdict: Verdict): string {
 	const { miner, state, reason, powerBytes, leftMs, warnings, despite, rescue } = verdict;
-	const figures = [
-		powerBytes === null ? [] : `${powerText(powerBytes)} of power`,
-		leftMs === null ? [] : leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`,
-		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, despite ? 'alarm' : 'warning') : [],
-	].flat();
-	const { text } = STATES[shownState(verdict)];
-	const beside = despite ? ` A critical alarm does not threaten the next deadline: ${despite}.` : '';
-	return safeText(
-		`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}${beside}${rescue ? ` ${rescue.advice}` : ''}`,
-	);
+	const figures: string[] = [];
+	if (powerBytes !== null) figures.push(`${powerText(powerBytes)} of power`);
+	if (leftMs !== null) figures.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`);
+	// `despite` names a critical alarm of a safe miner. "Warning" would then be the wrong word.
+	if (state === 'safe' && warnings.length > 0) figures.push(countOf(warnings.length, despite ? 'alarm' : 'warning'));
+	const inBrackets = figures.length === 0 ? '' : ` (${figures.join(', ')})`;
+	let text = `${miner}: ${STATES[shownState(verdict)].text}${inBrackets}. ${reason}`;
+	if (despite) text += ` A critical alarm does not threaten the next deadline: ${despite}.`;
+	if (rescue) text += ` ${rescue.advice}`;
+	return safeText(text);
 }

@@ -50,6 +50,7 @@ export async function planView(
 	return { ...view, hidden, writableDisks: await writableDisks(writable, config.storage?.paths ?? []) };
 }
 
+/** The mount points that have both a storage path and a directory that the node writes to. See `FileView`. */
 async function writableDisks(writable: readonly WritableFolder[], stores: readonly string[]): Promise<string[]> {
 	const table = await readMountTable();
 	const diskOf = (path: string): string => mountOf(table, path)?.point ?? '/';
@@ -57,10 +58,12 @@ async function writableDisks(writable: readonly WritableFolder[], stores: readon
 	return [...written.intersection(new Set(stores.map(diskOf)))].filter((disk) => disk !== '/');
 }
 
+/** The directories in /run that the node writes to and its user owns. The unit creates them again after a reboot. */
 async function runtimeFolders(writable: readonly WritableFolder[], { uid }: Account): Promise<string[]> {
+	if (uid === 0) return [];
 	const folders = new Set(writable.flatMap(({ path }) => /^\/run\/[\w-]+(?=\/|$)/.exec(path)?.[0] ?? []));
 	const owned: string[] = [];
-	for (const folder of uid === 0 ? [] : folders) {
+	for (const folder of folders) {
 		if ((await lstat(folder).catch(() => undefined))?.uid === uid) owned.push(folder);
 	}
 	return owned;
@@ -69,45 +72,51 @@ async function runtimeFolders(writable: readonly WritableFolder[], { uid }: Acco
 /** What the service cannot read even with these mounts. The node itself tests the files below a storage path. */
 export async function accessProblems(node: ServedNode, { mounted }: FileView): Promise<AccessProblem[]> {
 	const { config, home, owner } = node;
-	const answers = new Map<string, boolean>();
+	const shownFolderOf = (path: string): string | undefined => mounted.find((folder) => isWithin(path, folder));
+	// Each test starts a process, and many paths have the same parents.
+	const cache = new Map<string, boolean>();
 	const denies = async (test: '-r' | '-x', path: string): Promise<boolean> => {
-		const mount = mounted.find((folder) => isWithin(path, folder));
-		const answer = answers.get(test + path) ?? (await isDenied(owner, test, path, mount));
-		answers.set(test + path, answer);
+		const answer = cache.get(test + path) ?? (await isDenied(owner, test, path, shownFolderOf(path)));
+		cache.set(test + path, answer);
 		return answer;
 	};
-	const files = [...settingFiles(node), ...credentialFiles(config)];
+	const credentials = credentialFiles(config);
+	const files = [...settingFiles(node), ...credentials];
 	const paths = [...new Set([...files, ...dataFolders(config)])];
-	const targets = await probeStorage('realPaths', [paths]);
+	const realPaths = await probeStorage('realPaths', [paths]);
 	const table = await readMountTable();
 	// Keyed by the file or directory to fix, so that many paths behind one closed directory give one problem.
 	const problems = new Map<string, AccessProblem>();
-	for (const [index, named] of paths.entries()) {
-		const path = targets[index];
+	for (const [index, path] of paths.entries()) {
+		const realPath = realPaths[index];
 		// The node reports a path that is missing or hangs.
-		if (!path) continue;
-		const mount = mounted.find((folder) => isWithin(path, folder)) ?? '/';
-		const inHome = subdirectoryOf(path);
-		if (mount === '/' && inHome !== undefined && (await isClosed(dirname(inHome), owner))) {
-			const isCredential = credentialFiles(config).includes(named);
-			problems.set(isCredential ? path : inHome, {
-				path: named,
-				fix: isCredential ? credentialFix(node) : showFix(inHome),
-			});
+		if (!realPath) continue;
+
+		// The path may be in a part of another user's home that the unit does not show.
+		const shownFolder = shownFolderOf(realPath);
+		const inHome = subdirectoryOf(realPath);
+		if (shownFolder === undefined && inHome !== undefined && (await isClosed(dirname(inHome), owner))) {
+			if (credentials.includes(path)) problems.set(realPath, { path, fix: credentialFix(node) });
+			else problems.set(inHome, { path, fix: showFix(inHome) });
 			continue;
 		}
-		const steps = foldersAbove(path).filter((folder) => isWithin(folder, mount));
-		// The topmost directory on the way that the user may not enter.
-		let closed: string | undefined;
-		for (const folder of steps) closed ??= (await denies('-x', folder)) ? folder : undefined;
-		if (closed === undefined && !(files.includes(named) && (await denies('-r', path)))) continue;
-		// An ACL cannot help on a network mount. The node's own check of a storage path has the fix.
-		if (mountOf(table, closed ?? path)?.isNetwork && config.storage?.paths.includes(named)) continue;
 
-		let fix = `Run ${sudo('setfacl', '-m', `u:${owner.name}:${closed ? 'x' : 'r'}`, closed ?? path)}.`;
-		if (isWithin(path, home)) fix = `Run ${sudo('chown', `${owner.name}:`, closed ?? path)}.`;
-		else if (credentialFiles(config).includes(named)) fix = credentialFix(node);
-		problems.set(closed ?? path, { path: named, fix });
+		// Otherwise the permissions decide. Find the topmost directory on the way that the user may not enter.
+		const parents = foldersAbove(realPath).filter((folder) => isWithin(folder, shownFolder ?? '/'));
+		let closedFolder: string | undefined;
+		for (const folder of parents) {
+			if (closedFolder === undefined && (await denies('-x', folder))) closedFolder = folder;
+		}
+		const isBlocked = closedFolder !== undefined || (files.includes(path) && (await denies('-r', realPath)));
+		if (!isBlocked) continue;
+		const obstacle = closedFolder ?? realPath;
+		// An ACL cannot help on a network mount. The node's own check of a storage path has the fix.
+		if (mountOf(table, obstacle)?.isNetwork && config.storage?.paths.includes(path)) continue;
+
+		let fix = `Run ${sudo('setfacl', '-m', `u:${owner.name}:${closedFolder ? 'x' : 'r'}`, obstacle)}.`;
+		if (isWithin(realPath, home)) fix = `Run ${sudo('chown', `${owner.name}:`, obstacle)}.`;
+		else if (credentials.includes(path)) fix = credentialFix(node);
+		problems.set(obstacle, { path, fix });
 	}
 	return [...problems.values()];
 }

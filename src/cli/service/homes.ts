@@ -1,10 +1,10 @@
 /**
  * Chooses what a service sees of other users' home directories.
  *
- * Lotus and Curio make their sectors and settings readable by everyone, and keep their keys private. But a repo is often
- * stored in a home that others cannot enter, such as /root. The unit shows the service the needed subdirectories of such
- * a home, in which the usual permissions apply. It hides the rest, even if a group or an ACL admits the service, because
- * installers write tokens into .bashrc.
+ * Lotus and Curio make their sectors and settings readable by everyone, and keep their keys private. But a repo is
+ * often stored in a home that others cannot enter, such as /root. The unit shows the service the needed subdirectories
+ * of such a home, in which the usual permissions apply. It hides the rest, even if a group or an ACL admits the
+ * service, because installers write tokens into .bashrc.
  *
  * The service can write its config. So a path in the config is shown only if the miner software's files are there.
  */
@@ -31,7 +31,8 @@ const IN_HOME_DIRECTORY = /^(\/root|\/home\/[^/]+)\/[^/]+/;
 
 /**
  * Succeeds if one of the directories belongs to the user `$0`, or is a store, a repo or a shared config, or has
- * parameters or GPU locks. Many programs have a config.toml, so it counts only in a visible directory at the top of the home.
+ * parameters or GPU locks. Many programs have a config.toml, so it counts only in a visible directory at the top of the
+ * home.
  */
 const HAS_MINER_FILES = `for path; do
 	cd "$path" || continue
@@ -49,16 +50,20 @@ export function subdirectoryOf(path: string): string | undefined {
 	return IN_HOME_DIRECTORY.exec(path)?.[0];
 }
 
+/**
+ * For example, the config names /home/lotus/.lotusminer/storage.json, and /home/lotus is closed. The service then sees
+ * only .lotusminer in that home. For the user poster-node, every other closed home is hidden as a whole.
+ */
 export async function planHomes({ user, home, trusted, named }: ViewRequest): Promise<FileView> {
-	const own = new Set((await withTargets([home])).map(subdirectoryOf));
-	const chosen = new Set([...own, ...(await withTargets(trusted)).map(subdirectoryOf)]);
-	const needed = await withTargets([home, ...named, ...trusted]);
-	const mounted = await foldersToShow(needed, user, chosen);
+	const ofNodeHome = new Set((await withLinkTargets([home])).map(subdirectoryOf));
+	const trustedFolders = new Set([...ofNodeHome, ...(await withLinkTargets(trusted)).map(subdirectoryOf)]);
+	const needed = await withLinkTargets([home, ...named, ...trusted]);
+	const mounted = await foldersToShow(needed, user, trustedFolders);
 	const hidden: string[] = [];
 	for (const folder of user.name === SERVICE_USER ? await localHomes() : []) {
 		if (!coveredHomes(mounted).includes(folder) && (await isClosed(folder, user))) hidden.push(folder);
 	}
-	return { mounted, own: mounted.filter((folder) => own.has(folder)), hidden };
+	return { mounted, own: mounted.filter((folder) => ofNodeHome.has(folder)), hidden };
 }
 
 /**
@@ -66,22 +71,23 @@ export async function planHomes({ user, home, trusted, named }: ViewRequest): Pr
  * miner's files. If one of them has a storage.json, the stores that it lists are tested too.
  */
 export async function confirmedFolders(paths: readonly string[], user: Account): Promise<string[]> {
-	const named = await withTargets(paths.flatMap((path) => (extname(path) === '' ? [path] : [path, dirname(path)])));
+	const named = await withLinkTargets(paths.flatMap((path) => (extname(path) === '' ? [path] : [path, dirname(path)])));
 	const folders = await foldersToShow(named, user);
 	const repos = named.filter((path) => folders.includes(subdirectoryOf(path) ?? ''));
 	const listed = (await probeStorage('listedStores', [repos])).flatMap((stores) => stores ?? []);
-	return [...new Set([...folders, ...(await foldersToShow(await withTargets(listed), user))])];
+	return [...new Set([...folders, ...(await foldersToShow(await withLinkTargets(listed), user))])];
 }
 
+/** The subdirectories of closed homes that contain these paths, if they are trusted or have the miner's files. */
 async function foldersToShow(
 	paths: readonly string[],
 	user: Account,
-	chosen: ReadonlySet<string | undefined> = new Set(),
+	trustedFolders: ReadonlySet<string | undefined> = new Set(),
 ): Promise<string[]> {
 	const folders: string[] = [];
 	for (const [folder, inside] of Map.groupBy(paths, subdirectoryOf)) {
 		if (folder === undefined || !(await isClosed(dirname(folder), user))) continue;
-		if (chosen.has(folder) || (await hasMinerFiles(dirname(folder), inside, user))) folders.push(folder);
+		if (trustedFolders.has(folder) || (await hasMinerFiles(dirname(folder), inside, user))) folders.push(folder);
 	}
 	return folders;
 }
@@ -97,7 +103,7 @@ export async function isClosed(home: string, user: Account): Promise<boolean> {
 }
 
 /** A link such as /srv/sectors can lead into a home directory. */
-async function withTargets(paths: readonly string[]): Promise<string[]> {
+async function withLinkTargets(paths: readonly string[]): Promise<string[]> {
 	const traces = await probeStorage('trace', [paths]);
 	return [...paths.map((path) => resolve(path)), ...traces.flatMap((trace) => trace?.target ?? [])];
 }
@@ -110,8 +116,8 @@ async function hasMinerFiles(home: string, paths: readonly string[], user: Accou
 }
 
 /**
- * Every home is a candidate, whatever the config names, because the service may join the group of its owner. One that is
- * a network mount of its own is left out: it could hang, and keep the service from starting.
+ * Every home is a candidate, whatever the config names, because the service may join the group of its owner. One that
+ * is a network mount of its own is left out: it could hang, and keep the service from starting.
  */
 async function localHomes(): Promise<string[]> {
 	const table = await readMountTable();

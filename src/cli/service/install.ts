@@ -49,17 +49,19 @@ export async function createFolders(
 	plan: UnitPlan,
 	user: Account,
 ): Promise<Record<'created' | 'missing' | 'readOnly', string[]>> {
-	const found = { created: [] as string[], missing: [] as string[], readOnly: [] as string[] };
+	const result = { created: [] as string[], missing: [] as string[], readOnly: [] as string[] };
 	for (const path of ownFolders(plan)) {
 		const mount = plan.view?.mounted.find((folder) => isWithin(path, folder)) ?? '/';
 		const asUser = (...words: readonly string[]): Promise<boolean | undefined> =>
 			succeedsAs(user, [...words, `./${relative(mount, path)}`], mount);
 		// Root may have no rights on a network mount, and the user may not see a directory that exists.
 		const isMissing = (await asUser('test', '-e')) === false && !existsSync(path);
-		if (isMissing) found[(await asUser('mkdir', '-p')) ? 'created' : 'missing'].push(path);
-		else if (!(await asUser('test', '-w'))) found.readOnly.push(path);
+		if (isMissing) {
+			if (await asUser('mkdir', '-p')) result.created.push(path);
+			else result.missing.push(path);
+		} else if (!(await asUser('test', '-w'))) result.readOnly.push(path);
 	}
-	return found;
+	return result;
 }
 
 /** Returns notes on what it did besides writing the unit. */

@@ -42,8 +42,10 @@ export class InstalledUnit {
 
 	/** The absolute path that a flag of the start command names. */
 	path(flag: '--home' | '--config'): string | undefined {
+		// `--home=DIR` becomes two words.
 		const words = this.words('ExecStart').flatMap((word) => word.split(/(?<=^--\w+)=/));
-		const value = words.includes('start') && words.includes(flag) && words[words.indexOf(flag) + 1];
+		if (!words.includes('start') || !words.includes(flag)) return undefined;
+		const value = words[words.indexOf(flag) + 1];
 		return value ? resolve('/', value) : undefined;
 	}
 
@@ -53,7 +55,7 @@ export class InstalledUnit {
 
 	/** The subdirectories of closed homes that the service sees. */
 	mounted(): readonly string[] {
-		// Units of release 0.11 and drop-ins bind a subdirectory directly.
+		// They are the arguments of the script in view.ts. Units of release 0.11 and drop-ins bind them directly.
 		const words = ['ExecStartPre', 'BindPaths', 'BindReadOnlyPaths'].flatMap((key) => this.words(key));
 		const paths = words.map((word) => word.replace(/^-/, ''));
 		return [...new Set(paths.filter((path) => subdirectoryOf(path) === path))];
@@ -73,8 +75,9 @@ export async function findUnit(home: string, folder = UNIT_FOLDER): Promise<Inst
 			(names) => names.filter((name) => name.endsWith(suffix)).sort(),
 			() => [],
 		);
-	const own = await list(folder, '.service');
-	for (const path of own.includes(basename(PACKAGED_UNIT)) ? own : [...own, PACKAGED_UNIT]) {
+	const unitFiles = await list(folder, '.service');
+	if (!unitFiles.includes(basename(PACKAGED_UNIT))) unitFiles.push(PACKAGED_UNIT);
+	for (const path of unitFiles) {
 		const file = basename(path);
 		const dropIns = (await list(join(folder, `${file}.d`), '.conf')).map((name) => join(`${file}.d`, name));
 		const texts = [path, ...dropIns].map((name) => readFile(resolve(folder, name), 'utf8').catch(() => ''));

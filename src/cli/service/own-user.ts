@@ -51,9 +51,9 @@ export async function handOver(
 	if (!isDeepStrictEqual(config, present.before)) {
 		throw refusal('~ in its config would name another directory', `Write the paths in ${configFile} in full.`);
 	}
-	const foreign = [...(config.storage?.paths ?? []), ...reposOf(config)].find((path) => isWithin(path, home));
-	if (foreign !== undefined)
-		throw refusal(`it contains ${foreign}`, "Move the node's files to a directory of their own.");
+	const minerFolder = [...(config.storage?.paths ?? []), ...reposOf(config)].find((path) => isWithin(path, home));
+	if (minerFolder !== undefined)
+		throw refusal(`it contains ${minerFolder}`, "Move the node's files to a directory of their own.");
 	const unreadable = problems.find(({ path }) => !isWithin(path, home));
 	if (unreadable !== undefined) throw refusal(`that user cannot read ${unreadable.path}`, unreadable.fix);
 	if (present.isRunning) {

@@ -12,23 +12,22 @@ export function needsOf(config: Config, home: string, owner: Account): Pick<Unit
 	const { proofs, spool, native, prover, winning } = config;
 	const { slots = [], external = [] } = prover ?? {};
 	const gpus = slots.filter(({ kind }) => kind === 'gpu');
+	// Leaves out the paths that are not set, and those in the home, which is always writable.
 	const folders = (use: WritableFolder['use'], ...paths: readonly (string | false | undefined)[]): WritableFolder[] =>
 		[...new Set(paths)].flatMap((path) => (path && !isWithin(path, home) ? { path, use } : []));
 	const isOpenCl = gpus.length > 0 && native.gpuBackend === 'opencl';
+	const tmpDirs = [...external, winning].map((program) => program?.env?.find(([name]) => name === 'TMPDIR')?.[1]);
 	const writable = [
 		...folders('parameters', proofs.fetchOnStart && (proofs.testParameters ?? proofs.params)),
 		...folders('spool', spool.path),
 		...folders('GPU locks', ...gpus.map(({ lockDir }) => lockDir)),
 		// rust-gpu-tools fails if it cannot save the compiled kernels.
 		...folders('GPU kernels', isOpenCl && join(owner.folder, '.rust-gpu-tools')),
-		...folders(
-			'temporary files',
-			...[...external, winning].map((part) => part?.env?.find(([name]) => name === 'TMPDIR')?.[1]),
-		),
+		...folders('temporary files', ...tmpDirs),
 	];
 	// A program of the operator may use a GPU too.
-	const isForeign = external.length > 0 || [winning, ...slots].some((part) => part?.worker !== undefined);
-	return { writable, gpu: gpus.length > 0 || isForeign };
+	const hasCustomProver = external.length > 0 || [winning, ...slots].some((part) => part?.worker !== undefined);
+	return { writable, gpu: gpus.length > 0 || hasCustomProver };
 }
 
 /** The variables without which this config does not start. They hold tokens. */
@@ -37,9 +36,9 @@ export async function requiredVariables(file: string): Promise<readonly string[]
 	const { chain, storage, lotus_worker: worker, remote_vanilla: vanilla } = table;
 	const omits = (section: unknown, key: string): boolean => isTable(section) && section[key] === undefined;
 	const hasSecret = isTable(storage) && storage['curio_secret_file'] !== undefined;
-	const defaults = [
-		...(omits(chain, 'url') ? ['FULLNODE_API_INFO'] : []),
-		...(omits(worker, 'api_info') || (omits(vanilla, 'api_info') && !hasSecret) ? ['MINER_API_INFO'] : []),
-	];
+	// A section without an address takes it from the variable that Lotus uses.
+	const defaults: string[] = [];
+	if (omits(chain, 'url')) defaults.push('FULLNODE_API_INFO');
+	if (omits(worker, 'api_info') || (omits(vanilla, 'api_info') && !hasSecret)) defaults.push('MINER_API_INFO');
 	return [...new Set([...defaults, ...variableReferences(table).map(({ name }) => name)])];
 }

@@ -63,9 +63,9 @@ RequiresMountsFor=${word(home)}
 StartLimitIntervalSec=0
 
 [Service]
-User=${value(user)}
+User=${checkedValue(user)}
 # Variables, such as API tokens, go into this file.
-EnvironmentFile=-${value(environmentFile(name))}
+EnvironmentFile=-${checkedValue(environmentFile(name))}
 ${lines(volatileLines(plan))}\
 ${gpu ? nvidiaLines(home) : ''}\
 ExecStart=${command([...program, 'start', '--home', home, ...(config === undefined ? [] : ['--config', config])])}
@@ -177,7 +177,7 @@ function lines(items: readonly string[]): string {
  * systemd ends a line at LF, CR and NUL (`read_line_full`), continues one after a backslash, and rejects a file with a
  * Unicode noncharacter. We refuse these instead of escaping them, because its lists of paths decode no escapes.
  */
-function value(text: string): string {
+function checkedValue(text: string): string {
 	if (!/[\p{Cc}\p{Noncharacter_Code_Point}]|\\$/u.test(text)) return text;
 	throw new PosterError('config-invalid', `${JSON.stringify(text)} has a character that a unit cannot contain`, {
 		advice: 'Correct that path in the config. If you did not write it, see docs/backup.md#after-a-break-in.',
@@ -192,7 +192,7 @@ function quoted(text: string): string {
 
 /** One item of a list or a command. */
 function word(text: string): string {
-	return value(quoted(text));
+	return checkedValue(quoted(text));
 }
 
 /** `$` starts a variable in arguments, but not in the program's path. */

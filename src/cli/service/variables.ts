@@ -28,7 +28,8 @@ export function carriedVariables(required: readonly string[], env: NodeJS.Proces
 /** Sets the variables in the file's text, and keeps its other lines. Throws `config-invalid`. */
 export function withVariables(text: string, variables: NodeJS.Dict<string>): string {
 	const saved = parseEnv(text);
-	let lines = text.split('\n').filter((line, index, all) => line !== '' || index < all.length - 1);
+	let lines = text.split('\n');
+	if (lines.at(-1) === '') lines.pop();
 	for (const [name, value = ''] of Object.entries(variables)) {
 		if (saved[name] === value) continue;
 		if (/['\n]/.test(value)) {

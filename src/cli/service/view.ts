@@ -1,9 +1,13 @@
 /**
- * Shows a service some subdirectories of closed home directories, and hides the rest of those homes.
+ * The scripts with which the unit shows a service a few subdirectories of a closed home, and hides the rest. A home is
+ * closed if other users may not enter it. For example, the service needs /home/lotus/raid, but nothing else of lotus.
  *
- * A plain bind mount of ~/raid would hold on to the disk that is mounted there: Linux passes a mount or an unmount only
- * to other mounts of the directory below it. So the view mounts that directory, and then the disk on top. systemd
- * cannot stack mounts, so a script builds the view in a staging directory, and the unit mounts that over the home.
+ * A plain bind mount of that directory would keep its disk in use after the operator has unmounted it. Linux passes a
+ * mount or an unmount on only to other mounts of the directory that lies under the disk. So the view first mounts that
+ * directory, and then the disk on top of it. systemd cannot stack mounts, so this takes three steps (unit.ts):
+ * 1. Before the start, `BUILD_VIEW` builds the view in a staging directory.
+ * 2. systemd mounts that over the home, for the service only.
+ * 3. After the start, `REMOVE_STAGING` removes it from the machine's own mounts.
  */
 import { dirname } from 'node:path';
 
