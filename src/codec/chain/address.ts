@@ -1,6 +1,10 @@
 /**
  * Filecoin addresses: text, bytes and the actor id of f0. Source: spec appendix "Address", go-address `address.go`.
  * Text is normalised to the mainnet prefix `f`, as Lotus prints it by default; `t` is accepted.
+ *
+ *     f0<actor id in decimal>
+ *     f1, f2 or f3<base32 of the payload and its checksum>
+ *     f4<namespace in decimal>f<base32 of the subaddress and the checksum>
  */
 import { blake2b } from '@noble/hashes/blake2.js';
 import { concatBytes } from '@noble/hashes/utils.js';
@@ -34,10 +38,10 @@ export function parseAddress(text: string): Address {
 	if (text.length > TEXT_LENGTH_MAX || (prefix !== 'f' && prefix !== 't') || protocol < 0) throw badAddress(text);
 	const rest = text.slice(2);
 	if (protocol === 0) return { protocol, payload: encodeLeb128(parseDecimal(rest, text)) };
-	const split = protocol === 4 ? rest.indexOf('f') : -1;
-	if (protocol === 4 && split < 1) throw badAddress(text);
-	const namespace = protocol === 4 ? encodeLeb128(parseDecimal(rest.slice(0, split), text)) : new Uint8Array();
-	const decoded = decodeBase32(rest.slice(split + 1), text);
+	const separator = protocol === 4 ? rest.indexOf('f') : -1;
+	if (protocol === 4 && separator < 1) throw badAddress(text);
+	const namespace = protocol === 4 ? encodeLeb128(parseDecimal(rest.slice(0, separator), text)) : new Uint8Array();
+	const decoded = decodeBase32(rest.slice(separator + 1), text);
 	const payload = concatBytes(namespace, decoded.subarray(0, -CHECKSUM_BYTES));
 	const address = checkedAddress(protocol, payload, text);
 	if (decoded.length < CHECKSUM_BYTES || !equalBytes(checksum(address), decoded.subarray(-CHECKSUM_BYTES))) {
@@ -48,9 +52,10 @@ export function parseAddress(text: string): Address {
 
 export function addressText({ protocol, payload }: Address): string {
 	if (protocol === 0) return `f0${decodeLeb128(payload, 'f0').value}`;
-	const namespace = protocol === 4 ? decodeLeb128(payload, 'f4') : { value: '', length: 0 };
-	const tail = concatBytes(payload.subarray(namespace.length), checksum({ protocol, payload }));
-	return `f${protocol}${protocol === 4 ? `${namespace.value}f` : ''}${base32.baseEncode(tail)}`;
+	const withChecksum = concatBytes(payload, checksum({ protocol, payload }));
+	if (protocol !== 4) return `f${protocol}${base32.baseEncode(withChecksum)}`;
+	const namespace = decodeLeb128(payload, 'f4');
+	return `f4${namespace.value}f${base32.baseEncode(withChecksum.subarray(namespace.length))}`;
 }
 
 /** The binary form: the protocol byte, then the payload. */
@@ -92,21 +97,15 @@ export function blsAddress(publicKey: Uint8Array): string {
 }
 
 function checkedAddress(protocol: number, payload: Uint8Array, text: string): Address {
-	const good = (): boolean => {
-		switch (protocol) {
-			case 0:
-				return decodeLeb128(payload, text).length === payload.length;
-			case 1:
-			case 2:
-				return payload.length === HASH_BYTES;
-			case 3:
-				return payload.length === BLS_PUBLIC_KEY_BYTES;
-			default:
-				return payload.length - decodeLeb128(payload, text).length <= SUBADDRESS_BYTES;
-		}
-	};
-	if (!good()) throw badAddress(text, 'its payload has the wrong length');
+	if (!hasValidLength(protocol, payload, text)) throw badAddress(text, 'its payload has the wrong length');
 	return { protocol: protocol as AddressProtocol, payload };
+}
+
+function hasValidLength(protocol: number, payload: Uint8Array, text: string): boolean {
+	if (protocol === 0) return decodeLeb128(payload, text).length === payload.length;
+	if (protocol === 1 || protocol === 2) return payload.length === HASH_BYTES;
+	if (protocol === 3) return payload.length === BLS_PUBLIC_KEY_BYTES;
+	return payload.length - decodeLeb128(payload, text).length <= SUBADDRESS_BYTES;
 }
 
 function checksum(address: Address): Uint8Array {

@@ -43,7 +43,7 @@ export function blockMinersFromJson(value: unknown, height: number, path = 'tips
 	return readList(Blocks, `${path}.Blocks`).map((block, i) => {
 		const where = `${path}.Blocks[${i}].Miner`;
 		const miner = addressFromJson(readObject(block, where)['Miner'], where);
-		return at(where, 'an ID address', miner, () => actorId(Number(/^.0(\d+)$/.exec(miner)?.[1])));
+		return orBadJson(where, 'an ID address', miner, () => actorId(Number(/^.0(\d+)$/.exec(miner)?.[1])));
 	});
 }
 
@@ -109,7 +109,7 @@ export function deadlinesFromJson(value: unknown, path = 'deadlines'): readonly 
 	return readList(value, path).map((deadline, i) => {
 		const { PostSubmissions } = readObject(deadline, `${path}[${i}]`);
 		return {
-			postSubmissions: fieldFromJson(PostSubmissions, `${path}[${i}].PostSubmissions`),
+			postSubmissions: readBitfield(PostSubmissions, `${path}[${i}].PostSubmissions`),
 		};
 	});
 }
@@ -117,7 +117,7 @@ export function deadlinesFromJson(value: unknown, path = 'deadlines'): readonly 
 export function partitionsFromJson(value: unknown, path = 'partitions'): readonly PartitionState[] {
 	return readList(value, path).map((partition, i) => {
 		const json = readObject(partition, `${path}[${i}]`);
-		const field = (name: string): Bitfield => fieldFromJson(json[name], `${path}[${i}].${name}`);
+		const field = (name: string): Bitfield => readBitfield(json[name], `${path}[${i}].${name}`);
 		const live = field('LiveSectors');
 		const faulty = field('FaultySectors');
 		// A proof needs neither `AllSectors` nor `ActiveSectors`, so we approximate them if a full node omits them.
@@ -148,14 +148,16 @@ export function sectorsFromJson(value: unknown, path = 'sectors'): readonly Sect
 		const updated = SectorKeyCID !== null && SectorKeyCID !== undefined;
 		// The field that says since when the replica exists. A snap update sets PowerBaseEpoch (builtin-actors
 		// `update_existing_sector_info`). So does an extension, after which the replica looks newer than it is.
-		const since = updated ? 'PowerBaseEpoch' : 'Activation';
+		const epochField = updated ? 'PowerBaseEpoch' : 'Activation';
 		const sealedCid = cidFromJson(SealedCID, `${path}[${i}].SealedCID`);
 		return {
 			number: sectorNumber(readInteger(SectorNumber, `${path}[${i}].SectorNumber`)),
 			sealedCid,
-			commR: at(`${path}[${i}].SealedCID`, 'the CID of a sealed sector', SealedCID, () => commROfSealedCid(sealedCid)),
+			commR: orBadJson(`${path}[${i}].SealedCID`, 'the CID of a sealed sector', SealedCID, () =>
+				commROfSealedCid(sealedCid),
+			),
 			updated,
-			replicaEpoch: optionalEpoch(json[since]),
+			replicaEpoch: optionalEpoch(json[epochField]),
 			expiration: optionalEpoch(Expiration),
 		};
 	});
@@ -204,11 +206,11 @@ function optionalEpoch(value: unknown): number {
 	return typeof value === 'number' && Number.isSafeInteger(value) ? Math.max(0, value) : 0;
 }
 
-function fieldFromJson(value: unknown, path: string): Bitfield {
-	return at(path, 'a bitfield', value, () => bitfieldFromJson(value));
+function readBitfield(value: unknown, path: string): Bitfield {
+	return orBadJson(path, 'a bitfield', value, () => bitfieldFromJson(value));
 }
 
-function at<T>(path: string, expected: string, value: unknown, read: () => T): T {
+function orBadJson<T>(path: string, expected: string, value: unknown, read: () => T): T {
 	try {
 		return read();
 	} catch (cause) {

@@ -1,9 +1,16 @@
 /**
- * RLE+, the wire form of Filecoin bitfields, version 0, and Lotus's JSON form of them (run lengths, zeros first).
- * Bits are read from the low end of each byte: version 00, value of the first run, then one block for each run:
- * `1` = length 1; `01` + 4 bits = length 2..15; `00` + uvarint = length 16 and more.
- * The chain's form omits trailing zero bytes. The mesh form keeps the byte in which the last block ends.
- * Source: spec "RLE+ Bitset Encoding", go-bitfield `rle/rleplus.go`.
+ * RLE+, the wire form of Filecoin bitfields (spec "RLE+ Bitset Encoding", go-bitfield `rle/rleplus.go`).
+ *
+ * A bitfield is written as the lengths of its alternating runs of zeros and ones. For example, the set {5, 6, 9} has
+ * the lengths [5, 2, 2, 1]. Lotus's JSON is just that list. RLE+ packs it into bits, from the low end of each byte: the
+ * version 00, the value of the first run, and then one block for each run:
+ *
+ *     1               length 1
+ *     01 + 4 bits     length 2 to 15
+ *     00 + uvarint    length 16 and more
+ *
+ * There are two binary forms. The chain's omits trailing zero bytes. The mesh form keeps the byte in which the last
+ * block ends, even if it is zero.
  */
 import { Bitfield, type Run } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -148,27 +155,27 @@ function readRun(reader: BitReader): number {
 class BitWriter {
 	readonly #bytes: number[] = [];
 	/** Bits that do not fill a byte yet. */
-	#rest = 0;
-	#count = 0;
+	#pendingBits = 0;
+	#pendingCount = 0;
 
 	/** At most 8 bits. */
 	write(value: number, count: number): void {
-		this.#rest |= value << this.#count;
-		this.#count += count;
-		if (this.#count < 8) return;
-		this.#bytes.push(this.#rest & 0xff);
-		this.#rest >>>= 8;
-		this.#count -= 8;
+		this.#pendingBits |= value << this.#pendingCount;
+		this.#pendingCount += count;
+		if (this.#pendingCount < 8) return;
+		this.#bytes.push(this.#pendingBits & 0xff);
+		this.#pendingBits >>>= 8;
+		this.#pendingCount -= 8;
 	}
 
 	finish(): Uint8Array {
-		return Uint8Array.from(this.#count === 0 ? this.#bytes : [...this.#bytes, this.#rest]);
+		return Uint8Array.from(this.#pendingCount === 0 ? this.#bytes : [...this.#bytes, this.#pendingBits]);
 	}
 }
 
 class BitReader {
 	readonly #bytes: Uint8Array;
-	#bits = 0;
+	#position = 0;
 
 	constructor(bytes: Uint8Array) {
 		this.#bytes = bytes;
@@ -176,18 +183,17 @@ class BitReader {
 
 	/** True when only zero padding is left. Every canonical block contains a set bit. */
 	atEnd(): boolean {
-		const byte = this.#bits >>> 3;
-		return (
-			byte >= this.#bytes.length ||
-			(byte === this.#bytes.length - 1 && (this.#bytes[byte] ?? 0) >>> (this.#bits & 7) === 0)
-		);
+		const byte = this.#position >>> 3;
+		if (byte >= this.#bytes.length) return true;
+		const unreadBits = (this.#bytes[byte] ?? 0) >>> (this.#position & 7);
+		return byte === this.#bytes.length - 1 && unreadBits === 0;
 	}
 
 	/** At most 8 bits. Bits beyond the end are zero. */
 	read(count: number): number {
-		const byte = this.#bits >>> 3;
-		const shift = this.#bits & 7;
-		this.#bits += count;
+		const byte = this.#position >>> 3;
+		const shift = this.#position & 7;
+		this.#position += count;
 		const two = (this.#bytes[byte] ?? 0) | ((this.#bytes[byte + 1] ?? 0) << 8);
 		return (two >>> shift) & ((1 << count) - 1);
 	}

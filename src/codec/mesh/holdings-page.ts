@@ -13,20 +13,20 @@ export function encodePages({ bounds }: Bitfield, maxPages: number): Map<number,
 	const pages = new Map<number, Uint8Array>();
 	const offsets = new Uint16Array(PAGE_SECTORS);
 	let count = 0;
-	let base = 0;
+	let pageStart = 0;
 	const flush = (): void => {
-		if (count > 0) pages.set(base / PAGE_SECTORS, encodePage(offsets.subarray(0, count)));
+		if (count > 0) pages.set(pageStart / PAGE_SECTORS, encodePage(offsets.subarray(0, count)));
 		count = 0;
 	};
 	// `bounds` has two entries for each run of sectors: its start and its exclusive end.
 	for (let i = 0; i < bounds.length; i += 2) {
 		for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
-			if (sector - base >= PAGE_SECTORS) {
+			if (sector - pageStart >= PAGE_SECTORS) {
 				flush();
 				if (pages.size >= maxPages) return null;
-				base = sector - (sector % PAGE_SECTORS);
+				pageStart = sector - (sector % PAGE_SECTORS);
 			}
-			offsets[count++] = sector - base;
+			offsets[count++] = sector - pageStart;
 		}
 	}
 	flush();
@@ -50,15 +50,17 @@ function encodePage(offsets: Uint16Array): Uint8Array {
 /** Returns those of the given sectors that the pages list, with one lookup per sector. */
 export function intersectPages(pages: ReadonlyMap<number, Uint8Array>, { bounds }: Bitfield): Bitfield {
 	const listed: number[] = [];
+	// Pages and runs both ascend, so a run that ends before one page is not looked at again for the next.
 	let run = 0;
 	for (const [index, page] of [...pages].sort(([a], [b]) => a - b)) {
-		const first = index * PAGE_SECTORS;
-		const end = (index + 1) * PAGE_SECTORS;
-		while (run < bounds.length && (bounds[run + 1] as number) <= first) run += 2;
-		for (let i = run; i < bounds.length && (bounds[i] as number) < end; i += 2) {
-			const until = Math.min(end, bounds[i + 1] as number);
-			for (let sector = Math.max(first, bounds[i] as number); sector < until; sector++)
-				if (pageHas(page, sector - first)) listed.push(sector, sector + 1);
+		const pageStart = index * PAGE_SECTORS;
+		const pageEnd = (index + 1) * PAGE_SECTORS;
+		while (run < bounds.length && (bounds[run + 1] as number) <= pageStart) run += 2;
+		for (let i = run; i < bounds.length && (bounds[i] as number) < pageEnd; i += 2) {
+			const from = Math.max(pageStart, bounds[i] as number);
+			const until = Math.min(pageEnd, bounds[i + 1] as number);
+			for (let sector = from; sector < until; sector++)
+				if (pageHas(page, sector - pageStart)) listed.push(sector, sector + 1);
 		}
 	}
 	return Bitfield.ofBounds(listed);

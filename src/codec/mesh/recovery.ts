@@ -1,4 +1,10 @@
-/** A signed DeclareFaultsRecovered as an extension statement. Release 0.1 accepts only proofs in a SUB. */
+/**
+ * Members share a signed DeclareFaultsRecovered message, as they share that of a proof (submission.ts). Release 0.1
+ * accepts only proofs in such a statement, so a recovery travels as the extension `recovery/<miner id>`.
+ *
+ * A recovery belongs to no announced partition. So the statement names its miner, deadline and fault cutoff, from which
+ * every member derives the same work id.
+ */
 import { type ActorId, deadlineIndex, epoch, workIdOf } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
@@ -11,7 +17,7 @@ import { textHash } from './work-id.ts';
 
 const PREFIX = 'recovery/';
 
-const SENT = wire.tuple({
+const WIRE_FIELDS = wire.tuple({
 	miner: wire.miner,
 	deadline: wire.u53,
 	/** The fault cutoff. */
@@ -20,7 +26,7 @@ const SENT = wire.tuple({
 	bytes: wire.bytes(1, limits.submissionBytes),
 });
 const RECOVERY = wire.convert(
-	SENT,
+	WIRE_FIELDS,
 	({ miner, deadline, close, bytes }) => {
 		const item = recoveryItem(miner, deadline, close);
 		return { item, submission: submissionOf(item.id, decodeSignedMessage(bytes)) };
@@ -43,10 +49,10 @@ export function recoveryExtension(item: RecoveryItem, submission: Submission): E
 /** Returns null unless the statement holds a recovery declaration for the miner and deadline that it names. */
 export function readRecovery({ key, data }: Extension): wire.Value<typeof RECOVERY> | null {
 	const recovery = key.startsWith(PREFIX) ? DATA.decode(data) : null;
-	return recovery !== null && declares(recovery.submission, recovery.item) ? recovery : null;
+	return recovery !== null && isDeclarationFor(recovery.submission, recovery.item) ? recovery : null;
 }
 
-function declares({ signed, call }: Submission, { miner, deadline }: RecoveryItem): boolean {
+function isDeclarationFor({ signed, call }: Submission, { miner, deadline }: RecoveryItem): boolean {
 	return (
 		signed.message.to === minerAddress(miner) &&
 		signed.message.value === 0n &&

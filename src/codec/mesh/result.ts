@@ -1,4 +1,8 @@
-/** RES carries a finished proof. REF reports sectors that a storage node cannot read. */
+/**
+ * Three statements that members gossip (envelope.ts). A result (RES) carries a partition's finished proof. In a refusal
+ * (REF), a storage node reports the sectors that it cannot read, which justifies a result that skips them. Its holdings
+ * (HOLD) list the sectors that it stores.
+ */
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import * as wire from './wire.ts';

@@ -1,6 +1,9 @@
 /**
- * The roster file is [payload, signature], signed by an operator key with a domain separation prefix. Its hash is the
- * SHA-256 of the payload and does not depend on the signature.
+ * Encodes the roster: the operator's list of the members and miners. The file is [payload, signature], signed by an
+ * operator key with a domain separation prefix. Its hash is the SHA-256 of the payload, without the signature.
+ *
+ * The payload has two formats. A roster keeps format 1, which every release reads, until the operator keys change or
+ * the mesh key is rotated. Format 2 adds the fields for those.
  */
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { Hex32 } from '../../domain/ids.ts';
@@ -62,7 +65,7 @@ const PEERS = wire.ascending(PEER, limits.rosterPeers, ({ id }) => id);
 const COMMON_FIELDS = {
 	network: wire.text(limits.networkNameChars),
 	version: wire.integer(1, wire.U32_MAX),
-	/** Nonces prevent duplicate messages, and each miner's submitters track them independently. */
+	/** Each miner's submitters choose their nonces independently, so two miners must not share a sender. */
 	miners: distinct(MINERS, 'sender'),
 	peers: distinct(PEERS, 'name'),
 };

@@ -1,6 +1,13 @@
 /**
- * Anti-entropy messages. Peers compare digests and pull the statements that gossip lost. Protocol version 2 appends the
- * extensions to the digest and the pull of version 1. The encoders and decoders throw `bad-cbor`.
+ * Gossip can lose a signed statement, so members also compare their state in pairs (anti-entropy). There are three
+ * messages, whose encoders and decoders throw `bad-cbor`:
+ *
+ * 1. A digest sums up a node's statements in versions and hashes.
+ * 2. Where a peer's digest differs from its own, a node sends a pull, which lists what it already has there.
+ * 3. The pull answer has the statements that it lacks.
+ *
+ * A challenge is one deadline of one miner, with its randomness. Protocol version 2 appends the extension statements
+ * (extension.ts) to the digest and the pull of version 1.
  */
 import { limits } from '../../domain/limits.ts';
 import { EXTENSION_KEY } from './extension.ts';

@@ -66,9 +66,9 @@ function head(kind: number, sector: number, length: number): Uint8Array {
 export class VanillaRecordReader {
 	readonly #vanillaBytes: number;
 	/** The length of the next header or content. */
-	#length = HEAD_BYTES;
+	#expectedBytes = HEAD_BYTES;
 	/** The bytes of it that arrived in earlier frames. */
-	#begun: Uint8Array | undefined;
+	#partial: Uint8Array | undefined;
 	#filled = 0;
 	#head: { readonly kind: number; readonly sector: SectorNumber } | undefined;
 	#ended = false;
@@ -86,9 +86,9 @@ export class VanillaRecordReader {
 		let at = 0;
 		while (at < frame.length) {
 			if (this.#ended) throw badStream('bytes after the end');
-			const piece = frame.subarray(at, at + this.#length - this.#filled);
+			const piece = frame.subarray(at, at + this.#expectedBytes - this.#filled);
 			at += piece.length;
-			const bytes = this.#complete(piece);
+			const bytes = this.#assemble(piece);
 			if (bytes === undefined) return;
 			if (this.#head === undefined) this.#readHead(bytes);
 			else yield this.#readContent(this.#head, bytes);
@@ -96,14 +96,14 @@ export class VanillaRecordReader {
 	}
 
 	/** Adds a piece and returns the header or content once it is complete. */
-	#complete(piece: Uint8Array): Uint8Array | undefined {
-		if (this.#begun === undefined && piece.length === this.#length) return piece;
-		this.#begun ??= new Uint8Array(this.#length);
-		this.#begun.set(piece, this.#filled);
+	#assemble(piece: Uint8Array): Uint8Array | undefined {
+		if (this.#partial === undefined && piece.length === this.#expectedBytes) return piece;
+		this.#partial ??= new Uint8Array(this.#expectedBytes);
+		this.#partial.set(piece, this.#filled);
 		this.#filled += piece.length;
-		if (this.#filled < this.#length) return undefined;
-		const whole = this.#begun;
-		this.#begun = undefined;
+		if (this.#filled < this.#expectedBytes) return undefined;
+		const whole = this.#partial;
+		this.#partial = undefined;
 		this.#filled = 0;
 		return whole;
 	}
@@ -121,7 +121,7 @@ export class VanillaRecordReader {
 			return;
 		}
 		this.#head = { kind, sector: sectorNumber(Number(sector)) };
-		this.#length = length;
+		this.#expectedBytes = length;
 	}
 
 	#lengthOf(kind: number): number {
@@ -131,7 +131,7 @@ export class VanillaRecordReader {
 
 	#readContent({ kind, sector }: { kind: number; sector: SectorNumber }, content: Uint8Array): VanillaRecord {
 		this.#head = undefined;
-		this.#length = HEAD_BYTES;
+		this.#expectedBytes = HEAD_BYTES;
 		if (kind === PROOF) return { sector, proof: content };
 		const failure = SECTOR_FAILURES[content[0] as number];
 		if (failure === undefined) throw badStream(`unknown failure code ${content[0]}`);

@@ -69,15 +69,24 @@ export function tuple(fields: Fields, appended?: Fields): Format<Record<string, 
 	const older = fixedTuple(fields);
 	if (appended === undefined) return older;
 	const newer = fixedTuple({ ...fields, ...appended });
-	const length = lengthOf(fields);
-	const names = Object.keys(appended);
+	const olderLength = lengthOf(fields);
+	const appendedNames = Object.keys(appended);
 	return {
-		read: (item, what) => (Array.isArray(item) && item.length > length ? newer : older).read(item, what),
-		write: (value) => (names.some((name) => value[name] !== undefined) ? newer : older).write(value),
+		read(item, what) {
+			const hasAppended = Array.isArray(item) && item.length > olderLength;
+			return hasAppended ? newer.read(item, what) : older.read(item, what);
+		},
+		write(value) {
+			const hasAppended = appendedNames.some((name) => value[name] !== undefined);
+			return hasAppended ? newer.write(value) : older.write(value);
+		},
 	};
 }
 
-/** An object whose fields stand directly in the enclosing tuple. */
+/**
+ * An object whose fields stand directly in the enclosing tuple. For example, `tuple({ a, b: inline({ c, d }) })` is
+ * written as [a, c, d], and not as [a, [c, d]].
+ */
 export function inline<F extends Fields>(fields: F): Format<Values<F>> {
 	return { ...tuple(fields), width: lengthOf(fields) };
 }
