@@ -1,4 +1,9 @@
-/** Pushes each message through every full node, because one that accepts a message may fail to spread it. */
+/**
+ * Pushes each message through every full node, because one that accepts a message may fail to spread it.
+ *
+ * `push` sends a message to all of them at once. `repeat` later sends it again to those that failed. The followed node
+ * is the one from which this process reads the chain and the mpool (`Failover.current`).
+ */
 import { cidFromJson, signedMessageToJson } from '../../codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -18,7 +23,10 @@ const PUSHED_MESSAGES = 4096;
 const ALREADY_POOLED = /message with nonce already exists|already in mempool/;
 const OUTBID = /replace by fee has too low GasPremium|gas price is lower than min gas price/;
 
-/** The full nodes that were offered a message, each with its last error if it has not accepted it. */
+/**
+ * The full nodes to which one message was sent, each with the error of its last push. Undefined means that
+ * `repeat` need not send it there: the node has the message, or a push to it is under way.
+ */
 type Offers = Map<RpcEndpoint, unknown>;
 
 export class Broadcast {
@@ -50,14 +58,15 @@ export class Broadcast {
 			if (error === undefined) accepted.resolve(true);
 			else if (isPosterError(error, 'chain-rpc', 'chain-outbid')) refused.resolve();
 		});
-		const over = new AbortController();
+		const finished = new AbortController();
 		// Once one full node has refused the message, we wait only briefly for the others, because they may hang.
-		const grace = refused.promise.then(() => this.#ports.clock.sleep(limits.chainOthersMs, over.signal));
+		const grace = refused.promise.then(() => this.#ports.clock.sleep(limits.chainOthersMs, finished.signal));
 		const isAccepted = (await Promise.race([accepted.promise, grace, Promise.all(sends)])) === true;
-		over.abort();
+		finished.abort();
 		// The followed node has another message at this nonce. We report that even if another full node accepted ours: the
 		// network may have the other message, and then only a higher premium helps.
-		if (isPosterError(offers.get(current), 'chain-outbid')) throw offers.get(current);
+		const followedError = offers.get(current);
+		if (isPosterError(followedError, 'chain-outbid')) throw followedError;
 		if (isAccepted) return cid;
 		throw mostInformative(usable.flatMap((endpoint) => errors.get(endpoint) ?? []));
 	}
@@ -74,13 +83,15 @@ export class Broadcast {
 			if (!this.#pushed.has(cid) && !mayRelay(signed.message)) continue;
 			const offers = this.#offersOf(cid);
 			for (const endpoint of endpoints) {
-				const lacksIt = offers.has(endpoint) ? offers.get(endpoint) !== undefined : endpoint !== current;
+				const hasFailed = offers.get(endpoint) !== undefined;
+				const needsFirstOffer = !offers.has(endpoint) && endpoint !== current;
 				offers.set(endpoint, undefined);
-				if (lacksIt) void this.#send(endpoint, signed, offers);
+				if (hasFailed || needsFirstOffer) void this.#send(endpoint, signed, offers);
 			}
 		}
 	}
 
+	/** Creates the message's entry if it has none, and drops the full nodes that a reload has removed. */
 	#offersOf(cid: CidText): Offers {
 		const offers: Offers = this.#pushed.get(cid) ?? new Map();
 		setBounded(this.#pushed, cid, offers, PUSHED_MESSAGES);

@@ -5,6 +5,9 @@
  *
  * A full node is admitted when it has shown that it serves our network (network-check.ts). This is checked before its
  * first use and after each outage, because another server may then have the address.
+ *
+ * There are three ways to make a call: `call` tries the nodes in turn, `use` asks a given one, and `each` asks all.
+ * heads.ts and fork-choice.ts change the current node with `prefer` and `leave`.
  */
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -22,11 +25,11 @@ export class Failover {
 	endpoints: readonly RpcEndpoint[];
 	/** Each node on a lighter fork, with a node on the heavier chain. `ForkChoice` maintains it. */
 	readonly forks = new Map<RpcEndpoint, RpcEndpoint>();
-	readonly #check: (endpoint: RpcEndpoint) => Promise<void>;
+	readonly #checkAdmission: (endpoint: RpcEndpoint) => Promise<void>;
 	readonly #clock: Clock;
 	readonly #log: Log;
 	/** Admission checks that are running or have passed. */
-	readonly #admitted = new Map<RpcEndpoint, Promise<void>>();
+	readonly #admissions = new Map<RpcEndpoint, Promise<void>>();
 	/** When a call last timed out on each node and then succeeded on another. */
 	readonly #timedOutAt = new Map<RpcEndpoint, number>();
 	#current: RpcEndpoint;
@@ -40,7 +43,7 @@ export class Failover {
 		assert(endpoints[0] !== undefined, 'there is a full node');
 		this.#current = endpoints[0];
 		this.endpoints = endpoints;
-		this.#check = check;
+		this.#checkAdmission = check;
 		this.#clock = clock;
 		this.#log = log;
 	}
@@ -70,24 +73,24 @@ export class Failover {
 	 * `chain-network` if any node is on the wrong network, or the most informative error if all of them fail.
 	 */
 	async each<T>(run: (endpoint: RpcEndpoint) => Promise<T>): Promise<T[]> {
-		const answered = Promise.withResolvers<void>();
-		const over = new AbortController();
+		const firstAnswer = Promise.withResolvers<void>();
+		const finished = new AbortController();
 		const tooLate = async (endpoint: RpcEndpoint): Promise<never> => {
-			await answered.promise;
-			return this.#graceTimeout(endpoint, over.signal);
+			await firstAnswer.promise;
+			return this.#rejectAfterGrace(endpoint, finished.signal);
 		};
 		const answer = async (endpoint: RpcEndpoint): Promise<T> => {
 			const result = await run(endpoint);
-			answered.resolve();
+			firstAnswer.resolve();
 			return result;
 		};
 		const settled = await Promise.allSettled(
 			this.endpoints.map((endpoint) => Promise.race([answer(endpoint), tooLate(endpoint)])),
 		);
-		over.abort();
+		finished.abort();
 		const failures = settled.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
-		const wrong = failures.find((reason) => !isPosterError(reason) || reason.code === 'chain-network');
-		if (wrong !== undefined) throw wrong;
+		const fatal = failures.find((reason) => !isPosterError(reason) || reason.code === 'chain-network');
+		if (fatal !== undefined) throw fatal;
 		if (failures.length === this.endpoints.length) throw mostInformative(failures);
 		for (const error of failures) this.#log.error({ error }, 'a full node is unusable');
 		return settled.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
@@ -95,28 +98,28 @@ export class Failover {
 
 	/** Rejects if the endpoint fails its admission check. */
 	async admit(endpoint: RpcEndpoint): Promise<void> {
-		let check = this.#admitted.get(endpoint);
+		let check = this.#admissions.get(endpoint);
 		if (check === undefined) {
-			check = this.#check(endpoint);
-			this.#admitted.set(endpoint, check);
+			check = this.#checkAdmission(endpoint);
+			this.#admissions.set(endpoint, check);
 		}
 		try {
 			await check;
 		} catch (error) {
-			this.#admitted.delete(endpoint);
+			this.#admissions.delete(endpoint);
 			// The node is down, not slow, and its next admission shows that it is back.
 			this.#timedOutAt.delete(endpoint);
 			throw error;
 		}
 	}
 
-	/** Admits the endpoint and then runs the calls. */
+	/** Admits the endpoint and then runs the calls. If the full node fails, it must be admitted again. */
 	async use<T>(endpoint: RpcEndpoint, run: (endpoint: RpcEndpoint) => Promise<T>): Promise<T> {
 		try {
 			await this.admit(endpoint);
 			return await run(endpoint);
 		} catch (error) {
-			if (mayFailOver(error) && !isRateLimited(error)) this.#admitted.delete(endpoint);
+			if (mayFailOver(error) && !isRateLimited(error)) this.#admissions.delete(endpoint);
 			throw error;
 		}
 	}
@@ -146,12 +149,12 @@ export class Failover {
 			try {
 				// Once one node has returned an RPC error, do not wait long for another that hangs.
 				if (errors.some((error) => isPosterError(error, 'chain-rpc'))) {
-					await Promise.race([this.admit(endpoint), this.#graceTimeout(endpoint, signal)]);
+					await Promise.race([this.admit(endpoint), this.#rejectAfterGrace(endpoint, signal)]);
 				}
 				const answer = await this.use(endpoint, run);
-				for (const slow of usable.filter((_, i) => isPosterError(errors[i], 'chain-timeout'))) {
-					this.#timedOutAt.set(slow, this.#clock.now());
-				}
+				// `errors` has one entry for each earlier endpoint, in the same order.
+				const slowEndpoints = usable.filter((_, i) => isPosterError(errors[i], 'chain-timeout'));
+				for (const slow of slowEndpoints) this.#timedOutAt.set(slow, this.#clock.now());
 				// An RPC error moves only this call. After an outage or a refused token, later calls start here too.
 				if (errors.some(mayFailOver) && this.current !== endpoint) {
 					this.prefer(endpoint);
@@ -166,7 +169,7 @@ export class Failover {
 		throw mostInformative(errors);
 	}
 
-	async #graceTimeout({ url }: RpcEndpoint, signal: AbortSignal): Promise<never> {
+	async #rejectAfterGrace({ url }: RpcEndpoint, signal: AbortSignal): Promise<never> {
 		await this.#clock.sleep(limits.chainOthersMs, signal);
 		throw timedOut(url, 'the initial check', limits.chainOthersMs);
 	}
@@ -177,7 +180,7 @@ export class Failover {
 		this.endpoints = endpoints;
 		// The first one may be down or on a fork, so stay with the same full node until the heads are compared.
 		this.#current = endpoints.find(({ href }) => href === this.#current.href) ?? endpoints[0];
-		for (const known of [this.forks, this.#admitted, this.#timedOutAt]) known.clear();
+		for (const byEndpoint of [this.forks, this.#admissions, this.#timedOutAt]) byEndpoint.clear();
 	}
 
 	/** Makes `endpoint` the first one that calls try, unless it has been removed. */
@@ -187,7 +190,7 @@ export class Failover {
 
 	/** Reports a failure seen outside `call`, such as a lost subscription. */
 	leave(endpoint: RpcEndpoint): void {
-		this.#admitted.delete(endpoint);
+		this.#admissions.delete(endpoint);
 		if (this.current === endpoint) this.#current = this.fromCurrent[1] ?? endpoint;
 	}
 }

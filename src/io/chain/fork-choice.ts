@@ -1,6 +1,9 @@
 /**
  * Compares the heads of the full nodes and chooses the one to follow. A syncing node reports old heads for hours, and a
- * node on a minority fork reports current ones. Like the consensus, this goes by weight.
+ * node on a minority fork reports current ones. So, like the consensus, we go by weight.
+ *
+ * A full node is in sync if it is on the chain of the heaviest head, and at most `limits.headBehindEpochs` below it.
+ * `choose` picks such a node for a new head subscription. `check` ends the subscription if its node is out of sync.
  */
 import { raceSignal } from 'race-signal';
 import { tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
@@ -37,15 +40,15 @@ export class ForkChoice {
 	}
 
 	/**
-	 * heads.ts calls this before each subscription. It makes the first candidate that is on the heaviest chain and does
-	 * not lag the current full node. The returned signal aborts when the subscription must move to another one.
+	 * heads.ts calls this before each subscription. The first candidate that is in sync becomes the current full node.
+	 * The returned signal aborts when the subscription must move to another one.
 	 */
 	async choose(candidates: readonly RpcEndpoint[], signal: AbortSignal): Promise<AbortSignal> {
 		const { endpoints } = this.#failover;
 		// A reload may have replaced the full nodes since the caller put them in order.
-		const isCurrent = candidates.length === endpoints.length && candidates.every((one) => endpoints.includes(one));
-		const { good } = await this.#compare(isCurrent ? candidates : endpoints, signal);
-		if (good !== undefined) this.#failover.prefer(good);
+		const isSameList = candidates.length === endpoints.length && candidates.every((one) => endpoints.includes(one));
+		const { firstInSync } = await this.#compare(isSameList ? candidates : endpoints, signal);
+		if (firstInSync !== undefined) this.#failover.prefer(firstInSync);
 		this.#followed = { endpoint: this.#failover.current, replaced: new AbortController() };
 		return this.#followed.replaced.signal;
 	}
@@ -58,69 +61,80 @@ export class ForkChoice {
 	/** Leaves the followed node if it lags or is on a lighter fork. Its subscription detects an outage by itself. */
 	async check(signal: AbortSignal): Promise<void> {
 		const followed = this.#followed;
-		const { good, bad } = await this.#compare(this.#failover.endpoints, signal);
-		if (good === undefined || followed === undefined || !bad.includes(followed.endpoint)) return;
-		this.#failover.prefer(good);
+		const { firstInSync, outOfSync } = await this.#compare(this.#failover.endpoints, signal);
+		if (firstInSync === undefined || followed === undefined || !outOfSync.includes(followed.endpoint)) return;
+		this.#failover.prefer(firstInSync);
 		followed.replaced.abort();
 	}
 
-	/** Updates the list of forks. Returns the first good candidate and the bad ones. One that does not answer is neither. */
+	/** Updates the list of forks. A candidate that does not answer is neither in sync nor out of sync. */
 	async #compare(
 		candidates: readonly RpcEndpoint[],
 		signal: AbortSignal,
-	): Promise<{ readonly good?: RpcEndpoint | undefined; readonly bad: readonly RpcEndpoint[] }> {
-		if (candidates.length === 1) return { bad: [] };
+	): Promise<{ readonly firstInSync?: RpcEndpoint | undefined; readonly outOfSync: readonly RpcEndpoint[] }> {
+		if (candidates.length === 1) return { outOfSync: [] };
 		const { forks } = this.#failover;
-		const answers = await Promise.all(candidates.map((endpoint) => this.#read(endpoint, 'ChainHead', [], signal)));
+		const answers = await Promise.all(candidates.map((endpoint) => this.#readTip(endpoint, 'ChainHead', [], signal)));
 		const tips = answers.filter((tip) => tip !== undefined);
-		const [best, ...others] = tips.toSorted((a, b) => Number(b.parentWeight - a.parentWeight) || b.height - a.height);
-		if (best === undefined) return { bad: [] };
-		for (const { endpoint, height } of tips) this.lags.set(endpoint, best.height - height);
-		if (others.length > 0) forks.delete(best.endpoint);
-		await Promise.all(others.map((tip) => this.#judge(tip, best, signal)));
+		const [heaviest, ...others] = tips.toSorted(
+			(a, b) => Number(b.parentWeight - a.parentWeight) || b.height - a.height,
+		);
+		if (heaviest === undefined) return { outOfSync: [] };
+		for (const { endpoint, height } of tips) this.lags.set(endpoint, heaviest.height - height);
+		// A node that alone has answered was compared with nobody, so it may still be on a lighter fork.
+		if (others.length > 0) forks.delete(heaviest.endpoint);
+		await Promise.all(others.map((tip) => this.#updateFork(tip, heaviest, signal)));
 		// The list may have been replaced meanwhile.
-		for (const pair of forks) if (!pair.every((one) => this.#failover.endpoints.includes(one))) forks.delete(pair[0]);
-		const bad = tips
-			.filter(({ endpoint, height }) => forks.has(endpoint) || height < best.height - limits.headBehindEpochs)
+		const { endpoints } = this.#failover;
+		for (const [lighter, heavier] of forks) {
+			if (!endpoints.includes(lighter) || !endpoints.includes(heavier)) forks.delete(lighter);
+		}
+		const outOfSync = tips
+			.filter(({ endpoint, height }) => forks.has(endpoint) || height < heaviest.height - limits.headBehindEpochs)
 			.map(({ endpoint }) => endpoint);
-		return { good: tips.find(({ endpoint }) => !bad.includes(endpoint))?.endpoint, bad };
+		return { firstInSync: tips.find(({ endpoint }) => !outOfSync.includes(endpoint))?.endpoint, outOfSync };
 	}
 
 	/**
-	 * Records whether `tip` is on another fork than `best`, the heaviest head. Healthy nodes often differ in their newest
+	 * Records whether `tip` is on another fork than the heaviest head. Healthy nodes often differ in their newest
 	 * tipsets, so we compare an ancestor of each. If that cannot be decided, the earlier finding stays.
 	 */
-	async #judge(tip: Tip, best: Tip, signal: AbortSignal): Promise<void> {
-		const height = Math.max(0, Math.min(tip.height, best.height) - HEAD_FORK_EPOCHS);
-		const ancestor = (of: Tip) =>
-			this.#read(of.endpoint, 'ChainGetTipSetByHeight', [height, tipSetKeyToJson(of.key)], signal);
-		const [own, other] =
-			tip.key.join() === best.key.join() ? [tip, best] : await Promise.all([tip, best].map(ancestor));
-		if (other === undefined) return;
-		// Weight only grows along a chain. So if `tip` is lighter than the ancestor of `best`, it cannot descend from it.
-		// That shows a fork even if the full node did not deliver its own ancestor.
-		const differs = tip.parentWeight < other.parentWeight || (own && own.key.join() !== other.key.join());
-		if (differs === true) this.#failover.forks.set(tip.endpoint, best.endpoint);
-		if (differs === false) this.#failover.forks.delete(tip.endpoint);
+	async #updateFork(tip: Tip, heaviest: Tip, signal: AbortSignal): Promise<void> {
+		const height = Math.max(0, Math.min(tip.height, heaviest.height) - HEAD_FORK_EPOCHS);
+		const readAncestor = ({ endpoint, key }: Tip) =>
+			this.#readTip(endpoint, 'ChainGetTipSetByHeight', [height, tipSetKeyToJson(key)], signal);
+		const heads = [tip, heaviest];
+		const isSameHead = tip.key.join() === heaviest.key.join();
+		const [ancestor, heaviestAncestor] = isSameHead ? heads : await Promise.all(heads.map(readAncestor));
+		if (heaviestAncestor === undefined) return;
+		// Weight only grows along a chain, so `tip` cannot descend from a heavier tipset. That shows a fork even if the
+		// full node did not deliver its own ancestor.
+		const isTooLight = tip.parentWeight < heaviestAncestor.parentWeight;
+		const hasOtherAncestor = ancestor !== undefined && ancestor.key.join() !== heaviestAncestor.key.join();
+		if (isTooLight || hasOtherAncestor) this.#failover.forks.set(tip.endpoint, heaviest.endpoint);
+		else if (ancestor !== undefined) this.#failover.forks.delete(tip.endpoint);
 	}
 
 	/** Returns undefined if the full node does not deliver the tipset in time. */
-	async #read(endpoint: RpcEndpoint, method: string, params: unknown[], signal: AbortSignal): Promise<Tip | undefined> {
+	async #readTip(
+		endpoint: RpcEndpoint,
+		method: string,
+		params: unknown[],
+		signal: AbortSignal,
+	): Promise<Tip | undefined> {
 		const timeout = new AbortController();
 		const cancel = this.#clock.after(HEAD_COMPARE_WAIT_MS, () => timeout.abort());
-		const waits = AbortSignal.any([signal, timeout.signal]);
+		const stop = AbortSignal.any([signal, timeout.signal]);
 		const read = (result: unknown): Tip => {
 			const [block] = readList(readObject(result, 'tipset')['Blocks'], 'tipset.Blocks');
 			const parentWeight = readBigInt(readObject(block, 'block')['ParentWeight'], 'block.ParentWeight');
 			return { ...tipSetFromJson(result), endpoint, parentWeight };
 		};
 		try {
-			return await raceSignal(
-				this.#failover.use(endpoint, () => endpoint.call({ method, params, read }, waits)),
-				waits,
-			);
+			const answer = this.#failover.use(endpoint, () => endpoint.call({ method, params, read }, stop));
+			return await raceSignal(answer, stop);
 		} catch (error) {
-			if (!waits.aborted && !isPosterError(error)) throw error;
+			if (!stop.aborted && !isPosterError(error)) throw error;
 			return undefined;
 		} finally {
 			cancel();

@@ -1,6 +1,10 @@
 /**
  * One ChainNotify subscription on its own WebSocket. It fails whenever a head may have been lost, and `heads.ts` then
  * resubscribes.
+ *
+ * The full node answers the call with a channel id. It then sends each list of head changes as the notification
+ * `xrpc.ch.val`, and ends the channel with `xrpc.ch.close`. Two timers watch it: the liveness timer finds a dead
+ * connection, and the stall timer finds a live one on which the head no longer changes.
  */
 import { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../codec/chain/lotus-json-state.ts';
@@ -50,8 +54,8 @@ class Subscription {
 	#error: PosterError | undefined;
 	/** Undefined until the subscribe call returns. A notification can arrive before that. */
 	#channel: unknown;
-	#cancelSilence: () => void = () => undefined;
-	#cancelLiveness: () => void = () => undefined;
+	#cancelStallTimer: () => void = () => undefined;
+	#cancelLivenessTimer: () => void = () => undefined;
 
 	constructor(clock: Clock, endpoint: RpcEndpoint, silenceMs: number) {
 		this.#clock = clock;
@@ -81,8 +85,8 @@ class Subscription {
 		if (this.#ended) return;
 		this.#ended = true;
 		this.#error = error;
-		this.#cancelSilence();
-		this.#cancelLiveness();
+		this.#cancelStallTimer();
+		this.#cancelLivenessTimer();
 		this.#socket.terminate();
 		this.#wake();
 	}
@@ -92,7 +96,9 @@ class Subscription {
 		this.#resetLivenessTimer();
 		this.#resetStallTimer();
 		this.#socket.on('open', () => this.#socket.send(JSON.stringify(rpcCall(`Filecoin.${METHOD}`, []))));
-		this.#socket.on('unexpected-response', (_request, response) => this.end(refused(url, response.statusCode ?? 0)));
+		this.#socket.on('unexpected-response', (_request, response) =>
+			this.end(upgradeError(url, response.statusCode ?? 0)),
+		);
 		this.#socket.on('error', (error) => this.end(unreachable(url, error)));
 		this.#socket.on('close', () => this.end(unreachable(url, new Error('the ChainNotify connection closed'))));
 		// Lotus pings every 5 s. This client pings only servers that do not.
@@ -102,40 +108,40 @@ class Subscription {
 			this.#resetLivenessTimer();
 			if (isBinary) return this.end(badResponse(METHOD, 'it sent a binary frame'));
 			// The default binaryType hands out one Buffer.
-			this.#take((data as Buffer).toString('utf8'));
+			this.#onMessage((data as Buffer).toString('utf8'));
 		});
 	}
 
 	/** Restarts the liveness timer. After half the timeout without any frame, it pings the server. */
 	#resetLivenessTimer(): void {
 		if (this.#ended) return;
-		this.#cancelLiveness();
+		this.#cancelLivenessTimer();
 		const halfMs = HEAD_CONNECTION_SILENCE_MS / 2;
-		this.#cancelLiveness = this.#clock.after(halfMs, () => {
+		this.#cancelLivenessTimer = this.#clock.after(halfMs, () => {
 			if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
-			this.#cancelLiveness = this.#clock.after(halfMs, () =>
+			this.#cancelLivenessTimer = this.#clock.after(halfMs, () =>
 				this.end(timedOut(this.#endpoint.url, METHOD, HEAD_CONNECTION_SILENCE_MS)),
 			);
 		});
 	}
 
 	#resetStallTimer(): void {
-		this.#cancelSilence();
-		this.#cancelSilence = this.#clock.after(this.#silenceMs, () =>
+		this.#cancelStallTimer();
+		this.#cancelStallTimer = this.#clock.after(this.#silenceMs, () =>
 			this.end(timedOut(this.#endpoint.url, METHOD, this.#silenceMs)),
 		);
 	}
 
-	#take(text: string): void {
+	#onMessage(text: string): void {
 		try {
-			this.#takeFrame(text);
+			this.#handleFrame(text);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.end(error.code === 'bad-json' ? badResponse(METHOD, error.message, error) : error);
 		}
 	}
 
-	#takeFrame(text: string): void {
+	#handleFrame(text: string): void {
 		const frame = parseRpcMessage(text);
 		if (frame === undefined) throw badResponse(METHOD, 'a frame is not a JSON-RPC message');
 		const { id, method, params, result, error } = frame;
@@ -161,7 +167,7 @@ class Subscription {
  */
 const UNAVAILABLE_STATUSES: readonly number[] = [401, 403, 429, 502, 503, 504];
 
-function refused(url: string, status: number): PosterError {
+function upgradeError(url: string, status: number): PosterError {
 	if (UNAVAILABLE_STATUSES.includes(status)) return badStatus(url, status);
 	return new PosterError('chain-no-websocket', `${url} does not support WebSocket (HTTP ${status})`, {
 		meta: { url, status },

@@ -2,6 +2,10 @@
  * An endless stream of head changes. It resubscribes after failures, fails over when a full node is down, syncing or
  * on a fork, and polls servers without WebSocket. Each restart begins with a `current` change, which invalidates
  * earlier heads. Timeouts scale with the block delay that the full node reports.
+ *
+ * Each round of `followHeads` chooses a full node, and yields its heads until the subscription ends or fails. The next
+ * round tries the nodes in the configured order (`failover.endpoints`). But if the node failed before its second head,
+ * the search goes on through the list (`failover.fromCurrent`), so that each node gets its turn.
  */
 
 import { raceSignal } from 'race-signal';
@@ -44,8 +48,8 @@ export interface HeadsComponents {
 	readonly blockDelaySeconds: () => Promise<number>;
 }
 
-/** The last polled head and when it was first seen. */
-interface Polled {
+/** The last polled head and when it was first seen. It outlasts a round, because a stall can span several. */
+interface PollState {
 	last: { readonly tipSet: TipSet; readonly since: number } | undefined;
 }
 
@@ -55,23 +59,25 @@ export async function* followHeads(
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
 	const { clock, log, metrics, failover, forkChoice } = components;
-	const polled: Polled = { last: undefined };
+	const polled: PollState = { last: undefined };
 	/** Notifications since the last failure. */
 	let received = 0;
-	const lost = new LastingError(log, 'head subscription lost; resubscribing');
+	const outageLog = new LastingError(log, 'head subscription lost; resubscribing');
 	let candidates = failover.fromCurrent;
-	for (let failures = 0; !signal.aborted; ) {
+	let failures = 0;
+	while (!signal.aborted) {
 		const slowLast = candidates.toSorted((a, b) => Number(failover.isSlow(a)) - Number(failover.isSlow(b)));
-		const replaced = await forkChoice.choose(slowLast, signal);
+		/** Aborts when this round must give way to another full node. That is not a failure. */
+		const switched = await forkChoice.choose(slowLast, signal);
 		const endpoint = failover.current;
-		const since = clock.now();
+		const startedAt = clock.now();
 		try {
 			// A hung full node must not block shutdown.
-			await raceSignal(failover.admit(endpoint), AbortSignal.any([signal, replaced]));
-			for await (const changes of subscription(components, endpoint, polled, AbortSignal.any([signal, replaced]))) {
+			await raceSignal(failover.admit(endpoint), AbortSignal.any([signal, switched]));
+			for await (const changes of subscribeOrPoll(components, endpoint, polled, AbortSignal.any([signal, switched]))) {
 				received++;
 				// Some servers send one head and disconnect every time, so only a second one shows that the error has ended.
-				if (received > 1) lost.succeeded();
+				if (received > 1) outageLog.succeeded();
 				yield changes;
 			}
 			failures = 0;
@@ -79,13 +85,13 @@ export async function* followHeads(
 			candidates = failover.endpoints;
 		} catch (error) {
 			polled.last = undefined;
-			if (replaced.aborted) candidates = failover.endpoints;
-			if (signal.aborted || replaced.aborted) continue;
+			if (switched.aborted) candidates = failover.endpoints;
+			if (signal.aborted || switched.aborted) continue;
 			if (!isPosterError(error)) throw error;
 			// Reset the backoff by uptime, not by frames: some servers send one head and disconnect every time.
-			if (clock.now() - since >= HEAD_RETRY_MAX_MS) failures = 0;
+			if (clock.now() - startedAt >= HEAD_RETRY_MAX_MS) failures = 0;
 			metrics.count('poster_chain_head_subscriptions_lost_total', { reason: error.code });
-			lost.failed(error, { url: endpoint.url });
+			outageLog.failed(error, { url: endpoint.url });
 			if (mayFailOver(error)) failover.leave(endpoint);
 			await pause(clock, Math.min(HEAD_RETRY_MS * 2 ** failures, HEAD_RETRY_MAX_MS), signal);
 			failures++;
@@ -96,10 +102,10 @@ export async function* followHeads(
 	}
 }
 
-async function* subscription(
+async function* subscribeOrPoll(
 	components: HeadsComponents,
 	endpoint: RpcEndpoint,
-	polled: Polled,
+	polled: PollState,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
 	const { clock, failover } = components;
@@ -133,7 +139,7 @@ async function* subscription(
 async function* pollHeads(
 	{ clock, head }: HeadsComponents,
 	{ url, intervalMs, silenceMs }: { readonly url: string; readonly intervalMs: number; readonly silenceMs: number },
-	polled: Polled,
+	polled: PollState,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
 	const end = clock.now() + HEAD_POLL_PHASE_MS;
@@ -142,8 +148,8 @@ async function* pollHeads(
 		const { last } = polled;
 		// If the new head is not a child of the last one, the changes between them are unknown, so report `current`.
 		if (last === undefined || !sameKey(last.tipSet.key, tipSet.key)) {
-			const follows = last !== undefined && sameKey(last.tipSet.key, tipSet.parents);
-			yield [{ type: follows ? 'apply' : 'current', tipSet }];
+			const isChild = last !== undefined && sameKey(last.tipSet.key, tipSet.parents);
+			yield [{ type: isChild ? 'apply' : 'current', tipSet }];
 			polled.last = { tipSet, since: clock.now() };
 		} else if (clock.now() - last.since >= silenceMs) {
 			throw timedOut(url, 'ChainHead with a new head', silenceMs);

@@ -47,12 +47,14 @@ export class HealthCheck {
 		const needed = permissionAt(endpoint.url);
 		const checkToken = (one: RpcEndpoint): Promise<void> => this.#checkToken(one, permissionAt(one.url));
 		await failover.use(endpoint, () => this.#methods.run(endpoint, needed, signal));
+		// The calls above have already proved read permission.
 		if (needed !== 'read') await checkToken(endpoint);
 		// A fork has its own alarm.
 		const lag = failover.forks.has(endpoint) ? 0 : (forkChoice.lags.get(endpoint) ?? 0);
 		if (lag >= limits.chainStallEpochs) throw behind(endpoint.url, lag);
 		await this.#checkKeys(endpoint, senders);
 		if (failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);
+		// The operator may have saved a new token in the file.
 		await endpoint.adoptToken(checkToken).catch((error: unknown) => {
 			throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
 		});
@@ -75,8 +77,9 @@ export class HealthCheck {
 	async #checkKeys(endpoint: RpcEndpoint, senders: readonly string[]): Promise<void> {
 		const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
 		this.#foundKeys.set(endpoint, found);
-		const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
-		for (const sender of [...senders.filter((one) => !found.has(one)), ...inTurn]) {
+		const unconfirmed = senders.filter((sender) => !found.has(sender));
+		const oldestConfirmed = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
+		for (const sender of [...unconfirmed, ...oldestConfirmed]) {
 			found.delete(sender);
 			if (!(await endpoint.call(walletHas(sender), this.#parts.signal))) {
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {

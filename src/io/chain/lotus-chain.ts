@@ -96,9 +96,9 @@ export class LotusChain implements StateSource {
 	readonly #network: NetworkCheck;
 	readonly #health: HealthCheck;
 	readonly #keyHolders: KeyHolders;
-	readonly #reader: BulkDecoder;
+	readonly #decoder: BulkDecoder;
 	readonly #closing = new AbortController();
-	readonly #open: (options: EndpointOptions) => RpcEndpoint;
+	readonly #createEndpoint: (options: EndpointOptions) => RpcEndpoint;
 	/** As of the last head subscription, or 0 before the first. */
 	blockDelaySeconds = 0;
 	/** Selects the pending messages that go to every full node, besides those that this process pushed. */
@@ -110,11 +110,13 @@ export class LotusChain implements StateSource {
 	) {
 		const { clock, log, metrics, http = SOCKETS, decoder = new BulkDecoder() } = components;
 		const { signal } = this.#closing;
-		this.#reader = decoder;
+		this.#decoder = decoder;
 		this.#components = components;
-		this.#open = (options) => new RpcEndpoint({ clock, metrics, http, reader: this.#reader }, options, timeoutMs);
+		this.#createEndpoint = (options) =>
+			new RpcEndpoint({ clock, metrics, http, reader: this.#decoder }, options, timeoutMs);
 		this.#network = new NetworkCheck(network, log);
-		const failover = new Failover(endpoints.map(this.#open), (one) => this.#network.run(one, signal), { clock, log });
+		const checkNetwork = (endpoint: RpcEndpoint): Promise<void> => this.#network.run(endpoint, signal);
+		const failover = new Failover(endpoints.map(this.#createEndpoint), checkNetwork, { clock, log });
 		this.#failover = failover;
 		this.#forkChoice = new ForkChoice(failover, clock);
 		this.#broadcast = new Broadcast(failover, components, signal);
@@ -137,13 +139,13 @@ export class LotusChain implements StateSource {
 
 	/** True if this full node is in use, with this token. */
 	uses(options: EndpointOptions): boolean {
-		const { href, token } = this.#open(options);
+		const { href, token } = this.#createEndpoint(options);
 		return this.#failover.endpoints.some((endpoint) => endpoint.href === href && endpoint.token === token);
 	}
 
 	/** Moves the head subscription and all later calls to these full nodes. */
 	replaceEndpoints(endpoints: readonly EndpointOptions[]): void {
-		this.#failover.replace(endpoints.map(this.#open));
+		this.#failover.replace(endpoints.map(this.#createEndpoint));
 		this.#network.refused.clear();
 		this.#forkChoice.restart();
 	}
@@ -158,7 +160,7 @@ export class LotusChain implements StateSource {
 
 	async close(): Promise<void> {
 		this.#closing.abort(new PosterError('chain-unreachable', 'the connection to the full node is closed'));
-		await this.#reader.close();
+		await this.#decoder.close();
 	}
 
 	async version(): Promise<{ version: string; apiVersion: number; blockDelaySeconds: number }> {
@@ -186,8 +188,8 @@ export class LotusChain implements StateSource {
 	}
 
 	async permissions(): Promise<readonly string[]> {
-		const each = await this.#failover.each((endpoint) => permissionsOf(endpoint, 'sign', this.#closing.signal));
-		const [first = [], ...others] = each;
+		const granted = await this.#failover.each((endpoint) => permissionsOf(endpoint, 'sign', this.#closing.signal));
+		const [first = [], ...others] = granted;
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
 	}
 
@@ -248,11 +250,8 @@ export class LotusChain implements StateSource {
 		for (const requested of chunks(numbers, limits.manifestSectors)) {
 			const method = 'StateMinerSectors';
 			const params = [minerAddress(miner), bitfieldToJson(requested), key(at)];
-			const sectors = await this.#request<readonly SectorOnChain[]>({
-				method,
-				params,
-				read: { reader: 'sectors', senders: [] },
-			});
+			const read = { reader: 'sectors', senders: [] } as const;
+			const sectors = await this.#request<readonly SectorOnChain[]>({ method, params, read });
 			if (!Bitfield.of(sectors.map(({ number }) => number)).equals(requested) || sectors.length !== requested.size) {
 				throw badResponse(method, 'the sectors differ from the requested ones');
 			}
@@ -325,14 +324,14 @@ export class LotusChain implements StateSource {
 	}
 
 	postRandomness(miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
-		return this.#challenge(WINDOWED_POST_CHALLENGE_SEED, miner, challenge, at);
+		return this.#challengeRandomness(WINDOWED_POST_CHALLENGE_SEED, miner, challenge, at);
 	}
 
 	winningRandomness(miner: ActorId, height: Epoch, at: TipSetKey): Promise<Hex32> {
-		return this.#challenge(WINNING_POST_CHALLENGE_SEED, miner, height, at);
+		return this.#challengeRandomness(WINNING_POST_CHALLENGE_SEED, miner, height, at);
 	}
 
-	async #challenge(tag: number, miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
+	async #challengeRandomness(tag: number, miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
 		const entropy = writeBytes(encodeCbor(addressBytes(parseAddress(minerAddress(miner)))));
 		const params = [tag, challenge, entropy, key(at)];
 		const seed = await this.#call('StateGetRandomnessFromBeacon', params, randomness);
@@ -392,11 +391,7 @@ export class LotusChain implements StateSource {
 		const endpoint = await this.#keyHolders.choose(message.from);
 		// Without MaxFee, the full node lowers the fee cap to its own default.
 		const params = [lotus.messageToJson(message), sendSpec(message.gasFeeCap * BigInt(message.gasLimit))];
-		const request = {
-			method: 'MpoolPushMessage',
-			params,
-			read: (result: unknown) => lotus.signedMessageFromJson(result),
-		};
+		const request = { method: 'MpoolPushMessage', params, read: lotus.signedMessageFromJson };
 		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
 	}
 
@@ -452,6 +447,7 @@ function randomness(result: unknown): Hex32 {
 	return lotus.hex32FromJson(result, 'randomness');
 }
 
+/** Splits the numbers into sets of at most `size`. */
 function* chunks(numbers: Bitfield, size: number): Generator<Bitfield> {
 	let chunk: { start: number; end: number }[] = [];
 	let room = size;

@@ -1,4 +1,10 @@
-/** Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but cannot. */
+/**
+ * Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but
+ * cannot. health-check.ts runs this for each full node.
+ *
+ * Each check makes one real read of challenge randomness. The other methods are only probed for their existence, and
+ * one that was found is not probed again for `METHOD_CHECK_MS`.
+ */
 import { hex32FromJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
 import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -40,32 +46,32 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 export class MethodCheck {
 	readonly #clock: Clock;
 	/** When each full node last showed that it has each method. */
-	readonly #found = new WeakMap<RpcEndpoint, Map<string, number>>();
+	readonly #foundAt = new WeakMap<RpcEndpoint, Map<string, number>>();
 
 	constructor(clock: Clock) {
 		this.#clock = clock;
 	}
 
 	/** Rejects `chain-rpc` with `meta.methods` if methods are missing or fail, or with the reason why a call got no answer. */
-	async run(endpoint: RpcEndpoint, needed: string, signal: AbortSignal): Promise<void> {
-		const found = this.#found.get(endpoint) ?? new Map<string, number>();
+	async run(endpoint: RpcEndpoint, permission: string, signal: AbortSignal): Promise<void> {
+		const found = this.#foundAt.get(endpoint) ?? new Map<string, number>();
 		// If this check gets no answer, the next one starts over, because another server may then have the address.
-		this.#found.delete(endpoint);
-		const failure = await drawChallenge(endpoint, signal);
+		this.#foundAt.delete(endpoint);
+		const challengeError = await drawChallenge(endpoint, signal);
 		// A method that has just gone missing means that all earlier answers may be outdated.
-		if (isMissingMethod(failure) && found.has('StateGetRandomnessFromBeacon')) found.clear();
-		const missing = await this.#missing(found, METHODS[needed] ?? READS, (method) =>
-			hasMethod(endpoint, method, signal),
-		);
-		this.#found.set(endpoint, found);
+		if (isMissingMethod(challengeError) && found.has('StateGetRandomnessFromBeacon')) found.clear();
+		const required = METHODS[permission] ?? READS;
+		const missing = await this.#findMissing(found, required, (method) => hasMethod(endpoint, method, signal));
+		this.#foundAt.set(endpoint, found);
 		if (missing.length > 0) throw missingMethods(endpoint.url, missing);
-		if (failure !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', failure);
+		if (challengeError !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', challengeError);
 	}
 
 	/** Rejects `chain-rpc` with `meta.methods` and `meta.optional` if the full node does not show the market. Call it after `run`. */
 	async runMarket(endpoint: RpcEndpoint, signal: AbortSignal): Promise<void> {
-		const missing = await this.#missing(this.#found.get(endpoint) ?? new Map(), MARKET, (method) =>
+		const missing = await this.#findMissing(this.#foundAt.get(endpoint) ?? new Map(), MARKET, (method) =>
 			hasMethod(endpoint, method, signal).catch((error: unknown) => {
+				// A method that the full node refuses is as useless as one that it lacks.
 				if (isPosterError(error, 'chain-rpc', 'chain-permission') && !isRateLimited(error)) return false;
 				throw error;
 			}),
@@ -74,7 +80,7 @@ export class MethodCheck {
 	}
 
 	/** Tests the methods that were not found recently. */
-	async #missing(
+	async #findMissing(
 		found: Map<string, number>,
 		methods: readonly string[],
 		has: (method: string) => Promise<boolean>,

@@ -27,8 +27,8 @@ export function shareChain(source: StateSource, clock: Clock): SharedChain {
 		if (isUnreachable(error) || isPosterError(error, 'chain-network')) cache.forgetHeadAnswers();
 		throw error;
 	};
-	const first = intercept(source, (call) => priority.proving(call).catch(noteOutage));
-	const later = intercept(source, (call) => priority.monitoring(call));
+	const urgent = wrapCalls(source, (call) => priority.proving(call).catch(noteOutage));
+	const deferred = wrapCalls(source, (call) => priority.monitoring(call));
 	const heads: Chain['heads'] = async function* (signal) {
 		for await (const changes of source.heads(signal)) {
 			for (const { type, tipSet } of changes) if (type !== 'revert') cache.follow(tipSet);
@@ -36,17 +36,17 @@ export function shareChain(source: StateSource, clock: Clock): SharedChain {
 		}
 	};
 	return {
-		submitting: first,
-		following: { ...first, ...cache.reads({ source: first }), heads },
+		submitting: urgent,
+		following: { ...urgent, ...cache.reads({ source: urgent }), heads },
 		monitoring: {
-			...later,
-			...cache.reads({ source: later, yieldToProving: () => priority.monitoring(async () => undefined) }),
+			...deferred,
+			...cache.reads({ source: deferred, yieldToProving: () => priority.monitoring(async () => undefined) }),
 		},
 	};
 }
 
-/** Copies the methods of a class instance, and passes each call through `run`. */
-function intercept(source: StateSource, run: (call: () => Promise<unknown>) => Promise<unknown>): StateSource {
+/** Copies the methods of a class instance, and passes each call through `run`. `heads` is a stream, so it is exempt. */
+function wrapCalls(source: StateSource, run: (call: () => Promise<unknown>) => Promise<unknown>): StateSource {
 	const properties = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(source) as object));
 	const methods = properties
 		.filter(([name, { value }]) => name !== 'constructor' && typeof value === 'function')

@@ -5,6 +5,8 @@
  *
  * Example: a proof for deadline 7 lands, and the actor's CID changes. We read two raw blocks, which give the CID of
  * each deadline. The partitions of deadline 7 are then read again, and those of the other 47 come from the cache.
+ *
+ * share-chain.ts passes each new head to `follow`, and gives proving and monitoring their own `reads`.
  */
 import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/chain/miner-state.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -41,6 +43,9 @@ export type CachedReads = Pick<
  */
 const RANDOMNESS_SLOTS = 17;
 
+/** The version of the answers in `Head.entries`, which never change. */
+const UNVERSIONED = '';
+
 interface Entry {
 	readonly version: string;
 	readonly height: Epoch;
@@ -55,7 +60,7 @@ interface Head {
 	readonly parents: string;
 	/** Rises whenever a head is not the child of the previous one. Randomness has no CID, so this is its version. */
 	readonly branch: number;
-	/** The answers that hold only for this head. */
+	/** The answers that hold only for this head: actors by address, and the `Versions` of each miner by its id. */
 	readonly entries: Map<string, Entry>;
 }
 
@@ -64,6 +69,9 @@ interface Versions extends MinerRoots {
 	readonly funds: string;
 	readonly byDeadline: readonly string[];
 }
+
+/** A part of a miner's state that one call reads. A number stands for the partitions of that deadline. */
+type Part = 'schedule' | 'deadlines' | 'info' | 'funds' | 'power' | number;
 
 /** One caller's access to the cache. */
 interface Reader {
@@ -85,7 +93,8 @@ export class StateCache {
 		const parents = tipSet.parents.join();
 		const { height } = tipSet;
 		const last = this.#last;
-		const branch = (last?.head.branch ?? 0) + (last?.key === parents ? 0 : 1);
+		const isChild = last?.key === parents;
+		const branch = (last?.head.branch ?? 0) + (isChild ? 0 : 1);
 		const isSibling = last?.head.parents === parents && last.head.height === height;
 		const head = isSibling ? last.head : { height, parents, branch, entries: new Map() };
 		setBounded(this.#heads, key, head, CACHED_HEADS);
@@ -99,11 +108,10 @@ export class StateCache {
 
 	reads(reader: Reader): CachedReads {
 		const { source } = reader;
-		const part = this.#part.bind(this, reader) as <T>(...args: PartArguments<T>) => Promise<T>;
 		return {
 			provingDeadline: async (miner, at) => {
 				const load = () => source.provingDeadline(miner, at);
-				const info = await part(miner, at, 'schedule', ({ schedule }) => schedule, load);
+				const info = await this.#readPart(reader, miner, at, 'schedule', load);
 				const height = this.#heads.get(at.join())?.height ?? info.currentEpoch;
 				if (info.currentEpoch <= height && height < info.close) return { ...info, currentEpoch: height };
 				// The cached deadline does not cover this height, although the state is unchanged. Null rounds can delay the
@@ -111,106 +119,73 @@ export class StateCache {
 				this.#entries.delete(`${miner}/schedule`);
 				return load();
 			},
-			deadlines: (miner, at) =>
-				part(
-					miner,
-					at,
-					'deadlines',
-					({ deadlines }) => deadlines,
-					() => source.deadlines(miner, at),
-				),
+			deadlines: (miner, at) => this.#readPart(reader, miner, at, 'deadlines', () => source.deadlines(miner, at)),
 			partitions: (miner, deadline, at) =>
-				part(
-					miner,
-					at,
-					deadline,
-					({ byDeadline, deadlines }) => byDeadline[deadline] ?? deadlines,
-					() => source.partitions(miner, deadline, at),
-					isSamePartitions,
-				),
-			minerInfo: (miner, at) =>
-				part(
-					miner,
-					at,
-					'info',
-					({ info }) => info,
-					() => source.minerInfo(miner, at),
-				),
+				this.#readPart(reader, miner, at, deadline, () => source.partitions(miner, deadline, at), isSamePartitions),
+			minerInfo: (miner, at) => this.#readPart(reader, miner, at, 'info', () => source.minerInfo(miner, at)),
 			// Funds also vest without a change of the state. They show here after the miner's next cron.
 			availableBalance: (miner, at) =>
-				part(
-					miner,
-					at,
-					'funds',
-					({ funds }) => funds,
-					() => source.availableBalance(miner, at),
-				),
-			// The power actor holds this sum, but it changes only together with one of the miner's partitions.
+				this.#readPart(reader, miner, at, 'funds', () => source.availableBalance(miner, at)),
 			qualityAdjustedPower: (miner, at) =>
-				part(
-					miner,
-					at,
-					'power',
-					({ deadlines }) => deadlines,
-					() => source.qualityAdjustedPower(miner, at),
-				),
+				this.#readPart(reader, miner, at, 'power', () => source.qualityAdjustedPower(miner, at)),
 			actor: (address, at) => {
 				const head = this.#heads.get(at.join());
 				const load = () => source.actor(address, at);
-				return head === undefined ? load() : cached(reader, head.entries, address, '', head, load);
+				return head === undefined ? load() : cached(reader, head.entries, address, UNVERSIONED, head, load);
 			},
 			postRandomness: (miner, challenge, at) => {
 				const head = this.#heads.get(at.join());
 				const load = () => source.postRandomness(miner, challenge, at);
 				if (head === undefined || head.height < challenge) return load();
-				return cached(
-					reader,
-					this.#entries,
-					`${miner}/randomness/${challenge % RANDOMNESS_SLOTS}`,
-					`${head.branch}/${challenge}`,
-					head,
-					load,
-				);
+				const key = `${miner}/randomness/${challenge % RANDOMNESS_SLOTS}`;
+				const version = `${head.branch}/${challenge}`;
+				return cached(reader, this.#entries, key, version, head, load);
 			},
 		};
 	}
 
-	/** Reads one part of a miner's state. `versionOf` selects the version on which it depends, and `load` is the call. */
-	async #part<T>(reader: Reader, ...[miner, at, name, versionOf, load, isSame]: PartArguments<T>): Promise<T> {
+	/** Reads one part of a miner's state. `load` asks the full node for it. */
+	async #readPart<T>(
+		reader: Reader,
+		miner: ActorId,
+		at: TipSetKey,
+		part: Part,
+		load: () => Promise<T>,
+		isSame?: (a: T, b: T) => boolean,
+	): Promise<T> {
 		const head = this.#heads.get(at.join());
+		if (head === undefined) return load();
 		// Monitoring is the first to read this miner at this head. Proving is probably about to, and would repeat the call
 		// (see `isQueued`). So monitoring waits, and then uses the answer that proving got.
-		if (reader.yieldToProving && head?.entries.has(`${miner}`) === false) await reader.yieldToProving();
-		const versions =
-			head && (await cached(reader, head.entries, `${miner}`, '', head, () => this.#versions(reader, miner, at, head)));
-		if (head === undefined || versions === undefined) return load();
-		return cached(reader, this.#entries, `${miner}/${name}`, versionOf(versions), head, load, isSame);
+		if (reader.yieldToProving && !head.entries.has(`${miner}`)) await reader.yieldToProving();
+		const loadVersions = () => this.#readVersions(reader, miner, at, head);
+		const versions = await cached(reader, head.entries, `${miner}`, UNVERSIONED, head, loadVersions);
+		if (versions === undefined) return load();
+		return cached(reader, this.#entries, `${miner}/${part}`, versionOf(part, versions), head, load, isSame);
 	}
 
 	/** Returns undefined if the full node does not show the actor. The caller's own call then gets the fitting error. */
-	async #versions(reader: Reader, miner: ActorId, at: TipSetKey, head: Head): Promise<Versions | undefined> {
-		const actor = await reader.source.minerHead(miner, at).catch(unsupported);
+	async #readVersions(reader: Reader, miner: ActorId, at: TipSetKey, head: Head): Promise<Versions | undefined> {
+		const actor = await reader.source.minerHead(miner, at).catch(ignoreUnsupported);
 		if (actor === undefined) return undefined;
 		const block = <T>(name: string, cid: string, decode: (bytes: Uint8Array) => T): Promise<T | undefined> =>
 			cached(reader, this.#entries, `${miner}/${name}`, cid, head, () =>
-				reader.source.readBlock(cid).then(decode).catch(unsupported),
+				reader.source.readBlock(cid).then(decode).catch(ignoreUnsupported),
 			);
 		const roots = await block('roots', actor.head, decodeMinerRoots);
 		const byDeadline = roots && (await block('deadline-roots', roots.deadlines, decodeDeadlineRoots));
+		const funds = `${actor.head}/${actor.balance}`;
+		if (roots && byDeadline) return { ...roots, byDeadline, funds };
 		// Without ChainReadObj, or with an unknown layout, any change of the actor counts as a change of every part.
-		const whole = { info: actor.head, schedule: actor.head, deadlines: actor.head, byDeadline: [] };
-		return { ...(roots && byDeadline ? { ...roots, byDeadline } : whole), funds: `${actor.head}/${actor.balance}` };
+		return { info: actor.head, schedule: actor.head, deadlines: actor.head, byDeadline: [], funds };
 	}
 }
 
-type PartArguments<T> = [
-	miner: ActorId,
-	at: TipSetKey,
-	name: string | number,
-	versionOf: (versions: Versions) => string,
-	load: () => Promise<T>,
-	isSame?: (a: T, b: T) => boolean,
-];
+function versionOf(part: Part, versions: Versions): string {
+	if (typeof part === 'number') return versions.byDeadline[part] ?? versions.deadlines;
+	// The power actor holds the miner's power, but that changes only together with one of the miner's partitions.
+	return part === 'power' ? versions.deadlines : versions[part];
+}
 
 /**
  * Returns the entry at `key` if it has this version, and otherwise loads and stores it. A failure is not kept. If
@@ -225,13 +200,14 @@ function cached<T>(
 	load: () => Promise<T>,
 	isSame?: (a: T, b: T) => boolean,
 ): Promise<T> {
-	const known = entries.get(key);
+	const stored = entries.get(key);
 	const isMonitoring = yieldToProving !== undefined;
-	if (known?.version === version && (isMonitoring || !known.isQueued)) return known.value as Promise<T>;
+	if (stored?.version === version && (isMonitoring || !stored.isQueued)) return stored.value as Promise<T>;
 	// A read at an older head must not replace the entry of a newer one.
-	if (known !== undefined && known.height > height) return load();
+	if (stored !== undefined && stored.height > height) return load();
+	// The old answer is compared only if it has arrived by the time of the new one. We never wait for it.
 	let before: { readonly value: T } | undefined;
-	if (isSame !== undefined) known?.value.then((value) => (before = { value: value as T }), ignore);
+	if (isSame !== undefined) stored?.value.then((value) => (before = { value: value as T }), ignore);
 	const value = load().then((loaded) => {
 		const kept = before !== undefined && isSame?.(before.value, loaded) ? before.value : loaded;
 		entry.isQueued = false;
@@ -245,6 +221,6 @@ function cached<T>(
 
 function ignore(): void {}
 
-function unsupported(error: unknown): undefined {
+function ignoreUnsupported(error: unknown): undefined {
 	if (!isPosterError(error, 'chain-rpc', 'chain-bad-answer', 'chain-permission', 'bad-cbor')) throw error;
 }
