@@ -1,4 +1,10 @@
-/** Configures libp2p for a private mesh. The gossipsub options are in `gossip/gossip.ts`. See docs/development/architecture.md#network. */
+/**
+ * Configures libp2p for a private mesh (docs/development/architecture.md#network). create-mesh.ts builds the ports on
+ * the resulting node. The gossipsub options are in gossip/gossip.ts.
+ *
+ * We turn off libp2p's own reconnects and pings, and the DHT's dials, because connections/ manages the connections. Each
+ * built-in protocol is wrapped with `guarded`, which charges its traffic to the peer's quota and reports malformed input.
+ */
 import type { ServerOpts } from 'node:net';
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
@@ -93,7 +99,7 @@ export async function createNode(
 	const { key, log, metrics, clock, membership, guests, violations, clones, hosts, yamux, keys } = components;
 	const garbage: StreamWatch['garbage'] = ({ remotePeer }, protocol, reason) =>
 		violations.garbage(nodeId(remotePeer.toString()), protocol, reason);
-	const spending =
+	const chargeTo =
 		(quota: Quota) =>
 		({ remotePeer }: Connection, protocol: string, cost: number): boolean =>
 			violations.spend(nodeId(remotePeer.toString()), protocol, quota, cost);
@@ -105,7 +111,8 @@ export async function createNode(
 		return true;
 	});
 	const listenOpts: TCPSocketOptions & Pick<ServerOpts, 'blockList'> = { blockList };
-	const bounds = [SERVICE_MESSAGE_BYTES, watch, spending('service-frames')] as const;
+	const chargeFrames = chargeTo('service-frames');
+	const dhtGuard = boundFrames(SERVICE_MESSAGE_BYTES, watch, chargeFrames);
 	return await createLibp2p({
 		start: false,
 		privateKey: key,
@@ -144,13 +151,13 @@ export async function createNode(
 			identify: guarded<IdentifyComponents, Identify>(
 				// Identify starts gossip and the DHT, which an on-demand connection does not need.
 				identify({ ...IDENTIFY_STREAMS, runOnConnectionOpen: false, timeout: limits.slowPeerMs }),
-				boundBytes(watch, spending('ping-bytes')),
+				boundBytes(watch, chargeTo('ping-bytes')),
 			),
-			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(...bounds)),
-			ping: guarded<PingComponents, Ping>(ping(PING_STREAMS), boundBytes(watch, spending('ping-bytes'))),
+			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(SERVICE_MESSAGE_BYTES, watch, chargeFrames)),
+			ping: guarded<PingComponents, Ping>(ping(PING_STREAMS), boundBytes(watch, chargeTo('ping-bytes'))),
 			pubsub: gossip({ topics, metrics, violations, watch }),
-			publicAddresses: announceListened,
-			...(options.dht === false ? {} : { dht: guarded(dht(records), boundFrames(...bounds)) }),
+			publicAddresses: listenAddressAnnouncer,
+			...(options.dht === false ? {} : { dht: guarded(dht(records), dhtGuard) }),
 		},
 	});
 }
@@ -172,17 +179,17 @@ function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 	return (components) => {
 		// kad-dht uses only open connections. Its queries and pings would otherwise connect every member to every other.
 		const { connectionManager } = components;
-		const open = (peer: PeerId): Promise<Connection> => {
+		const reuseConnection = (peer: PeerId): Promise<Connection> => {
 			const [connection] = connectionManager.getConnections(peer);
 			return connection ? Promise.resolve(connection) : Promise.reject(new Error('the peer is not connected'));
 		};
-		const service = create(
-			Object.create(components, {
-				datastore: { value: records.datastore },
-				connectionManager: { value: Object.create(connectionManager, { openConnection: { value: open } }) },
-				ping: { value: { ping: open } },
-			}),
-		);
+		// kad-dht gets a view of libp2p's components in which these three are replaced.
+		const dhtComponents = Object.create(components, {
+			datastore: { value: records.datastore },
+			connectionManager: { value: Object.create(connectionManager, { openConnection: { value: reuseConnection } }) },
+			ping: { value: { ping: reuseConnection } },
+		});
+		const service = create(dhtComponents);
 		// Without dials, a refresh of the routing table cannot add a peer. kad-dht has no option to turn the refresh off,
 		// so we remove its component.
 		assert('routingTableRefresh' in service, 'kad-dht has the private field routingTableRefresh');
@@ -194,14 +201,12 @@ export interface PublicAddresses {
 	confirm(): void;
 }
 
-/** libp2p announces a public listen address only after AutoNAT confirms it, and a private mesh has no AutoNAT. */
-function announceListened({
-	addressManager,
-	transportManager,
-}: {
-	readonly addressManager: KadDHTComponents['addressManager'];
+interface AddressComponents extends Pick<KadDHTComponents, 'addressManager'> {
 	readonly transportManager: { getAddrs(): ReturnType<KadDHTComponents['addressManager']['getAddresses']> };
-}): PublicAddresses {
+}
+
+/** libp2p announces a public listen address only after AutoNAT confirms it, and a private mesh has no AutoNAT. */
+function listenAddressAnnouncer({ addressManager, transportManager }: AddressComponents): PublicAddresses {
 	return {
 		confirm: () => {
 			for (const address of transportManager.getAddrs()) {

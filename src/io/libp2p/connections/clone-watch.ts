@@ -34,7 +34,7 @@ export class CloneWatch {
 	readonly #onCloned: (error: PosterError) => void;
 	/** Outbound minus inbound handshakes with this node's own peer id. */
 	#unmatched = 0;
-	#cancel: (() => void) | undefined;
+	#cancelReport: (() => void) | undefined;
 
 	constructor(key: Ed25519PrivateKey, clock: Clock, onCloned: (error: PosterError) => void) {
 		this.#key = key;
@@ -45,36 +45,39 @@ export class CloneWatch {
 	/** Records a handshake in which the remote had this node's peer id. */
 	met(direction: 'inbound' | 'outbound'): void {
 		this.#unmatched += direction === 'outbound' ? 1 : -1;
-		if (this.#unmatched === 0) this.#settle();
-		else
-			this.#cancel ??= this.#clock.after(HALF_SETTLE_MS, () => {
-				this.#cancel = this.#clock.after(HALF_SETTLE_MS, () => {
-					this.#settle();
-					this.#report({ seenBy: 'handshake' });
-				});
+		if (this.#unmatched === 0) {
+			this.#reset();
+			return;
+		}
+		// The other end of a self-dial may still arrive, which cancels the report.
+		this.#cancelReport ??= this.#clock.after(HALF_SETTLE_MS, () => {
+			this.#cancelReport = this.#clock.after(HALF_SETTLE_MS, () => {
+				this.#reset();
+				this.#report({ seenBy: 'handshake' });
 			});
+		});
 	}
 
-	#settle(): void {
-		this.#cancel?.();
-		this.#cancel = undefined;
+	#reset(): void {
+		this.#cancelReport?.();
+		this.#cancelReport = undefined;
 		this.#unmatched = 0;
 	}
 
 	/** Signs another process's instance id. Returns undefined for this process's own id. */
 	async proveTo(instance: Uint8Array): Promise<Uint8Array | undefined> {
-		return equalBytes(instance, this.instance) ? undefined : await this.#key.sign(proven(instance));
+		return equalBytes(instance, this.instance) ? undefined : await this.#key.sign(signingBytes(instance));
 	}
 
 	/** Reports a clone if the proof is valid. Returns false otherwise. */
 	async seenBy(peer: NodeId, proof: Uint8Array): Promise<boolean> {
-		const valid = await this.#key.publicKey.verify(proven(this.instance), proof);
+		const valid = await this.#key.publicKey.verify(signingBytes(this.instance), proof);
 		if (valid) this.#report({ seenBy: peer });
 		return valid;
 	}
 
 	stop(): void {
-		this.#cancel?.();
+		this.#cancelReport?.();
 	}
 
 	#report(meta: { readonly seenBy: string }): void {
@@ -88,6 +91,6 @@ export class CloneWatch {
 	}
 }
 
-function proven(instance: Uint8Array): Uint8Array {
+function signingBytes(instance: Uint8Array): Uint8Array {
 	return Buffer.concat([PROOF_PREFIX, instance]);
 }

@@ -13,15 +13,14 @@ import type { CloneWatch } from './clone-watch.ts';
 import { type HandshakeKeys, isKeyRefusal } from './handshake-keys.ts';
 import { coalesceWrites } from './socket.ts';
 
-/** A refusal by the connection gater, which counts it itself. */
-const INTERCEPTED = 'ConnectionInterceptedError';
 /** Maps libp2p's error names to metric labels. */
 const REASONS: Readonly<Record<string, string | undefined>> = {
 	EncryptionFailedError: 'handshake',
 	MuxerUnavailableError: 'handshake',
 	ConnectionDeniedError: 'overload',
 	InvalidPeerIdError: 'own-identity',
-	[INTERCEPTED]: undefined,
+	// The connection gater counts its own refusals.
+	ConnectionInterceptedError: undefined,
 };
 
 /** Replaces libp2p's timeout of an inbound handshake with one that allows for overload (patient-clock.ts). */
@@ -32,15 +31,15 @@ export function timeUpgrades(upgrader: Upgrader): void {
 	};
 }
 
-export function watchUpgrades(
-	upgrader: Upgrader,
-	{
-		metrics,
-		clones,
-		hosts,
-		keys,
-	}: { metrics: Metrics; clones: CloneWatch; hosts: HandshakeLimiter; keys: HandshakeKeys },
-): void {
+/** The parts that learn of a failed handshake. */
+interface Observers {
+	readonly metrics: Metrics;
+	readonly clones: CloneWatch;
+	readonly hosts: HandshakeLimiter;
+	readonly keys: HandshakeKeys;
+}
+
+export function watchUpgrades(upgrader: Upgrader, { metrics, clones, hosts, keys }: Observers): void {
 	const failed = (error: unknown, direction: 'inbound' | 'outbound'): void => {
 		const name = error instanceof Error ? error.name : '';
 		const reason = name in REASONS ? REASONS[name] : 'protocol';
@@ -49,18 +48,19 @@ export function watchUpgrades(
 	};
 	const upgradeInbound = upgrader.upgradeInbound.bind(upgrader);
 	const upgradeOutbound = upgrader.upgradeOutbound.bind(upgrader);
-	upgrader.upgradeInbound = watched(upgradeInbound, (error, { remoteAddr }) => {
+	upgrader.upgradeInbound = wrapUpgrade(upgradeInbound, (error, { remoteAddr }) => {
 		hosts.refused(remoteAddr);
 		failed(error, 'inbound');
 	});
-	upgrader.upgradeOutbound = watched(upgradeOutbound, (error, { remoteAddr }) => {
+	upgrader.upgradeOutbound = wrapUpgrade(upgradeOutbound, (error, { remoteAddr }) => {
 		const peer = peerOf(remoteAddr);
 		if (peer !== undefined && isKeyRefusal(error)) keys.refused(peer);
 		failed(error, 'outbound');
 	});
 }
 
-function watched<Rest extends unknown[], Result>(
+/** Calls `failed` if the upgrade rejects. Every new socket passes through here, so this also batches its writes. */
+function wrapUpgrade<Rest extends unknown[], Result>(
 	run: (connection: MultiaddrConnection, ...rest: Rest) => Promise<Result>,
 	failed: (error: unknown, connection: MultiaddrConnection) => void,
 ): (connection: MultiaddrConnection, ...rest: Rest) => Promise<Result> {

@@ -6,6 +6,9 @@
  * A member whose roster no longer lists this node completes the handshake, and then hangs up without a word. Each such
  * refusal costs it CPU time, so requests wait for the backoff too. They do not wait after other failures, because a
  * member that has just restarted must be usable at once.
+ *
+ * A dial begins in one of two ways, which meet in `#startOrJoinDial`: a request calls `connect`, and a timer that
+ * `#schedule` has set calls `#dialInBackground`. gossip/mesh.ts reports the members and their connections.
  */
 
 import type { Connection, Libp2p } from '@libp2p/interface';
@@ -85,8 +88,8 @@ export class Dialer {
 	/** By peer id, or by address for a bootstrap peer without id. Bounded by roster and config. */
 	readonly #targets = new Map<string, Target>();
 	readonly #stop = new AbortController();
-	#lookUpAt = 0;
-	#dials = 0;
+	#nextLookUpAt = 0;
+	#backgroundDials = 0;
 	#running = false;
 
 	constructor(components: DialerComponents, bootstrap: readonly string[]) {
@@ -103,7 +106,7 @@ export class Dialer {
 	stop(): void {
 		this.#running = false;
 		this.#stop.abort();
-		for (const target of this.#targets.values()) this.#cancel(target);
+		for (const target of this.#targets.values()) this.#unschedule(target);
 	}
 
 	setMembers(members: readonly MeshMember[]): void {
@@ -113,10 +116,10 @@ export class Dialer {
 			// The address may belong to a different peer by now.
 			if (isAnonymous(target) && target.id !== undefined && !listed.has(target.id)) target.id = undefined;
 			if (target.bootstrap.length > 0 || listed.has(key)) continue;
-			this.#cancel(target);
+			this.#unschedule(target);
 			this.#targets.delete(key);
 		}
-		for (const member of listed.values()) this.#configure(this.#target(member.id, member.id), member);
+		for (const member of listed.values()) this.#configure(this.#ensureTarget(member.id, member.id), member);
 		this.repair();
 	}
 
@@ -137,7 +140,7 @@ export class Dialer {
 			throw new PosterError('mesh-refused', 'the peer refuses this node');
 		}
 		using late = patientTimeout(limits.handshakeMs);
-		return await raceSignal(this.#share(target, true), AbortSignal.any([signal, late]));
+		return await raceSignal(this.#startOrJoinDial(target, true), AbortSignal.any([signal, late]));
 	}
 
 	/** True if every neighbour keeps refusing this node. */
@@ -156,7 +159,7 @@ export class Dialer {
 
 	/** Makes a new connection, at these addresses only. */
 	async dialAt({ id, addresses }: MeshMember): Promise<Connection> {
-		const destinations = this.#valid(id, addresses).map((address) => parseAddress(`${address}/p2p/${id}`));
+		const destinations = this.#validAddresses(id, addresses).map((address) => parseAddress(`${address}/p2p/${id}`));
 		return await dialFirst(this.#components.node, destinations, this.#stop.signal);
 	}
 
@@ -165,16 +168,17 @@ export class Dialer {
 		const candidates = [...this.#targets.values()].filter((target) => {
 			const { id, dialling } = target;
 			if (id === undefined || dialling || this.linkOf(id) === 'neighbour') return false;
-			return this.#hints(target).length > 0 && this.#isMissing(target);
+			return this.#listedAddresses(target).length > 0 && this.#isMissing(target);
 		});
 		const ranked = candidates.map((target) => ({ target, rank: target.failures + Math.random() }));
-		for (const { target } of ranked.sort((a, b) => a.rank - b.rank).slice(0, count)) void this.#dial(target);
+		for (const { target } of ranked.sort((a, b) => a.rank - b.rank).slice(0, count))
+			void this.#dialInBackground(target);
 	}
 
 	/** Leaves out host-only addresses, unless one is the best. */
 	async addressesOf(id: NodeId): Promise<readonly string[]> {
 		const target = this.#targets.get(id);
-		const known = target === undefined ? [] : await this.#known(target, id);
+		const known = target === undefined ? [] : await this.#allAddresses(target, id);
 		return known.filter((address, index) => index === 0 || !isHostOnly(address));
 	}
 
@@ -184,9 +188,9 @@ export class Dialer {
 	}
 
 	connected(id: NodeId, remote: Multiaddr): void {
-		for (const target of this.#of(id)) {
+		for (const target of this.#targetsOf(id)) {
 			target.host = hostOf(String(remote));
-			this.#cancel(target);
+			this.#unschedule(target);
 			target.connectedAt = this.#components.clock.now();
 		}
 	}
@@ -194,17 +198,18 @@ export class Dialer {
 	/** `wasUnanswered`: this node dialled, and the peer hung up without sending anything. */
 	disconnected(id: NodeId, wasUnanswered: boolean): void {
 		const now = this.#components.clock.now();
-		for (const target of this.#of(id)) {
+		for (const target of this.#targetsOf(id)) {
 			// A refused connection opens and closes at once. It must not reset the backoff.
 			const lasted = now - (target.connectedAt ?? 0) >= SETTLED_MS;
 			target.failures = lasted ? 0 : target.failures + 1;
-			target.refusals = wasUnanswered && !lasted ? { count: (target.refusals?.count ?? 0) + 1, at: now } : undefined;
-			this.#schedule(target, lasted ? this.#firstPauseMs(target) : this.#pauseMs(target));
+			const wasRefused = wasUnanswered && !lasted;
+			target.refusals = wasRefused ? { count: (target.refusals?.count ?? 0) + 1, at: now } : undefined;
+			this.#schedule(target, lasted ? this.#firstPauseMs(target) : this.#retryPauseMs(target));
 		}
 	}
 
 	/** A peer can have several targets: its own and those of bootstrap addresses without a peer id. */
-	#of(id: NodeId): Target[] {
+	#targetsOf(id: NodeId): Target[] {
 		return [...this.#targets.values()].filter((target) => target.id === id);
 	}
 
@@ -212,9 +217,10 @@ export class Dialer {
 	learned({ id, addresses }: MeshMember): void {
 		const target = this.#targets.get(id);
 		if (target === undefined) return;
-		const known = this.#hints(target);
+		const known = this.#listedAddresses(target);
 		const isNew = (address: string): boolean => !known.includes(address);
-		const fresh = this.#valid(id, addresses.filter(isNew)).filter(isNew);
+		// Parsing removes the peer id, which can turn a new address into a known one.
+		const fresh = this.#validAddresses(id, addresses.filter(isNew)).filter(isNew);
 		if (fresh.length === 0) return;
 		target.learned = [...fresh, ...target.learned].slice(0, limits.peerAddresses);
 		this.#resetBackoff(target);
@@ -224,13 +230,13 @@ export class Dialer {
 		const { configured, member: before } = target;
 		target.member = member;
 		if (before?.addresses.join() === member.addresses.join()) return;
-		target.configured = this.#valid(member.id, member.addresses);
+		target.configured = this.#validAddresses(member.id, member.addresses);
 		if (target.configured.some((address) => !configured.includes(address))) this.#resetBackoff(target);
 	}
 
 	/** Resets the backoff, because earlier failures say nothing about a new address. */
 	#resetBackoff(target: Target): void {
-		this.#cancel(target);
+		this.#unschedule(target);
 		target.failures = 0;
 		this.#schedule(target, this.#firstPauseMs(target));
 	}
@@ -240,13 +246,13 @@ export class Dialer {
 		// An address with this node's own id leads to itself or to a clone. Dial it without the id to find out.
 		if (id === undefined || id === this.#self) {
 			const anonymous = withoutPeer(address);
-			this.#target(anonymous.toString(), undefined).bootstrap.push(anonymous);
+			this.#ensureTarget(anonymous.toString(), undefined).bootstrap.push(anonymous);
 		} else {
-			this.#target(id, id).bootstrap.push(address);
+			this.#ensureTarget(id, id).bootstrap.push(address);
 		}
 	}
 
-	#target(key: string, id: NodeId | undefined): Target {
+	#ensureTarget(key: string, id: NodeId | undefined): Target {
 		let target = this.#targets.get(key);
 		if (target === undefined) {
 			target = { id, bootstrap: [], configured: [], learned: [], failures: 0, dialling: false, cancel: undefined };
@@ -256,39 +262,40 @@ export class Dialer {
 	}
 
 	#schedule(target: Target, pauseMs: number): void {
-		if (!this.#running || target.dialling || target.cancel !== undefined || !this.#wanted(target)) return;
+		if (!this.#running || target.dialling || target.cancel !== undefined || !this.#needsBackgroundDial(target)) return;
 		target.cancel = this.#components.clock.after(pauseMs, () => {
 			target.cancel = undefined;
-			if (this.#dials >= PARALLEL_DIALS) this.#schedule(target, jitter(REDIAL_FIRST_MS));
-			else if (this.#wanted(target)) void this.#dial(target);
+			if (this.#backgroundDials >= PARALLEL_DIALS) this.#schedule(target, jitter(REDIAL_FIRST_MS));
+			else if (this.#needsBackgroundDial(target)) void this.#dialInBackground(target);
 		});
 	}
 
-	#cancel(target: Target): void {
+	#unschedule(target: Target): void {
 		target.cancel?.();
 		target.cancel = undefined;
 	}
 
-	#wanted(target: Target): boolean {
+	#needsBackgroundDial(target: Target): boolean {
 		const { id, bootstrap, connectedAt } = target;
 		if (id === undefined || this.linkOf(id) === 'neighbour') return this.#isMissing(target);
-		// A bootstrap peer is needed only to find the mesh.
+		// A bootstrap peer is needed only to find the mesh: at the start, and when all connections are lost.
 		if (bootstrap.length === 0 || !this.#isMissing(target)) return false;
 		return connectedAt === undefined || this.#components.node.getConnections().length === 0;
 	}
 
+	/** True if this node may connect to the target, but has no connection. */
 	#isMissing(target: Target): boolean {
 		const { id } = target;
-		if (id === undefined) return !this.#isOwn(target);
+		if (id === undefined) return !this.#isOwnAddress(target);
 		return this.#components.membership.refusal(id) === undefined && this.#connectionTo(id) === undefined;
 	}
 
-	async #dial(target: Target): Promise<void> {
+	async #dialInBackground(target: Target): Promise<void> {
 		const { metrics } = this.#components;
 		target.dialling = true;
-		this.#dials += 1;
+		this.#backgroundDials += 1;
 		try {
-			const connection = await this.#share(target, false);
+			const connection = await this.#startOrJoinDial(target, false);
 			target.id = nodeId(connection.remotePeer.toString());
 			target.connectedAt = this.#components.clock.now();
 		} catch (error) {
@@ -297,13 +304,13 @@ export class Dialer {
 			this.#logFailure(target, error);
 		} finally {
 			target.dialling = false;
-			this.#dials -= 1;
-			this.#schedule(target, this.#pauseMs(target));
+			this.#backgroundDials -= 1;
+			this.#schedule(target, this.#retryPauseMs(target));
 		}
 	}
 
 	/** Starts a dial, or joins the one in progress. `isRequested` is true if a request waits for it. */
-	#share(target: Target, isRequested: boolean): Promise<Connection> {
+	#startOrJoinDial(target: Target, isRequested: boolean): Promise<Connection> {
 		target.dial ??= this.#destinations(target, isRequested)
 			.then((addresses) => dialFirst(this.#components.node, addresses, this.#stop.signal))
 			.finally(() => {
@@ -315,30 +322,31 @@ export class Dialer {
 	async #destinations(target: Target, isRequested: boolean): Promise<readonly Multiaddr[]> {
 		const { id, bootstrap } = target;
 		if (id === undefined || isAnonymous(target)) return bootstrap;
-		let known = await this.#known(target, id);
+		let known = await this.#allAddresses(target, id);
 		const now = this.#components.clock.now();
 		// Without any address, we ask the DHT: at once for a request, and only now and then for a background dial.
-		if (known.length === 0 && (isRequested || (target.failures >= WARN_AFTER && now >= this.#lookUpAt))) {
-			this.#lookUpAt = now + LOOK_UP_MS;
+		const mayLookUp = isRequested || (target.failures >= WARN_AFTER && now >= this.#nextLookUpAt);
+		if (known.length === 0 && mayLookUp) {
+			this.#nextLookUpAt = now + LOOK_UP_MS;
 			const signal = AbortSignal.timeout(limits.directoryFindMs);
 			const found = await this.#components.node.peerRouting
 				.findPeer(peerIdFromString(id), { signal })
 				.catch(() => undefined);
-			known = this.#valid(id, found?.multiaddrs.map(String) ?? []);
+			known = this.#validAddresses(id, found?.multiaddrs.map(String) ?? []);
 		}
 		return known.map((address) => parseAddress(`${address}/p2p/${id}`));
 	}
 
-	async #known(target: Target, id: NodeId): Promise<readonly string[]> {
+	async #allAddresses(target: Target, id: NodeId): Promise<readonly string[]> {
 		const stored = await this.#components.node.peerStore.get(peerIdFromString(id)).catch(() => undefined);
 		const identified = signedFirst(stored?.addresses ?? [])
 			.map(withoutPeer)
 			.map(String);
-		return bestFirst([...this.#hints(target), ...identified], (address) => hostOf(address) === target.host);
+		return bestFirst([...this.#listedAddresses(target), ...identified], (address) => hostOf(address) === target.host);
 	}
 
-	/** The target's addresses from all sources except libp2p's peer store, which `#known` adds. */
-	#hints({ id, bootstrap, configured, learned }: Target): readonly string[] {
+	/** The target's addresses from all sources except libp2p's peer store, which `#allAddresses` adds. */
+	#listedAddresses({ id, bootstrap, configured, learned }: Target): readonly string[] {
 		const saved = id === undefined ? [] : this.#components.addressBook.of(id);
 		return [...saved.map(String), ...bootstrap.map(withoutPeer).map(String), ...configured, ...learned];
 	}
@@ -346,7 +354,7 @@ export class Dialer {
 	#logFailure(target: Target, error: unknown): void {
 		const facts = {
 			peer: target.id,
-			addresses: this.#hints(target),
+			addresses: this.#listedAddresses(target),
 			failures: target.failures,
 			error: error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error,
 		};
@@ -360,7 +368,7 @@ export class Dialer {
 	}
 
 	/** True for a bootstrap address that this node listens on. */
-	#isOwn({ bootstrap }: Target): boolean {
+	#isOwnAddress({ bootstrap }: Target): boolean {
 		const own = this.#components.node.getMultiaddrs().map((address) => withoutPeer(address).toString());
 		return bootstrap.every((address) => own.includes(address.toString()));
 	}
@@ -370,12 +378,12 @@ export class Dialer {
 		return jitter(yields ? YIELD_MS : REDIAL_FIRST_MS / 10);
 	}
 
-	#pauseMs({ failures }: Target): number {
+	#retryPauseMs({ failures }: Target): number {
 		return jitter(backoffMs(failures));
 	}
 
 	/** Parses a bounded number of addresses. Drops invalid ones and those of another peer. */
-	#valid(id: NodeId, texts: readonly string[]): string[] {
+	#validAddresses(id: NodeId, texts: readonly string[]): string[] {
 		const valid: string[] = [];
 		for (const text of texts.slice(0, limits.peerAddresses)) {
 			try {

@@ -2,6 +2,9 @@
  * `/poster/join/1`. A joining machine connects as a guest, and can use only this protocol. An invited machine connects
  * with the keys in its invitation. A machine that the roster already lists connects with its own identity and no mesh
  * key. Noise authenticates both sides, so the request carries no secret.
+ *
+ * `Guests` is the side of the running member, the host. `callAsGuest` is the side of the joining machine, which starts
+ * a temporary libp2p node for its one request.
  */
 
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
@@ -39,7 +42,7 @@ export class Guests {
 	readonly #clock: Clock;
 	readonly #metrics: Metrics;
 	/** Guests that have passed the gater. Bounded by the invitations that the operator has created. */
-	readonly #known = new Set<NodeId>();
+	readonly #invited = new Set<NodeId>();
 	#connections = 0;
 	#handler: GuestHandler | undefined;
 
@@ -73,10 +76,9 @@ export class Guests {
 			...members,
 			denyInboundEncryptedConnection: async (peer, connection) => {
 				const id = nodeId(peer.toString());
-				if (this.#membership.has(id) || (await this.#handler?.isInvited(id)) !== true) {
-					return (await members.denyInboundEncryptedConnection?.(peer, connection)) ?? true;
-				}
-				this.#known.add(id);
+				const isInvited = !this.#membership.has(id) && (await this.#handler?.isInvited(id)) === true;
+				if (!isInvited) return (await members.denyInboundEncryptedConnection?.(peer, connection)) ?? true;
+				this.#invited.add(id);
 				return false;
 			},
 		};
@@ -111,7 +113,7 @@ export class Guests {
 
 	#isGuest(connection: Connection): boolean {
 		const id = nodeId(connection.remotePeer.toString());
-		return isKeyless(connection) || (this.#known.has(id) && !this.#membership.has(id));
+		return isKeyless(connection) || (this.#invited.has(id) && !this.#membership.has(id));
 	}
 }
 
@@ -144,11 +146,9 @@ export async function callAsGuest(
 	let tried = [...new Set(candidates.map((candidate) => withoutPeer(candidate).toString()))];
 	let wasReached = false;
 	try {
-		const connection = await dialFirst(
-			node,
-			tried.map((address) => parseAddress(`${address}/p2p/${host}`)),
-			stop,
-		);
+		const destinations = tried.map((address) => parseAddress(`${address}/p2p/${host}`));
+		const connection = await dialFirst(node, destinations, stop);
+		// Any later error concerns only the address that has answered.
 		tried = [withoutPeer(connection.remoteAddr).toString()];
 		if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
 		wasReached = true;

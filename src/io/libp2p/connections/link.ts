@@ -38,7 +38,9 @@ export class Link {
 	isIdentifying = false;
 	/** False while the peer has sent nothing since the handshake. It may have refused or abandoned the connection. */
 	wasHeard = false;
+	/** The time since the peer last sent anything. */
 	#silentMs = 0;
+	/** The time since the connection last carried a request. Gossip does not count. */
 	#idleMs = 0;
 	/** Undefined unless the peer has been silent since a ping. */
 	#unansweredMs: number | undefined;
@@ -49,7 +51,7 @@ export class Link {
 		this.peer = nodeId(connection.remotePeer.toString());
 		const muxer = muxerOf(connection);
 		// No ping has been timed yet. The handshake took several round trips, so its duration is the first grace period.
-		this.#allow(Date.now() - connection.timeline.open);
+		this.#raiseGrace(Date.now() - connection.timeline.open);
 		muxer.maConn.addEventListener('message', () => {
 			this.wasHeard = true;
 			this.#silentMs = 0;
@@ -79,14 +81,15 @@ export class Link {
 		const intervalMs = isOnDemand && connection.streams.length === 0 ? UNUSED_PING_MS : limits.pingIntervalMs;
 		if (this.#unansweredMs !== undefined) {
 			this.#unansweredMs += TICK_MS;
-			if (this.#unansweredMs >= limits.pingTimeoutMs + Math.floor(this.#graceMs / TICK_MS) * TICK_MS)
+			const graceTicks = Math.floor(this.#graceMs / TICK_MS);
+			if (this.#unansweredMs >= limits.pingTimeoutMs + graceTicks * TICK_MS)
 				connection.abort(new PosterError('stream-reset', 'the peer did not answer a ping'));
 		} else if (this.#silentMs >= intervalMs) {
 			this.#unansweredMs = 0;
 			// A ping fails only on a connection that is closing.
 			muxerOf(connection)
 				.ping()
-				.then((roundTripMs) => this.#allow(GRACE_FACTOR * roundTripMs))
+				.then((roundTripMs) => this.#raiseGrace(GRACE_FACTOR * roundTripMs))
 				.catch(() => undefined);
 		}
 	}
@@ -97,7 +100,7 @@ export class Link {
 		await closeConnection(this.connection, goodbyeMs);
 	}
 
-	#allow(graceMs: number): void {
+	#raiseGrace(graceMs: number): void {
 		this.#graceMs = Math.min(MAX_GRACE_MS, Math.max(this.#graceMs, graceMs));
 	}
 

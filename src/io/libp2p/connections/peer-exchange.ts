@@ -2,6 +2,10 @@
  * Peer exchange forms the mesh from one bootstrap address, even without the DHT. A node requests the addresses of a
  * peer's connected members on every new connection that carries gossip, and regularly from a random peer.
  *
+ * The exchange also finds clones, which are two processes with one identity. Each process has a random instance id. If
+ * two connections of one member show different ids, we ask one process to sign the id of the other, and pass that
+ * signature on as the proof.
+ *
  * `/poster/peers/1`: the request is the 16-byte instance id. `peer-answer.ts` defines the response.
  * `/poster/instance/1`: forwards that id to a suspected clone, which responds with a signature (`clone-watch.ts`).
  */
@@ -39,7 +43,7 @@ export async function ping(connection: Connection, signal: AbortSignal): Promise
 	}
 }
 
-type Answer = (connection: Connection, instance: Uint8Array, signal: AbortSignal) => Promise<Uint8Array | undefined>;
+type Responder = (connection: Connection, instance: Uint8Array, signal: AbortSignal) => Promise<Uint8Array | undefined>;
 
 export interface PeerExchangeComponents {
 	readonly node: Libp2p;
@@ -63,12 +67,12 @@ export class PeerExchange {
 	async register(): Promise<void> {
 		const { node, clones } = this.#components;
 		const bounds = { maxInboundStreams: limits.streamsPerProtocol };
-		const answerPeers: Answer = async (connection, instance, signal) =>
+		const answerPeers: Responder = async (connection, instance, signal) =>
 			encodePeerAnswer({
 				clone: await this.#proofOfClone(connection, instance, signal),
-				peers: await this.#known(connection),
+				peers: await this.#otherPeers(connection),
 			});
-		const prove: Answer = (_connection, instance) => clones.proveTo(instance);
+		const prove: Responder = (_connection, instance) => clones.proveTo(instance);
 		await node.handle(PEERS_PROTOCOL, (stream, at) => this.#serve(PEERS_PROTOCOL, stream, at, answerPeers), bounds);
 		await node.handle(INSTANCE_PROTOCOL, (stream, at) => this.#serve(INSTANCE_PROTOCOL, stream, at, prove), bounds);
 	}
@@ -103,7 +107,7 @@ export class PeerExchange {
 	}
 
 	/** Reads the requester's instance id and sends the result of `answer`, if any. */
-	async #serve(protocol: string, stream: Stream, connection: Connection, answer: Answer): Promise<void> {
+	async #serve(protocol: string, stream: Stream, connection: Connection, answer: Responder): Promise<void> {
 		using signal = patientTimeout(limits.requestReadMs);
 		const peer = nodeId(connection.remotePeer.toString());
 		try {
@@ -119,8 +123,8 @@ export class PeerExchange {
 			if (bytes !== undefined) await writeFrame(stream, bytes, signal);
 			await stream.close({ signal });
 		} catch (error) {
-			const broken = error instanceof PosterError ? error.code : 'stream-reset';
-			const reason = signal.aborted ? 'stream-timeout' : broken;
+			const code = error instanceof PosterError ? error.code : 'stream-reset';
+			const reason = signal.aborted ? 'stream-timeout' : code;
 			this.#components.metrics.count('poster_stream_failures_total', { side: 'server', reason });
 			if (isViolation(error) && connection.status === 'open') {
 				this.#components.violations.garbage(peer, protocol, error.code);
@@ -131,13 +135,13 @@ export class PeerExchange {
 
 	/** Returns a signature from another live process with the requester's identity, or null. */
 	async #proofOfClone(connection: Connection, instance: Uint8Array, signal: AbortSignal): Promise<Uint8Array | null> {
-		const text = Buffer.from(instance).toString('hex');
-		this.#instances.set(connection, text);
-		const others = this.#components.node.getConnections(connection.remotePeer).filter((other) => {
-			const known = this.#instances.get(other);
-			return other.status === 'open' && known !== undefined && known !== text;
+		const requesterId = Buffer.from(instance).toString('hex');
+		this.#instances.set(connection, requesterId);
+		const suspects = this.#components.node.getConnections(connection.remotePeer).filter((other) => {
+			const otherId = this.#instances.get(other);
+			return other.status === 'open' && otherId !== undefined && otherId !== requesterId;
 		});
-		const proofs = others.map(async (other): Promise<Uint8Array> => {
+		const proofs = suspects.map(async (other): Promise<Uint8Array> => {
 			const proof = await call(other, INSTANCE_PROTOCOL, instance, PROOF_BYTES, signal);
 			if (proof?.byteLength === PROOF_BYTES) return proof;
 			throw new PosterError('stream-reset', 'no proof');
@@ -149,7 +153,7 @@ export class PeerExchange {
 		});
 	}
 
-	async #known({ remotePeer }: Connection): Promise<readonly KnownPeer[]> {
+	async #otherPeers({ remotePeer }: Connection): Promise<readonly KnownPeer[]> {
 		const { node } = this.#components;
 		const known: KnownPeer[] = [];
 		for (const peer of node.getPeers()) {

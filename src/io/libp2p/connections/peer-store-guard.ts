@@ -19,7 +19,8 @@ export function boundPeerStore(store: PeerStore, self: PeerId, membership: Membe
 		if (!isMember(peer)) return unknownPeer(peer);
 		const merged = await merge.call(store, peer, bounded(data), options);
 		if (merged.addresses.length <= limits.peerAddresses) return merged;
-		const addresses = newestFirst(merged.addresses, bounded(data));
+		// A merge adds to the stored addresses, so the sum can exceed the limit. A patch replaces them.
+		const addresses = bestAddresses(merged.addresses, bounded(data));
 		return await patch.call(store, peer, { addresses }, options);
 	};
 }
@@ -37,9 +38,11 @@ function withoutKeepAlive(tags: NonNullable<PeerData['tags']>): NonNullable<Peer
 	return Object.fromEntries(entries.filter(([name]) => !name.startsWith(KEEP_ALIVE)));
 }
 
-function newestFirst(all: readonly Address[], { multiaddrs = [] }: PeerData): Address[] {
-	const rank = ({ isCertified, multiaddr }: Address): number =>
-		isCertified ? 0 : multiaddrs.some((fresh) => fresh.equals(multiaddr)) ? 1 : 2;
+function bestAddresses(all: readonly Address[], { multiaddrs: justAdded = [] }: PeerData): Address[] {
+	const rank = ({ isCertified, multiaddr }: Address): number => {
+		if (isCertified) return 0;
+		return justAdded.some((added) => added.equals(multiaddr)) ? 1 : 2;
+	};
 	return all.toSorted((a, b) => rank(a) - rank(b)).slice(0, limits.peerAddresses);
 }
 

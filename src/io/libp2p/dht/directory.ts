@@ -5,6 +5,8 @@
  * A key's records are stored in the memory of a few members, its keepers (keepers.ts). A record is sent again whenever
  * it has a keeper that lacks it, such as one that has restarted or has replaced a dead one.
  *
+ * `provide` only notes the keys. `#schedule` and `#provideNext` then send the due ones in the background.
+ *
  * Everything about blocks serves only provers of release 0.1. They look up one key per block of 1,024 sector numbers,
  * so these keys are also provided while such a prover may run (`areBlocksRead`).
  */
@@ -102,21 +104,22 @@ export class DhtDirectory implements Directory {
 		const { requests, log, metrics } = this.#components;
 		if (requests === undefined) return;
 		const wanted = new Set(blocks.length === 0 ? [] : [ALL_BLOCKS, ...blocks]);
-		for (const [text, held] of this.#holdings) {
-			if (held.miner === miner && !wanted.has(held.block)) this.#holdings.delete(text);
+		for (const [name, held] of this.#holdings) {
+			if (held.miner === miner && !wanted.has(held.block)) this.#holdings.delete(name);
 		}
 		for (const block of wanted) {
-			const text = `${miner}/${block}`;
-			if (this.#holdings.has(text)) continue;
+			const name = `${miner}/${block}`;
+			if (this.#holdings.has(name)) continue;
 			// Block keys leave room for the key of every miner.
-			if (block !== ALL_BLOCKS && this.#holdings.size >= limits.directoryKeys - limits.rosterMiners) {
+			const isFull = this.#holdings.size >= limits.directoryKeys - limits.rosterMiners;
+			if (block !== ALL_BLOCKS && isFull) {
 				if (!this.#areBlocksRead) break;
 				metrics.count('poster_directory_failures_total', { operation: 'provide', reason: 'full' });
 				log.debug({ miner }, 'too many sector blocks to publish in the DHT for release 0.1 provers');
 				break;
 			}
 			const cid = holdingsKey(miner, block);
-			this.#holdings.set(text, { cid, miner, block, sentTo: new Map(), renewAt: 0, failures: 0, retryAt: 0 });
+			this.#holdings.set(name, { cid, miner, block, sentTo: new Map(), renewAt: 0, failures: 0, retryAt: 0 });
 		}
 		this.#schedule();
 	}
@@ -132,8 +135,8 @@ export class DhtDirectory implements Directory {
 			for (const id of await requests.getProviders(keeper, key, signal)) found.add(id);
 		});
 		found.delete(self);
-		const result = found.size > 0 ? 'found' : answered.length > 0 ? 'empty' : 'failed';
-		metrics.count('poster_directory_lookups_total', { result });
+		const noResult = answered.length > 0 ? 'empty' : 'failed';
+		metrics.count('poster_directory_lookups_total', { result: found.size > 0 ? 'found' : noResult });
 		metrics.observe('poster_directory_lookup_seconds', (clock.now() - startMs) / 1000);
 		return [...found];
 	}
@@ -148,9 +151,9 @@ export class DhtDirectory implements Directory {
 		if (this.#isProviding || this.#stop.signal.aborted) return;
 		const { clock } = this.#components;
 		this.#cancel?.();
-		const due = this.#due();
+		const due = this.#dueHoldings();
 		if (due.length === 0) {
-			const nextAt = Math.min(...this.#published().map((holding) => this.#dueAt(holding)));
+			const nextAt = Math.min(...this.#neededHoldings().map((holding) => this.#dueAt(holding)));
 			if (nextAt < Infinity) this.#cancel = clock.after(Math.max(1, nextAt - clock.now()), () => this.#schedule());
 			return;
 		}
@@ -162,13 +165,13 @@ export class DhtDirectory implements Directory {
 		this.#cancel = clock.after(Math.round(pauseMs), () => void this.#provideNext());
 	}
 
-	#published(): readonly Holding[] {
+	#neededHoldings(): readonly Holding[] {
 		return [...this.#holdings.values()].filter(({ block }) => block === ALL_BLOCKS || this.#areBlocksRead);
 	}
 
-	#due(): readonly Holding[] {
+	#dueHoldings(): readonly Holding[] {
 		const now = this.#components.clock.now();
-		return this.#published().filter((holding) => this.#dueAt(holding) <= now);
+		return this.#neededHoldings().filter((holding) => this.#dueAt(holding) <= now);
 	}
 
 	#dueAt(holding: Holding): number {
@@ -176,25 +179,26 @@ export class DhtDirectory implements Directory {
 		return this.#lacking(holding).length > 0 ? holding.retryAt : holding.renewAt;
 	}
 
+	/** The keepers that were not sent the record, or have restarted since. */
 	#lacking({ cid, sentTo }: Holding): readonly RunningPeer[] {
 		return this.#keepers.of(cid).filter(({ id, incarnation }) => sentTo.get(id) !== incarnation);
 	}
 
 	async #provideNext(): Promise<void> {
-		const due = this.#due();
+		const due = this.#dueHoldings();
 		const next = due.find(({ block }) => block === ALL_BLOCKS) ?? due[0];
-		if (next !== undefined) await this.#announce(next);
+		if (next !== undefined) await this.#sendToKeepers(next);
 		this.#isProviding = false;
 		this.#schedule();
 	}
 
-	async #announce(holding: Holding): Promise<void> {
+	async #sendToKeepers(holding: Holding): Promise<void> {
 		const { requests, clock, metrics } = this.#components;
 		if (requests === undefined) return;
 		if (clock.now() >= holding.renewAt) {
 			holding.sentTo.clear();
-			holding.renewAt =
-				clock.now() + (holding.block === ALL_BLOCKS ? DIRECTORY_MINER_RENEW_MS : limits.directoryRenewMs);
+			const renewMs = holding.block === ALL_BLOCKS ? DIRECTORY_MINER_RENEW_MS : limits.directoryRenewMs;
+			holding.renewAt = clock.now() + renewMs;
 		}
 		const keepers = this.#lacking(holding);
 		const reached = await this.#askEach(keepers, 'provide', PROVIDE_MS, (keeper, signal) =>

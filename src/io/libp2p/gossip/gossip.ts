@@ -1,4 +1,7 @@
-/** Configures gossipsub for a small private mesh. */
+/**
+ * Configures gossipsub for a small private mesh. Incoming gossip passes two checks: `watchQuota` charges the raw bytes
+ * to the peer before gossipsub parses them, and the validator in `joinTopics` decides whether each message is relayed.
+ */
 import { createHash } from 'node:crypto';
 import type { GossipSub, GossipSubComponents, TopicValidatorFn } from '@chainsafe/libp2p-gossipsub';
 import { gossipsub, StrictNoSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
@@ -44,7 +47,6 @@ export interface GossipOptions {
 	readonly watch: StreamWatch;
 }
 
-const ENTRIES = GOSSIP_RPC_ENTRIES;
 /** The protocol label in metrics. */
 const GOSSIP = 'gossip';
 
@@ -71,12 +73,12 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		maxInboundDataLength: GOSSIP_RPC_BYTES,
 		maxOutboundBufferSize: GOSSIP_OUTBOUND_BYTES,
 		decodeRpcLimits: {
-			maxSubscriptions: ENTRIES,
-			maxMessages: ENTRIES,
-			maxControlMessages: ENTRIES,
-			maxIhaveMessageIDs: ENTRIES,
-			maxIwantMessageIDs: ENTRIES,
-			maxIdontwantMessageIDs: ENTRIES,
+			maxSubscriptions: GOSSIP_RPC_ENTRIES,
+			maxMessages: GOSSIP_RPC_ENTRIES,
+			maxControlMessages: GOSSIP_RPC_ENTRIES,
+			maxIhaveMessageIDs: GOSSIP_RPC_ENTRIES,
+			maxIwantMessageIDs: GOSSIP_RPC_ENTRIES,
+			maxIdontwantMessageIDs: GOSSIP_RPC_ENTRIES,
 			maxPeerInfos: 16,
 		},
 		// Many nodes may share an IP address, and the default penalizes more than ten. There are no topic scores, because
@@ -108,14 +110,14 @@ export const refuseClosedGossip: StreamMiddleware = (stream, connection, next) =
 function watchQuota(stream: Stream, connection: Connection, counter: EntryCounter, violations: Violations): void {
 	const peer = nodeId(connection.remotePeer.toString());
 	stream.addEventListener('message', (event) => {
-		const malformed = counter.malformed;
+		const malformedBefore = counter.malformed;
 		const entries = counter.count(event.data);
-		const readable = counter.malformed === malformed;
-		if (!readable) violations.garbage(peer, GOSSIP, 'unparsable');
+		const isWellFormed = counter.malformed === malformedBefore;
+		if (!isWellFormed) violations.garbage(peer, GOSSIP, 'unparsable');
 		if (entries === undefined) violations.flooded(peer, GOSSIP, 'stream-too-long');
 		const allowed =
 			entries !== undefined &&
-			readable &&
+			isWellFormed &&
 			violations.spend(peer, GOSSIP, 'gossip-bytes', event.data.byteLength) &&
 			violations.spend(peer, GOSSIP, 'gossip-entries', entries);
 		if (allowed) return;
@@ -134,18 +136,12 @@ const RESULTS: Readonly<Record<GossipVerdict, TopicValidatorResult>> = {
 /** Subscribes to all topics. `judge` validates each new message once, before it is relayed. */
 export function joinTopics(
 	pubsub: GossipSub,
-	{
-		topics,
-		metrics,
-		violations,
-		clock,
-	}: Pick<GossipOptions, 'topics' | 'metrics' | 'violations'> & { readonly clock: Clock },
+	{ topics, metrics, violations, clock }: Omit<GossipOptions, 'watch'> & { readonly clock: Clock },
 	judge: (relay: NodeId, bytes: Uint8Array) => GossipVerdict,
 ): void {
-	const relayed = {
-		messages: new TokenBucket(clock, RELAYED_MESSAGES),
-		bytes: new TokenBucket(clock, RELAYED_BYTES),
-	};
+	const messageBudget = new TokenBucket(clock, RELAYED_MESSAGES);
+	const byteBudget = new TokenBucket(clock, RELAYED_BYTES);
+	const takeRelayBudget = (bytes: number): boolean => messageBudget.take(1) && byteBudget.take(bytes);
 	const validate: TopicValidatorFn = (from, message) => {
 		const relay = nodeId(from.toString());
 		const tooLong = message.data.byteLength > limits.gossipBytes;
@@ -154,7 +150,7 @@ export function joinTopics(
 		// An honest relay validates by the same rules, so it never forwards a message that this node rejects.
 		if (verdict === 'reject') violations.garbage(relay, GOSSIP, tooLong ? 'stream-too-long' : 'rejected');
 		if (verdict === 'flood') violations.flooded(relay, GOSSIP, 'flood-statements');
-		if (verdict === 'accept' && !(relayed.messages.take(1) && relayed.bytes.take(message.data.byteLength))) {
+		if (verdict === 'accept' && !takeRelayBudget(message.data.byteLength)) {
 			metrics.count('poster_gossip_not_relayed_total');
 			return TopicValidatorResult.Ignore;
 		}

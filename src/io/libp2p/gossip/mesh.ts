@@ -7,6 +7,9 @@
  *
  * If neighbours are down, the node may have too few gossip peers. It then starts gossip on some on-demand connections,
  * which we call substitutes.
+ *
+ * Each connection is wrapped in a `Link`. Two timers look after them: `#tick` finds hung peers and closes surplus
+ * connections, and the slower `#repair` restores missing connections and gossip streams.
  */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
@@ -84,13 +87,13 @@ export class Libp2pMesh implements Mesh {
 		assert(this.#handlers === undefined, 'the mesh starts once');
 		this.#handlers = handlers;
 		const { node, dialer, addressBook, exchange, announce } = this.#components;
-		node.addEventListener('connection:open', ({ detail }) => this.#opened(detail));
+		node.addEventListener('connection:open', ({ detail }) => this.#onOpened(detail));
 		await addressBook.load();
 		await exchange.register();
 		try {
 			await node.start();
 		} catch (cause) {
-			const reasons = refusals(cause);
+			const reasons = listenFailures(cause);
 			throw new PosterError('mesh-listen', `the node cannot listen: ${reasons}`, {
 				cause,
 				advice:
@@ -121,7 +124,7 @@ export class Libp2pMesh implements Mesh {
 		stopping();
 		await addressBook.update();
 		// Close gracefully first, because `node.stop()` destroys inbound sockets without sending GoAway.
-		for (const link of this.#usable()) link.isClosing = true;
+		for (const link of this.#usableLinks()) link.isClosing = true;
 		await Promise.all(node.getConnections().map((connection) => closeConnection(connection, limits.goodbyeMs)));
 		await node.stop();
 	}
@@ -143,7 +146,7 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	isRefused(): boolean {
-		return this.#components.dialer.isRefused() && !this.#usable().some(({ wasHeard }) => wasHeard);
+		return this.#components.dialer.isRefused() && !this.#usableLinks().some(({ wasHeard }) => wasHeard);
 	}
 
 	setMembers(members: readonly MeshMember[]): void {
@@ -200,11 +203,11 @@ export class Libp2pMesh implements Mesh {
 		return [...(this.#links.get(peer) ?? [])];
 	}
 
-	#usable(): Link[] {
+	#usableLinks(): Link[] {
 		return [...this.#links.values()].flatMap((open) => [...open]).filter(({ connection }) => isUsable(connection));
 	}
 
-	#missing(): MeshMember[] {
+	#missingNeighbours(): MeshMember[] {
 		return this.#neighbours.filter(({ id }) => !this.#links.has(id));
 	}
 
@@ -221,7 +224,7 @@ export class Libp2pMesh implements Mesh {
 		return link.connection.direction === 'outbound' && this.#isOnDemand(link);
 	}
 
-	#opened(connection: Connection): void {
+	#onOpened(connection: Connection): void {
 		if (this.#components.guests.adopt(connection)) return;
 		const peer = nodeId(connection.remotePeer.toString());
 		const { membership, violations, yamux, metrics } = this.#components;
@@ -248,30 +251,29 @@ export class Libp2pMesh implements Mesh {
 		const { peer, connection } = link;
 		const { dialer, log } = this.#components;
 		const isFirst = !this.#links.has(peer);
-		connection.addEventListener('close', () => this.#closed(link));
+		connection.addEventListener('close', () => this.#onClosed(link));
 		this.#links.set(peer, new Set([...this.#linksTo(peer), link]));
 		this.#usedHosts.add(localHostOf(connection));
-		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#links.size <= this.#minGossipPeers()))
-			void this.#greet(link);
+		const isNeededAsSubstitute = this.#maySubstitute(link) && this.#links.size <= this.#minGossipPeers();
+		if (!this.#isOnDemand(link) || isNeededAsSubstitute) void this.#startGossip(link);
 		this.#closeAboveLimit();
 		if (!isFirst) return;
 		dialer.connected(peer, connection.remoteAddr);
-		log[this.#isOnDemand(link) ? 'debug' : 'info'](
-			{ peer, address: String(connection.remoteAddr) },
-			'a peer connected',
-		);
+		const level = this.#isOnDemand(link) ? 'debug' : 'info';
+		log[level]({ peer, address: String(connection.remoteAddr) }, 'a peer connected');
 		this.#handlers?.connected(peer);
 	}
 
-	#closed(link: Link): void {
+	#onClosed(link: Link): void {
 		const { peer, connection } = link;
 		const open = this.#links.get(peer);
 		open?.delete(link);
 		if (open === undefined || open.size > 0) return;
 		this.#links.delete(peer);
 		const isNeighbour = this.#neighbours.some(({ id }) => id === peer);
+		const wasNeverUsed = !link.wasHeard && !isNeighbour;
 		// A killed process also closes its sockets, but it sends no GoAway.
-		const orderly = link.isClosing || receivedGoAway(connection) || (!link.wasHeard && !isNeighbour);
+		const orderly = link.isClosing || receivedGoAway(connection) || wasNeverUsed;
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
 		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'a peer disconnected');
@@ -291,7 +293,7 @@ export class Libp2pMesh implements Mesh {
 	 * closed the least recently used, a caller that asks all members in turn would have to dial for every request.
 	 */
 	#closeAboveLimit(): void {
-		const links = this.#usable();
+		const links = this.#usableLinks();
 		if (links.length <= limits.fullMeshPeers) return;
 		const ranked = links
 			.filter((link) => link.isIdle && this.#isOnDemand(link))
@@ -315,8 +317,9 @@ export class Libp2pMesh implements Mesh {
 		this.#components.dialer.repair();
 		for (const open of this.#links.values()) this.#repairPeer([...open].filter((link) => isUsable(link.connection)));
 		this.#repairSubstitutes();
-		if (++this.#repairs % EXCHANGE_EVERY === 0 || this.#missing().some(({ addresses }) => addresses.length === 0)) {
-			const links = this.#usable();
+		const lacksAddress = this.#missingNeighbours().some(({ addresses }) => addresses.length === 0);
+		if (++this.#repairs % EXCHANGE_EVERY === 0 || lacksAddress) {
+			const links = this.#usableLinks();
 			const asked = links[Math.floor(Math.random() * links.length)];
 			if (asked !== undefined) this.#components.exchange.ask(asked.connection);
 		}
@@ -333,7 +336,7 @@ export class Libp2pMesh implements Mesh {
 		if (!this.#isOnDemand(first) && !open.some(({ isGossiping }) => isGossiping)) {
 			// gossipsub opens one stream per peer and does not reopen it after a failure or when its connection closes.
 			metrics.count('poster_gossip_repairs_total');
-			void this.#greet(first);
+			void this.#startGossip(first);
 		}
 		// If both sides dialled at once, there are two connections. Only the node with the lower id closes one, because
 		// otherwise each side might close a different one.
@@ -344,17 +347,18 @@ export class Libp2pMesh implements Mesh {
 
 	/** Adds substitutes while the node has too few gossip peers, and closes them once it has enough again. */
 	#repairSubstitutes(): void {
-		const surplus = this.#usable().filter(({ isGossiping }) => isGossiping).length - this.#minGossipPeers();
-		const missing = Math.min(-surplus, SUBSTITUTES_AT_ONCE);
-		const own = this.#usable().filter((link) => this.#maySubstitute(link));
-		if (missing > 0) {
-			const connected = own.filter(({ isGossiping }) => !isGossiping).slice(0, missing);
-			for (const link of connected) void this.#greet(link);
-			this.#components.dialer.dialSubstitutes(missing - connected.length);
-		} else if (surplus > this.#missing().length) {
+		const surplus = this.#usableLinks().filter(({ isGossiping }) => isGossiping).length - this.#minGossipPeers();
+		const toAdd = Math.min(-surplus, SUBSTITUTES_AT_ONCE);
+		const candidates = this.#usableLinks().filter((link) => this.#maySubstitute(link));
+		if (toAdd > 0) {
+			const connected = candidates.filter(({ isGossiping }) => !isGossiping).slice(0, toAdd);
+			for (const link of connected) void this.#startGossip(link);
+			this.#components.dialer.dialSubstitutes(toAdd - connected.length);
+		} else if (surplus > this.#missingNeighbours().length) {
 			// We tolerate one extra gossip peer for each missing neighbour. Without this margin, nodes that lack neighbours
 			// would keep closing and replacing each other's substitutes.
-			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, surplus)) void link.close();
+			const idleSubstitutes = candidates.filter((link) => link.isGossiping && link.isIdle);
+			for (const link of idleSubstitutes.slice(0, surplus)) void link.close();
 		}
 	}
 
@@ -362,7 +366,7 @@ export class Libp2pMesh implements Mesh {
 	 * Starts gossip on a connection by running the identify protocol. After that, libp2p offers the connection to
 	 * gossipsub and the DHT, and the peer's gossipsub opens its own stream in return.
 	 */
-	async #greet(link: Link): Promise<void> {
+	async #startGossip(link: Link): Promise<void> {
 		if (link.isIdentifying) return;
 		link.isIdentifying = true;
 		const { connection, peer } = link;
@@ -387,7 +391,7 @@ const LISTEN_ADVICE: readonly (readonly [reason: string, advice: string])[] = [
 ];
 
 /** Extracts the line for each failed address from libp2p's error message. */
-function refusals(cause: unknown): string {
+function listenFailures(cause: unknown): string {
 	const message = cause instanceof Error ? cause.message : String(cause);
 	const lines = message.split('\n').map((line) => line.trim());
 	return lines.filter((line) => line.startsWith('/')).join('; ') || message;

@@ -9,7 +9,7 @@ import type { FrameProgress } from './stream-watch.ts';
 export class FrameCounter implements FrameProgress {
 	readonly #maxBytes: number;
 	readonly #length = new Varint();
-	readonly #bytes = new HeaderScanner();
+	readonly #scanner = new HeaderScanner();
 	#frames = 0;
 
 	constructor(maxBytes: number) {
@@ -21,16 +21,17 @@ export class FrameCounter implements FrameProgress {
 	}
 
 	get inside(): boolean {
-		return this.#bytes.inside || this.#length.begun;
+		return this.#scanner.inside || this.#length.begun;
 	}
 
 	/** Counts the frames that start in `data`. Returns undefined if one exceeds `maxBytes`. */
 	count(data: Uint8Array | Uint8ArrayList): number | undefined {
 		const before = this.#frames;
-		return this.#bytes.walk(data, (byte) => this.#look(byte)) ? this.#frames - before : undefined;
+		return this.#scanner.walk(data, (byte) => this.#readLengthByte(byte)) ? this.#frames - before : undefined;
 	}
 
-	#look(byte: number): number | undefined {
+	/** Returns how many bytes the scanner skips next: the whole payload, once its length is complete. */
+	#readLengthByte(byte: number): number | undefined {
 		const length = this.#length.push(byte);
 		if (length === undefined) return 0;
 		if (length > this.#maxBytes) return undefined;

@@ -3,31 +3,31 @@ import type { Uint8ArrayList } from 'uint8arraylist';
 
 /** Visits the header bytes of a stream and skips the payloads, in constant time per chunk and without buffering. */
 export class HeaderScanner {
-	#left = 0;
+	#payloadLeft = 0;
 
 	/** True in the middle of a payload. */
 	get inside(): boolean {
-		return this.#left > 0;
+		return this.#payloadLeft > 0;
 	}
 
-	/** `look` returns how many bytes to skip after this one, or undefined to stop. Returns false if it stopped. */
-	walk(data: Uint8Array | Uint8ArrayList, look: (byte: number) => number | undefined): boolean {
+	/** `onHeaderByte` returns how many bytes to skip after this one, or undefined to stop. Returns false if it stopped. */
+	walk(data: Uint8Array | Uint8ArrayList, onHeaderByte: (byte: number) => number | undefined): boolean {
 		for (const chunk of data instanceof Uint8Array ? [data] : data) {
-			for (let at = this.#step(chunk.byteLength); at < chunk.byteLength; ) {
-				const skip = look(chunk[at] ?? 0);
+			for (let at = this.#skipPayload(chunk.byteLength); at < chunk.byteLength; ) {
+				const skip = onHeaderByte(chunk[at] ?? 0);
 				if (skip === undefined) return false;
-				this.#left = skip;
+				this.#payloadLeft = skip;
 				at += 1;
-				at += this.#step(chunk.byteLength - at);
+				at += this.#skipPayload(chunk.byteLength - at);
 			}
 		}
 		return true;
 	}
 
-	#step(most: number): number {
-		const step = Math.min(this.#left, most);
-		this.#left -= step;
-		return step;
+	#skipPayload(available: number): number {
+		const skipped = Math.min(this.#payloadLeft, available);
+		this.#payloadLeft -= skipped;
+		return skipped;
 	}
 }
 

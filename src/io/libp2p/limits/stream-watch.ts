@@ -1,6 +1,8 @@
 /**
  * Adds timeouts to libp2p's built-in protocols, which would wait forever for a slow sender. Also reports streams that
  * end inside a frame.
+ *
+ * This file parses nothing. The caller feeds the stream to a frame counter first, and passes that as `FrameProgress`.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
@@ -18,6 +20,7 @@ export interface StreamWatch {
 	readonly clock: Clock;
 	/** Reports a timeout. It is not a violation, because this node may have stalled itself. */
 	readonly late: (protocol: string) => void;
+	/** Reports malformed input, which counts towards a ban of the peer. */
 	readonly garbage: (connection: Connection, protocol: string, reason: string) => void;
 }
 
@@ -29,29 +32,31 @@ export function watchFrames(
 	{ clock, late, garbage }: StreamWatch,
 ): void {
 	const { protocol } = stream;
-	let seen = 0;
-	let cancel = abortOnTimeout(stream, clock, late);
-	const endIfEnded = (): void => {
-		if (stream.remoteWriteStatus === 'writable' || stream.readBufferLength > 0) return;
-		cancel();
-		const whole = progress.frames > 0 && !progress.inside;
+	let framesSeen = 0;
+	let cancelTimeout = abortOnTimeout(stream, clock, late);
+	const checkForTruncation = (): void => {
+		const mayGetMore = stream.remoteWriteStatus === 'writable' || stream.readBufferLength > 0;
+		if (mayGetMore) return;
+		cancelTimeout();
+		const endsBetweenFrames = progress.frames > 0 && !progress.inside;
 		// A broken connection truncates its streams, which is not a violation.
-		if (whole || stream.status !== 'open' || connection.status !== 'open') return;
+		if (endsBetweenFrames || stream.status !== 'open' || connection.status !== 'open') return;
 		garbage(connection, protocol, 'stream-truncated');
 		stream.abort(new PosterError('stream-truncated', 'the stream ended inside a frame'));
 	};
 	stream.addEventListener('message', () => {
-		if (progress.frames !== seen || !progress.inside) {
-			seen = progress.frames;
-			cancel();
-			if (progress.inside) cancel = abortOnTimeout(stream, clock, late);
+		// The timeout ends with its frame. More bytes of the same frame do not extend it.
+		if (progress.frames !== framesSeen || !progress.inside) {
+			framesSeen = progress.frames;
+			cancelTimeout();
+			if (progress.inside) cancelTimeout = abortOnTimeout(stream, clock, late);
 		}
-		endIfEnded();
+		checkForTruncation();
 	});
-	stream.addEventListener('close', () => cancel());
-	stream.addEventListener('remoteCloseWrite', endIfEnded);
+	stream.addEventListener('close', () => cancelTimeout());
+	stream.addEventListener('remoteCloseWrite', checkForTruncation);
 	// The stream may have ended during protocol negotiation.
-	endIfEnded();
+	checkForTruncation();
 }
 
 /** Bounds the lifetime of a stream that serves one short exchange. */

@@ -1,6 +1,9 @@
 /**
  * Adds the limits that yamux lacks: it buffers frames of up to 4 GiB and accepts pings and streams at any rate. Also
  * distinguishes a graceful close from a crash.
+ *
+ * Our listener sees a connection's bytes before the muxer does, and charges its frames to the peer's quotas. libp2p
+ * creates the muxer before it names the peer. Until gossip/mesh.ts passes that name to `owned`, a fixed limit applies.
  */
 import type { AbortOptions, Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
 import { GoAwayCode, yamux } from '@libp2p/yamux';
@@ -20,7 +23,7 @@ const YAMUX = 'yamux';
 const BUFFER_BYTES = 2 * limits.streamWindowBytes;
 
 /** Frames allowed during the few microtasks before libp2p reports the connection's peer. */
-const FRAMES_UNOWNED = 1_000;
+const MAX_EARLY_FRAMES = 1_000;
 
 const NORMAL_TERMINATION = GoAwayCode.NormalTermination;
 
@@ -61,7 +64,7 @@ export class YamuxGuard {
 				maxStreamWindowSize: limits.streamWindowBytes,
 			},
 		})();
-		return { protocol: factory.protocol, createStreamMuxer: (connection) => this.#guard(connection, factory) };
+		return { protocol: factory.protocol, createStreamMuxer: (connection) => this.#createMuxer(connection, factory) };
 	};
 
 	/** Charges the connection to `peer` from now on, and bans the peer if it has already flooded it. */
@@ -71,10 +74,10 @@ export class YamuxGuard {
 		if (this.#floodedEarly.has(muxer)) this.#violations.flooded(peer, YAMUX, 'flood-mux-frames');
 	}
 
-	#guard(connection: MessageStream, factory: StreamMuxerFactory): StreamMuxer {
+	#createMuxer(connection: MessageStream, factory: StreamMuxerFactory): StreamMuxer {
 		const frames = new YamuxFrames((id) => internalsOf(muxer).streams.some(({ streamId }) => streamId === id));
-		const unowned = { frames: 0 };
-		const cut = (event: Event, reason: string): void => {
+		let earlyFrames = 0;
+		const abortConnection = (event: Event, reason: string): void => {
 			// Keep the muxer's listener from processing these bytes.
 			event.stopImmediatePropagation();
 			connection.abort(new PosterError('mesh-refused', reason));
@@ -83,12 +86,12 @@ export class YamuxGuard {
 			const counts = frames.count(event.data);
 			const owner = this.#owners.get(muxer);
 			if (owner === undefined) {
-				unowned.frames += counts.small;
-				if (unowned.frames <= FRAMES_UNOWNED) return;
+				earlyFrames += counts.small;
+				if (earlyFrames <= MAX_EARLY_FRAMES) return;
 				this.#floodedEarly.add(muxer);
-				cut(event, 'too many frames during connection setup');
-			} else if (!this.#allowed(owner, counts)) {
-				cut(event, 'the peer exceeded its yamux quota');
+				abortConnection(event, 'too many frames during connection setup');
+			} else if (!this.#chargeQuotas(owner, counts)) {
+				abortConnection(event, 'the peer exceeded its yamux quota');
 			}
 		});
 		const muxer = factory.createStreamMuxer(connection);
@@ -98,7 +101,7 @@ export class YamuxGuard {
 		return muxer;
 	}
 
-	#allowed(peer: NodeId, { opened, pings, small, stray }: FrameCounts): boolean {
+	#chargeQuotas(peer: NodeId, { opened, pings, small, stray }: FrameCounts): boolean {
 		return (
 			this.#violations.spend(peer, YAMUX, 'streams', opened) &&
 			this.#violations.spend(peer, YAMUX, 'mux-pings', pings) &&
@@ -128,11 +131,11 @@ export interface Goodbye extends AbortOptions {
  * would trigger a TCP reset that discards the unread GoAway.
  */
 function closeGracefully(connection: MessageStream, muxer: StreamMuxer): void {
-	const inside = internalsOf(muxer);
+	const internals = internalsOf(muxer);
 	const closed = Promise.withResolvers<void>();
 	connection.addEventListener('close', () => closed.resolve());
 	connection.addEventListener('message', () => {
-		if (inside.remoteGoAway !== NORMAL_TERMINATION || connection.status !== 'open') return;
+		if (internals.remoteGoAway !== NORMAL_TERMINATION || connection.status !== 'open') return;
 		connection.close().catch((error: unknown) => {
 			connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
 		});

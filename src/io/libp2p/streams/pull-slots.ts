@@ -24,7 +24,7 @@ export const BULK_STALL_MS = 60_000;
 export const BULK_SLOW_MS = 30_000;
 export const BULK_SLOW_BYTES = 1024 * 1024;
 /** Interval between checks for a slow reader. */
-const BULK_LOOK_MS = 1_000;
+const SLOW_CHECK_MS = 1_000;
 const SECOND_MS = 1_000;
 
 export class PullSlots {
@@ -53,25 +53,26 @@ export class PullSlots {
 	}
 
 	async #acquire(peer: NodeId, signal: AbortSignal): Promise<() => void> {
-		const look = (): void => {
-			this.#makeRoom();
-			stopLooking = this.#clock.after(BULK_LOOK_MS, look);
+		const check = (): void => {
+			this.#evictSlowestReader();
+			cancelCheck = this.#clock.after(SLOW_CHECK_MS, check);
 		};
-		let stopLooking = this.#clock.after(BULK_LOOK_MS, look);
+		let cancelCheck = this.#clock.after(SLOW_CHECK_MS, check);
 		try {
 			return await this.#slots.acquire(peer, signal);
 		} finally {
-			stopLooking();
+			cancelCheck();
 		}
 	}
 
-	#makeRoom(): void {
+	#evictSlowestReader(): void {
 		const slow = [...this.#running].filter((pull) => pull.isSlow && this.#slots.hasLighterWaiter(pull.peer));
 		const [slowest] = slow.sort((a, b) => a.bytesPerSecond - b.bytesPerSecond);
 		slowest?.giveUp('stream-slow', 'evicted the slowest reader because other peers are waiting');
 	}
 }
 
+/** A pull that holds a slot. It measures how fast the peer reads, by timing the writes. */
 export class ServedPull {
 	readonly peer: NodeId;
 	/** Releases the slot. */
@@ -81,7 +82,7 @@ export class ServedPull {
 	#bytes = 0;
 	#waitedMs = 0;
 	/** Start time of the pending write. */
-	#since: number | undefined;
+	#writeStartedAt: number | undefined;
 
 	constructor(clock: Clock, peer: NodeId, abort: AbortController, end: () => void) {
 		this.#clock = clock;
@@ -92,7 +93,7 @@ export class ServedPull {
 
 	/** Awaits and times one write. Calls must not overlap. */
 	async taken(bytes: number, writing: Promise<void>): Promise<void> {
-		this.#since = this.#clock.now();
+		this.#writeStartedAt = this.#clock.now();
 		const giveUp = (): void => this.giveUp('stream-timeout', 'the reader stalled');
 		const stop = this.#clock.after(BULK_STALL_MS, giveUp);
 		try {
@@ -100,24 +101,24 @@ export class ServedPull {
 			this.#bytes += bytes;
 		} finally {
 			stop();
-			this.#waitedMs = this.#waited();
-			this.#since = undefined;
+			this.#waitedMs = this.#totalWaitMs();
+			this.#writeStartedAt = undefined;
 		}
 	}
 
 	get isSlow(): boolean {
-		return this.#waited() >= BULK_SLOW_MS && this.bytesPerSecond < BULK_SLOW_BYTES;
+		return this.#totalWaitMs() >= BULK_SLOW_MS && this.bytesPerSecond < BULK_SLOW_BYTES;
 	}
 
 	get bytesPerSecond(): number {
-		return (this.#bytes * SECOND_MS) / this.#waited();
+		return (this.#bytes * SECOND_MS) / this.#totalWaitMs();
 	}
 
 	giveUp(code: string, why: string): void {
 		this.#abort.abort(new PosterError(code, why));
 	}
 
-	#waited(): number {
-		return this.#waitedMs + (this.#since === undefined ? 0 : this.#clock.now() - this.#since);
+	#totalWaitMs(): number {
+		return this.#waitedMs + (this.#writeStartedAt === undefined ? 0 : this.#clock.now() - this.#writeStartedAt);
 	}
 }

@@ -1,6 +1,8 @@
 /**
- * Serves calls and bulk pulls. A failure resets only the affected stream. A malformed request also counts as a protocol
- * violation.
+ * The server side of the streams port. A call has one response frame, and a pull has many.
+ *
+ * Each inbound stream goes through `#serve`, which admits it, reads its request, and runs the responder that `onCall`
+ * or `onPull` has registered. A failure resets only that stream. A malformed request is also a protocol violation.
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { raceSignal } from 'race-signal';
@@ -38,6 +40,8 @@ interface Serving {
 	readonly abort: AbortController;
 }
 
+type Responder = (serving: Serving, request: Uint8Array) => Promise<void>;
+
 interface RequestBounds {
 	readonly maxBytes: number;
 	/** The quota charged for the request's bytes. */
@@ -60,7 +64,7 @@ export class StreamServer {
 		handler: (peer: NodeId, request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>,
 		cost?: CallCost,
 	): void {
-		this.#handle(protocol, 'request-bytes', maxRequestBytes, async ({ peer, stream, abort }, request) => {
+		this.#register(protocol, 'request-bytes', maxRequestBytes, async ({ peer, stream, abort }, request) => {
 			if (cost !== undefined && !this.#components.violations.spend(peer, protocol, cost)) {
 				throw new PosterError('stream-busy', 'the peer exceeded its request quota');
 			}
@@ -81,7 +85,7 @@ export class StreamServer {
 		maxRequestBytes: number,
 		handler: (peer: NodeId, request: Uint8Array, writer: BulkWriter, signal: AbortSignal) => Promise<void>,
 	): void {
-		this.#handle(protocol, 'pull-bytes', maxRequestBytes, async (serving, request) => {
+		this.#register(protocol, 'pull-bytes', maxRequestBytes, async (serving, request) => {
 			const { peer, stream, abort } = serving;
 			const pull = await this.#pulls.begin(peer, abort);
 			const frames = new FrameWriter(stream, abort.signal);
@@ -107,40 +111,24 @@ export class StreamServer {
 		for (const { abort } of this.#serving) abort.abort(new PosterError('stream-reset', 'this node is shutting down'));
 	}
 
-	#handle(
-		protocol: string,
-		quota: Quota,
-		maxRequestBytes: number,
-		answer: (serving: Serving, request: Uint8Array) => Promise<void>,
-	): void {
+	#register(protocol: string, quota: Quota, maxBytes: number, respond: Responder): void {
 		const { node, log } = this.#components;
+		const options = { maxInboundStreams: limits.streamsPerProtocol, maxOutboundStreams: limits.outgoingCallsPerPeer };
 		node
-			.handle(
-				protocol,
-				(stream, connection) => this.#serve(stream, connection, { quota, maxBytes: maxRequestBytes }, answer),
-				{
-					maxInboundStreams: limits.streamsPerProtocol,
-					maxOutboundStreams: limits.outgoingCallsPerPeer,
-				},
-			)
+			.handle(protocol, (stream, connection) => this.#serve(stream, connection, { quota, maxBytes }, respond), options)
 			.catch((error: unknown) => log.error({ error, protocol }, 'protocol cannot be registered'));
 	}
 
-	async #serve(
-		stream: Stream,
-		connection: Connection,
-		bounds: RequestBounds,
-		answer: (serving: Serving, request: Uint8Array) => Promise<void>,
-	): Promise<void> {
+	async #serve(stream: Stream, connection: Connection, bounds: RequestBounds, respond: Responder): Promise<void> {
 		const abort = new AbortController();
 		const serving: Serving = { peer: nodeId(connection.remotePeer.toString()), connection, stream, abort };
 		stream.addEventListener('close', () => abort.abort(new PosterError('stream-reset', 'the stream closed')));
 		this.#serving.add(serving);
 		try {
 			this.#makeRoom(serving.peer);
-			await answer(serving, await this.#request(serving, bounds));
+			await respond(serving, await this.#readRequest(serving, bounds));
 		} catch (error) {
-			this.#failed(serving, error);
+			this.#resetStream(serving, error);
 		} finally {
 			this.#serving.delete(serving);
 		}
@@ -157,7 +145,7 @@ export class StreamServer {
 		loser.abort.abort(busy);
 	}
 
-	async #request({ peer, stream, abort }: Serving, { quota, maxBytes }: RequestBounds): Promise<Uint8Array> {
+	async #readRequest({ peer, stream, abort }: Serving, { quota, maxBytes }: RequestBounds): Promise<Uint8Array> {
 		const stop = this.#abortAfter(abort, limits.requestReadMs, 'timed out reading the request');
 		try {
 			const request = await new FrameReader(stream).readOnly(maxBytes, abort.signal);
@@ -171,7 +159,7 @@ export class StreamServer {
 		}
 	}
 
-	#failed({ peer, connection, stream, abort }: Serving, error: unknown): void {
+	#resetStream({ peer, connection, stream, abort }: Serving, error: unknown): void {
 		const { metrics, log, violations } = this.#components;
 		const cause: unknown = abort.signal.aborted ? abort.signal.reason : error;
 		const reason = cause instanceof PosterError ? cause.code : 'handler-failed';

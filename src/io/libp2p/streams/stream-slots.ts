@@ -33,7 +33,7 @@ export class StreamSlots {
 
 	/** True if a waiting peer has fewer running streams than `peer`. */
 	hasLighterWaiter(peer: NodeId): boolean {
-		return this.#waiting.some((entry) => this.#load(entry.peer) < this.#load(peer));
+		return this.#waiting.some((entry) => this.#runningOf(entry.peer) < this.#runningOf(peer));
 	}
 
 	/** Returns a function that releases the slot. Rejects with `stream-busy` or the signal's reason. */
@@ -68,11 +68,11 @@ export class StreamSlots {
 		}
 	}
 
-	#boundQueue(last: Waiting): void {
+	#boundQueue(newcomer: Waiting): void {
 		const { queue, queuePerPeer } = this.#bounds;
-		const own = this.#waiting.filter(({ peer }) => peer === last.peer).length;
-		if (own <= queuePerPeer && this.#waiting.length <= queue) return;
-		const loser = own > queuePerPeer ? last : (entryToEvict(this.#waiting, last.peer) ?? last);
+		const queuedByPeer = this.#waiting.filter(({ peer }) => peer === newcomer.peer).length;
+		if (queuedByPeer <= queuePerPeer && this.#waiting.length <= queue) return;
+		const loser = queuedByPeer > queuePerPeer ? newcomer : (entryToEvict(this.#waiting, newcomer.peer) ?? newcomer);
 		loser.leave(new PosterError('stream-busy', 'the bulk stream queue is full'));
 	}
 
@@ -89,7 +89,7 @@ export class StreamSlots {
 		let best: Waiting | undefined;
 		for (const entry of this.#waiting) {
 			if (!this.#mayRun(entry.peer)) continue;
-			if (best === undefined || this.#load(entry.peer) < this.#load(best.peer)) best = entry;
+			if (best === undefined || this.#runningOf(entry.peer) < this.#runningOf(best.peer)) best = entry;
 		}
 		if (best === undefined) return;
 		this.#waiting.splice(this.#waiting.indexOf(best), 1);
@@ -99,10 +99,10 @@ export class StreamSlots {
 	}
 
 	#mayRun(peer: NodeId): boolean {
-		return this.#load(peer) < this.#bounds.slotsPerPeer;
+		return this.#runningOf(peer) < this.#bounds.slotsPerPeer;
 	}
 
-	#load(peer: NodeId): number {
+	#runningOf(peer: NodeId): number {
 		return this.#running.get(peer) ?? 0;
 	}
 }

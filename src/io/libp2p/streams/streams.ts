@@ -1,6 +1,7 @@
 /**
- * The client side of the streams port. Each request opens one stream and dials the peer if necessary.
- * `stream-server.ts` is the server side.
+ * The client side of the streams port. stream-server.ts is the server side. A call has one response frame, and a pull
+ * has many. Each request waits until it fits into the peer's quota, dials the peer if necessary, and opens one stream.
+ * An `Exchange` holds that stream and its timeout.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { assert, PosterError } from '../../../domain/errors.ts';
@@ -8,7 +9,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { BulkReader, BulkWriter, CallCost, CallOptions, Streams } from '../../../ports/streams.ts';
+import type { BulkReader, CallOptions, Streams } from '../../../ports/streams.ts';
 import type { Dialer } from '../connections/dialer.ts';
 import type { Membership } from '../connections/membership.ts';
 import { RequestPacer } from '../limits/request-pacer.ts';
@@ -46,25 +47,16 @@ export class Libp2pStreams implements Streams {
 		this.#pullPace = new RequestPacer(clock, membership, PULL_BYTES_PACE);
 	}
 
-	onCall(
-		protocol: string,
-		maxRequestBytes: number,
-		handler: (peer: NodeId, request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>,
-		cost?: CallCost,
-	): void {
-		this.#components.server.onCall(protocol, maxRequestBytes, handler, cost);
+	onCall(...args: Parameters<Streams['onCall']>): void {
+		this.#components.server.onCall(...args);
 	}
 
-	onPull(
-		protocol: string,
-		maxRequestBytes: number,
-		handler: (peer: NodeId, request: Uint8Array, writer: BulkWriter, signal: AbortSignal) => Promise<void>,
-	): void {
-		this.#components.server.onPull(protocol, maxRequestBytes, handler);
+	onPull(...args: Parameters<Streams['onPull']>): void {
+		this.#components.server.onPull(...args);
 	}
 
 	async call(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-		const exchange = new Exchange(this.#components, this.#take(peer), options);
+		const exchange = new Exchange(this.#components, this.#reserve(peer), options);
 		try {
 			await this.#streamPace.turn(peer, 1, exchange.signal);
 			const reader = await exchange.open(peer, protocol, request, options);
@@ -78,7 +70,7 @@ export class Libp2pStreams implements Streams {
 	}
 
 	async pull(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<BulkReader> {
-		const exchange = new Exchange(this.#components, this.#take(peer), options);
+		const exchange = new Exchange(this.#components, this.#reserve(peer), options);
 		try {
 			// Local pacing does not count towards the timeout.
 			exchange.stopTimer();
@@ -93,7 +85,7 @@ export class Libp2pStreams implements Streams {
 	}
 
 	/** Reserves an outbound request. The returned function releases it. */
-	#take(peer: NodeId): () => void {
+	#reserve(peer: NodeId): () => void {
 		const running = this.#outgoing.get(peer) ?? 0;
 		if (running >= limits.outgoingCallsPerPeer || this.#outgoingTotal >= limits.outgoingCalls) {
 			this.#components.metrics.count('poster_stream_failures_total', { side: 'client', reason: 'stream-busy' });
@@ -121,18 +113,20 @@ class Exchange {
 	readonly #unlisten: () => void;
 	#stream: Stream | undefined;
 	#cancelTimer: () => void = () => undefined;
-	#over = false;
+	#hasEnded = false;
 
 	constructor(components: StreamsComponents, release: () => void, options: CallOptions) {
 		this.#components = components;
 		this.#release = release;
 		this.#timeoutMs = options.timeoutMs;
-		const outer = options.signal;
-		const onOuter = (): void =>
-			this.#abort.abort(new PosterError('stream-aborted', 'this node cancelled the request', { cause: outer?.reason }));
-		outer?.addEventListener('abort', onOuter);
-		this.#unlisten = () => outer?.removeEventListener('abort', onOuter);
-		if (outer?.aborted === true) onOuter();
+		const callerSignal = options.signal;
+		const onCallerAbort = (): void =>
+			this.#abort.abort(
+				new PosterError('stream-aborted', 'this node cancelled the request', { cause: callerSignal?.reason }),
+			);
+		callerSignal?.addEventListener('abort', onCallerAbort);
+		this.#unlisten = () => callerSignal?.removeEventListener('abort', onCallerAbort);
+		if (callerSignal?.aborted === true) onCallerAbort();
 		this.restartTimer();
 	}
 
@@ -182,32 +176,28 @@ class Exchange {
 		}
 	}
 
-	/** Call on success. */
-	end(): void {
-		this.#finish();
-	}
-
 	/** Resets the stream and returns the error to throw. */
 	fail(error: unknown): PosterError {
-		const failure = this.#typed(error);
-		if (!this.#over) {
+		const failure = this.#toPosterError(error);
+		if (!this.#hasEnded) {
 			this.#components.metrics.count('poster_stream_failures_total', { side: 'client', reason: failure.code });
 		}
 		this.#stream?.abort(failure);
-		this.#finish();
+		this.end();
 		return failure;
 	}
 
-	#typed(error: unknown): PosterError {
+	#toPosterError(error: unknown): PosterError {
 		// libp2p wraps aborts in its own errors, so take the reason from the signal.
 		const reason: unknown = this.signal.aborted ? this.signal.reason : error;
 		if (reason instanceof PosterError) return reason;
 		return new PosterError('stream-reset', 'the stream was reset', { cause: reason, advice: RESET_ADVICE });
 	}
 
-	#finish(): void {
-		if (this.#over) return;
-		this.#over = true;
+	/** Stops the timeout and releases the request's reservation. Idempotent. */
+	end(): void {
+		if (this.#hasEnded) return;
+		this.#hasEnded = true;
 		this.#cancelTimer();
 		this.#unlisten();
 		this.#release();
