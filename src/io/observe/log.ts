@@ -54,33 +54,33 @@ export function createLog(options: LogOptions): NodeLog {
 		},
 		writer,
 	);
-	let lowest = options.level;
+	let minLevel = options.level;
 	const names = new Map<unknown, string>();
-	const taken = [...PINO_KEYS, ...Object.keys(options.base)];
-	const write: Write = (level, facts, message) => logger[level](fieldsOf(facts, taken, names), message);
-	const log = adapt((level, facts, message) => {
-		if (RANKS[level] >= RANKS[lowest]) write(level, facts, message);
+	const reservedKeys = [...PINO_KEYS, ...Object.keys(options.base)];
+	const write: Write = (level, facts, message) => logger[level](fieldsOf(facts, reservedKeys, names), message);
+	const log = logFrom((level, facts, message) => {
+		if (RANKS[level] >= RANKS[minLevel]) write(level, facts, message);
 	});
 	const setLevel = (level: LogLevel): void => {
-		lowest = level;
+		minLevel = level;
 	};
 	// A removed member keeps its name, because the lines about its departure are still to come.
 	const addNames: NodeLog['addNames'] = (members) => {
 		for (const { id, name } of members) setBounded(names, id, name, 2 * limits.rosterPeers);
 	};
-	return { ...log, setLevel, addNames, unfiltered: adapt(write), flush: () => writer.flush() };
+	return { ...log, setLevel, addNames, unfiltered: logFrom(write), flush: () => writer.flush() };
 }
 
 type Write = (level: LogLevel, facts: object, message: string) => void;
 
 /** A child merges its facts with those of each line. pino's own children would write a shared key twice. */
-function adapt(write: Write): Log {
+function logFrom(write: Write): Log {
 	return {
 		debug: (facts, message) => write('debug', facts, message),
 		info: (facts, message) => write('info', facts, message),
 		warn: (facts, message) => write('warn', facts, message),
 		error: (facts, message) => write('error', facts, message),
-		child: (context) => adapt((level, facts, message) => write(level, { ...context, ...facts }, message)),
+		child: (context) => logFrom((level, facts, message) => write(level, { ...context, ...facts }, message)),
 	};
 }
 
@@ -88,10 +88,10 @@ function adapt(write: Write): Log {
  * Adds a name to each member's id, as `peerName` to `peer`. A fact whose key every line already has is renamed: `node`
  * is always the writer of the line, so the `node` of an alarm becomes `nodeConcerned`.
  */
-function fieldsOf(facts: object, taken: readonly string[], names: ReadonlyMap<unknown, string>): object {
+function fieldsOf(facts: object, reservedKeys: readonly string[], names: ReadonlyMap<unknown, string>): object {
 	const fields: Record<string, unknown> = {};
 	for (const [key, value] of Object.entries(facts)) {
-		const field = taken.includes(key) ? `${key}Concerned` : key;
+		const field = reservedKeys.includes(key) ? `${key}Concerned` : key;
 		fields[field] = value;
 		if (names.has(value)) fields[`${field}Name`] = names.get(value);
 	}
@@ -103,9 +103,10 @@ function fieldsOf(facts: object, taken: readonly string[], names: ReadonlyMap<un
  * `Error` that has caused a `PosterError`, such as a closed connection.
  */
 function errorFacts(error: unknown, isCause = false): unknown {
-	if (error instanceof Error && ('syscall' in error || (isCause && error.constructor === Error)))
-		return { ...pino.stdSerializers.err(error), stack: undefined };
-	if (!(error instanceof PosterError)) return error instanceof Error ? pino.stdSerializers.err(error) : error;
+	if (!(error instanceof Error)) return error;
+	const isPlainCause = isCause && error.constructor === Error;
+	if ('syscall' in error || isPlainCause) return { ...pino.stdSerializers.err(error), stack: undefined };
+	if (!(error instanceof PosterError)) return pino.stdSerializers.err(error);
 	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause, true) };
 	const { code, message, advice, meta } = error;
 	return { code, message, ...(advice !== undefined && { advice }), ...meta, ...cause };

@@ -1,6 +1,10 @@
 /**
  * Downloads one parameter file from the first source that has it. Sources are untrusted: the file is accepted only if
  * it has the published digest.
+ *
+ * All sources append to one partial file, so each resumes where the last one stopped. There are three kinds of retry:
+ * a download that broke after some progress resumes from the same source, a source without progress waits for the next
+ * round, and a wrong digest discards the partial file.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
@@ -60,12 +64,12 @@ export async function fetchParameterFile(clock: Clock, file: ParameterFile, opti
 				await part.finish();
 				return transfer.name;
 			}
-			remaining = remaining.filter(({ droppedFor }) => droppedFor === undefined);
+			remaining = remaining.filter(({ dropReason }) => dropReason === undefined);
 		}
 	} finally {
 		await part.close();
 	}
-	const failures = transfers.map(({ name, droppedFor }) => `${name}: ${droppedFor}`);
+	const failures = transfers.map(({ name, dropReason }) => `${name}: ${dropReason}`);
 	throw new PosterError('params-unavailable', `could not fetch ${file.name}\n  ${failures.join('\n  ')}`, {
 		advice: 'Try another --source (a gateway URL or a folder). The download resumes where it stopped.',
 		meta: { file: file.name },
@@ -82,7 +86,7 @@ const SOURCE_FAILED: ReadonlySet<string> = new Set([
 /** Downloads one file from one source. */
 class Transfer {
 	/** Why the source is not asked again. Undefined while it may still deliver. */
-	droppedFor: string | undefined;
+	dropReason: string | undefined;
 	#failedTurns = 0;
 	#hasStartedOver = false;
 	readonly #clock: Clock;
@@ -106,14 +110,14 @@ class Transfer {
 	/** Returns true if the file is now complete, and false if the source has failed. */
 	async takeTurn(): Promise<boolean> {
 		try {
-			await this.#complete();
+			await this.#downloadAndVerify();
 			return true;
 		} catch (error) {
 			this.#options.signal.throwIfAborted();
 			if (!isPosterError(error) || !SOURCE_FAILED.has(error.code)) throw error;
 			this.#failedTurns++;
 			const mayRecover = error.code === 'params-source-failed' && this.#failedTurns < PARAMS_TRIES;
-			if (!mayRecover) this.droppedFor = error.message;
+			if (!mayRecover) this.dropReason = error.message;
 			this.#report(mayRecover ? 'retrying' : 'next-source', error.message);
 			return false;
 		}
@@ -124,8 +128,8 @@ class Transfer {
 	}
 
 	/** Resolves when the partial file is complete and has the published digest. */
-	async #complete(): Promise<void> {
-		const isMixed = this.#part.bytes > 0;
+	async #downloadAndVerify(): Promise<void> {
+		const hasEarlierBytes = this.#part.bytes > 0;
 		for (;;) {
 			try {
 				await this.#downloadWhileProgressing();
@@ -135,7 +139,7 @@ class Transfer {
 				if (!isPosterError(error, 'params-digest', 'params-circuit')) throw error;
 				await this.#part.clear();
 				// The bad bytes may have come from an earlier run or another source, so retry once from the start.
-				if (!isMixed || this.#hasStartedOver) throw error;
+				if (!hasEarlierBytes || this.#hasStartedOver) throw error;
 				this.#hasStartedOver = true;
 			}
 		}
@@ -179,6 +183,7 @@ class Transfer {
 				`the source has only ${total} bytes, probably an error page or an incomplete file`,
 			);
 		}
+		// We have more than the source's whole file. Unless ours is the published one, this throws, and it is discarded.
 		if (this.#part.bytes > total) this.#part.check();
 		/** A source that ignores the requested range resends bytes that we already have. */
 		let skip = this.#part.bytes - offset;

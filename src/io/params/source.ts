@@ -71,7 +71,7 @@ export function httpSource(clock: Clock, options: HttpSourceOptions): ParameterS
 				headers: { ...headers, 'accept-encoding': 'identity', ...(offset > 0 && { range: `bytes=${offset}-` }) },
 				signal: idle.signal,
 			});
-			const range = await lengths(response, offset);
+			const range = await rangeOrCancel(response, offset);
 			// The body of a 416 response is an error message.
 			return { ...range, chunks: idle.watch(response.status === HTTP.notSatisfiable ? [] : (response.body ?? [])) };
 		} catch (error) {
@@ -161,35 +161,28 @@ class IdleTimeout {
 	}
 }
 
-async function lengths(response: Response, requested: number): Promise<{ total: number; offset: number }> {
+async function rangeOrCancel(response: Response, requested: number): Promise<{ total: number; offset: number }> {
 	try {
-		return lengthsOf(response, requested);
+		return readRange(response, requested);
 	} catch (error) {
 		await response.body?.cancel();
 		throw error;
 	}
 }
 
-function lengthsOf({ status, headers }: Response, requested: number): { total: number; offset: number } {
+function readRange({ status, headers }: Response, requested: number): { total: number; offset: number } {
 	if (status === HTTP.ok) {
 		return { total: parseLength(headers.get('content-length') ?? ''), offset: 0 };
 	}
-	const range = /^bytes (?:(\d+)-\d+|\*)\/(\d+)$/.exec(headers.get('content-range') ?? '');
-	if (status === HTTP.partial && range?.[1] !== undefined && Number(range[1]) === requested) {
-		return { total: parseLength(range[2] ?? ''), offset: requested };
-	}
+	// Content-Range is `bytes 100-999/1000`, or `bytes */1000` with status 416.
+	const [, start, total] = /^bytes (?:(\d+)-\d+|\*)\/(\d+)$/.exec(headers.get('content-range') ?? '') ?? [];
+	const isRequestedRange = status === HTTP.partial && Number(start) === requested;
 	// The local file is already at least as long as the remote one.
-	if (status === HTTP.notSatisfiable && range?.[2] !== undefined) {
-		return { total: parseLength(range[2]), offset: requested };
-	}
+	const isPastEnd = status === HTTP.notSatisfiable;
+	if (total !== undefined && (isRequestedRange || isPastEnd)) return { total: parseLength(total), offset: requested };
 	const isTransient = TRANSIENT.includes(status) || status >= HTTP.serverError;
-	throw new PosterError(
-		isTransient ? 'params-source-failed' : 'params-source-lacks',
-		`the source returned HTTP ${status}`,
-		{
-			meta: { status },
-		},
-	);
+	const code = isTransient ? 'params-source-failed' : 'params-source-lacks';
+	throw new PosterError(code, `the source returned HTTP ${status}`, { meta: { status } });
 }
 
 function parseLength(text: string): number {

@@ -84,9 +84,9 @@ async function build(built: string, options: NativeBuildOptions): Promise<void> 
 	await mkdir(target, { recursive: true });
 	await cargoBuild(target, flags, options);
 	await mkdir(join(built, '..'), { recursive: true });
-	const fresh = `${built}.${process.pid}`;
-	await copyFile(join(target, 'release', 'poster-native'), fresh);
-	await rename(fresh, built);
+	const temporary = `${built}.${process.pid}`;
+	await copyFile(join(target, 'release', 'poster-native'), temporary);
+	await rename(temporary, built);
 }
 
 /** Whether this installation has a GPU worker, or the tools to build one. Builds nothing. */
@@ -101,7 +101,8 @@ export async function gpuWorkerState(
 	if (await isExecutable(built)) return 'ready';
 	for (const tool of gpu === 'cuda' ? ['nvcc', 'cargo'] : ['cargo'])
 		if (!(await isInPath(tool, env))) return { obstacle: `${tool} is not in PATH` };
-	return gpu === 'cuda' && !(await isNvccRecent(env)) ? { obstacle: 'nvcc is not of CUDA 11.8 or newer' } : 'buildable';
+	if (gpu === 'cuda' && !(await isNvccRecent(env))) return { obstacle: 'nvcc is not of CUDA 11.8 or newer' };
+	return 'buildable';
 }
 
 function suffixOf(gpu: GpuBackend | undefined): string {
@@ -149,7 +150,9 @@ async function sourceHash(sources: string): Promise<string> {
 	const hash = createHash('sha256');
 	const names = await readdir(sources, { recursive: true });
 	for (const name of names.sort()) {
-		if (/(^|\/)(target|fuzz|tests)(\/|$)/.test(name) || !/\.(rs|cu|toml|lock|json)$/.test(name)) continue;
+		const isInSkippedFolder = /(^|\/)(target|fuzz|tests)(\/|$)/.test(name);
+		const isSource = /\.(rs|cu|toml|lock|json)$/.test(name);
+		if (isInSkippedFolder || !isSource) continue;
 		const path = join(sources, name);
 		if ((await stat(path)).isFile()) hash.update(`${name}\0`).update(await readFile(path));
 	}
@@ -178,9 +181,9 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	const estimate = new BuildEstimate(total);
 	const report = (): void => onProgress?.(estimate.report(elapsedMs()));
 	const timer = setInterval(report, PROGRESS_MS);
-	let errors = '';
+	let stderrTail = '';
 	cargo.stderr.on('data', (chunk: Buffer) => {
-		errors = (errors + chunk.toString()).slice(-8000);
+		stderrTail = (stderrTail + chunk.toString()).slice(-8000);
 	});
 	const exit = new Promise<number | null>((resolve, reject) => {
 		cargo.once('error', reject);
@@ -203,7 +206,7 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 		});
 	signal?.throwIfAborted();
 	if (code !== 0) {
-		throw new PosterError('native-build', `cargo build of the native worker failed (exit ${code}):\n${errors}`, {
+		throw new PosterError('native-build', `cargo build of the native worker failed (exit ${code}):\n${stderrTail}`, {
 			advice: `It needs ${BUILD_NEEDS[gpu ?? 'cpu']}.`,
 		});
 	}

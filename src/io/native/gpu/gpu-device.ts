@@ -19,9 +19,11 @@ import { GPU_STATES } from './gpu-health.ts';
 import type { GpuWatch } from './gpu-watch.ts';
 
 /** Exit codes of a deliberate exit: a cancelled proof or a CPU fallback. */
-const ENDED_FOR_A_JOB: ReadonlySet<unknown> = new Set([0, 3]);
+const DELIBERATE_EXIT_CODES: ReadonlySet<unknown> = new Set([0, 3]);
 
-type Changed = Parameters<ProverSlot['watch']>[0];
+type ServiceListener = Parameters<ProverSlot['watch']>[0];
+/** Whether a slot is in service, and the reason if it is not. */
+type ServiceState = [inService: boolean, why?: unknown];
 type Prove = (signal: AbortSignal) => Promise<ProofOutput>;
 type OnPhase = Parameters<ProverSlot['prove']>[1];
 
@@ -37,24 +39,23 @@ export class GpuDevice {
 	readonly #watch: GpuWatch;
 	readonly #running = new Set<Running>();
 	/** One job has the worker to itself. */
-	#isTaken = false;
+	#isExclusive = false;
 	/** Resolves when the next job leaves the worker. */
-	#left = Promise.withResolvers<void>();
-	/** Whether the worker process is in service, and the reason if it is not. */
-	#worker: Parameters<Changed> = [true];
+	#jobEnded = Promise.withResolvers<void>();
+	#workerState: ServiceState = [true];
 	/** Whether the own engine made the latest proof of each type. */
-	readonly #ours = new Map<PoStProofType, boolean>();
+	readonly #usedOwnEngine = new Map<PoStProofType, boolean>();
 	readonly #watchers: (() => void)[] = [];
 
 	/** Takes the main slot and, optionally, the spare slot of one worker. */
 	constructor(slots: readonly [ProverSlot, ...ProverSlot[]], watch: GpuWatch) {
 		const [first] = slots;
 		this.#watch = watch;
-		watch.attach({ isBusy: () => this.#running.size > 0, changed: () => this.#changed() });
+		watch.attach({ isBusy: () => this.#running.size > 0, changed: () => this.#notifyWatchers() });
 		this.slots = slots.map((slot) => new GpuSlot(this, slot, slot === first ? undefined : first.name));
 		first.watch((...state) => {
-			this.#worker = state;
-			this.#changed();
+			this.#workerState = state;
+			this.#notifyWatchers();
 		});
 	}
 
@@ -64,13 +65,13 @@ export class GpuDevice {
 		if (state === 'unusable' && why !== undefined)
 			throw new PosterError('prover-unavailable', why.message, { cause: why, advice: why.advice });
 		if (job.background === true) await raceSignal(this.#watch.untilRoom(signal), signal, { translateError: cancelled });
-		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
-		const made =
-			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
-		assert(made !== undefined, 'a job that runs alone is not retried');
-		this.#ours.set(job.statement.proofType, made.engine === 'own');
+		const reportWait = (): void => onPhase({ phase: 'worker', state: 'waits' });
+		let output = await this.#attempt(prove, reportWait, signal, { mustRunAlone: false });
+		output ??= await this.#attempt(prove, reportWait, signal, { mustRunAlone: true });
+		assert(output !== undefined, 'a job that runs alone is not retried');
+		this.#usedOwnEngine.set(job.statement.proofType, output.engine === 'own');
 		this.#watch.proved();
-		return made;
+		return output;
 	}
 
 	/** Calls `changed` at each change that may matter to a slot, until the device is closed. */
@@ -79,10 +80,13 @@ export class GpuDevice {
 	}
 
 	/** A slot's service state. A spare slot has no reason attached, so one card raises one alarm. */
-	state(isSpare: boolean): Parameters<Changed> {
+	state(isSpare: boolean): ServiceState {
 		const { state, why } = this.#watch.health;
-		const main: Parameters<Changed> = GPU_STATES[state].isInService ? this.#worker : [false, why];
-		return isSpare ? [main[0] && this.#ours.size > 0 && this.#ours.values().every(Boolean)] : main;
+		const main: ServiceState = GPU_STATES[state].isInService ? this.#workerState : [false, why];
+		if (!isSpare) return main;
+		const [isMainInService] = main;
+		const canOverlap = this.#usedOwnEngine.size > 0 && this.#usedOwnEngine.values().every(Boolean);
+		return [isMainInService && canOverlap];
 	}
 
 	get risk(): PosterError | undefined {
@@ -97,49 +101,52 @@ export class GpuDevice {
 	/** Returns undefined if another job may have caused the worker's exit. */
 	async #attempt(
 		prove: Prove,
-		waits: () => void,
+		reportWait: () => void,
 		signal: AbortSignal,
-		isAlone: boolean,
+		{ mustRunAlone }: { readonly mustRunAlone: boolean },
 	): Promise<ProofOutput | undefined> {
-		if (isAlone || this.#isTaken) waits();
-		while (this.#isTaken || (isAlone && this.#running.size > 0)) await this.#untilLeft(signal);
+		if (mustRunAlone || this.#isExclusive) reportWait();
+		while (this.#isExclusive || (mustRunAlone && this.#running.size > 0)) await this.#untilJobEnds(signal);
 		const running: Running = { diedTogether: false };
 		this.#running.add(running);
-		this.#isTaken = isAlone;
+		this.#isExclusive = mustRunAlone;
 		try {
 			return await prove(signal);
 		} catch (error) {
-			const isLost = isPosterError(error, 'prover-crashed', 'prover-unavailable');
-			const isShared = !isAlone && this.slots.length > 1 && isLost;
-			if (isShared && exitedDeliberately(error)) return undefined;
-			if (isShared && (running.diedTogether || this.#running.size > 1)) {
+			const isWorkerLost = isPosterError(error, 'prover-crashed', 'prover-unavailable');
+			const mayBlameOtherJob = !mustRunAlone && this.slots.length > 1 && isWorkerLost;
+			if (mayBlameOtherJob && exitedDeliberately(error)) return undefined;
+			const hadOtherJob = running.diedTogether || this.#running.size > 1;
+			if (mayBlameOtherJob && hadOtherJob) {
+				// One crash is one fault, so only the first job that notices it reports it.
 				if (!running.diedTogether) void this.#watch.failed(error);
 				for (const other of this.#running) other.diedTogether = true;
 				return undefined;
 			}
-			if (!isPosterError(error) || !isFault(error)) throw error;
+			if (!isPosterError(error) || !isDeviceFault(error)) throw error;
 			// `failed` runs nvidia-smi, which can be slow. We report a wait, so that the job does not count as hung
 			// meanwhile.
-			waits();
+			reportWait();
 			throw await raceSignal(this.#watch.failed(error), signal, { translateError: () => error });
 		} finally {
 			this.#running.delete(running);
-			if (isAlone) this.#isTaken = false;
-			this.#left.resolve();
-			this.#left = Promise.withResolvers();
+			if (mustRunAlone) this.#isExclusive = false;
+			this.#jobEnded.resolve();
+			this.#jobEnded = Promise.withResolvers();
 		}
 	}
 
-	async #untilLeft(signal: AbortSignal): Promise<void> {
-		await raceSignal(this.#left.promise, signal, { translateError: cancelled });
+	async #untilJobEnds(signal: AbortSignal): Promise<void> {
+		await raceSignal(this.#jobEnded.promise, signal, { translateError: cancelled });
 		if (signal.aborted) throw cancelled(signal);
 	}
 
-	#changed(): void {
+	#notifyWatchers(): void {
 		for (const changed of this.#watchers) changed();
 	}
 }
 
+/** Wraps a worker's slot, so that its jobs and its service state go through the device. */
 class GpuSlot implements ProverSlot {
 	readonly name: string;
 	readonly spareOf: string | undefined;
@@ -177,16 +184,16 @@ class GpuSlot implements ProverSlot {
 		return this.#device.prove(job, (until) => this.#slot.prove(job, onPhase, until), onPhase, signal);
 	}
 
-	watch(changed: Changed): void {
-		let last: Parameters<Changed> = [true];
-		const look = (): void => {
+	watch(changed: ServiceListener): void {
+		let last: ServiceState = [true];
+		const reportChange = (): void => {
 			const now = this.#device.state(this.spareOf !== undefined);
 			if (now[0] === last[0] && now[1] === last[1]) return;
 			last = now;
 			changed(...now);
 		};
-		this.#device.watch(look);
-		look();
+		this.#device.watch(reportChange);
+		reportChange();
 	}
 
 	pause(): (() => void) | undefined {
@@ -201,10 +208,10 @@ class GpuSlot implements ProverSlot {
 
 /** Whether the worker exited deliberately. The job that caused the exit gets its own error. */
 function exitedDeliberately({ cause }: PosterError): boolean {
-	return isPosterError(cause, CANCELLED) || (isPosterError(cause) && ENDED_FOR_A_JOB.has(cause.meta['exitCode']));
+	return isPosterError(cause, CANCELLED) || (isPosterError(cause) && DELIBERATE_EXIT_CODES.has(cause.meta['exitCode']));
 }
 
-function isFault(error: unknown): boolean {
+function isDeviceFault(error: unknown): boolean {
 	if (isPosterError(error, 'prover-crashed')) return true;
 	return isPosterError(error, 'prover-failed') && DEVICE_FAULTS.has(error.meta['code']);
 }

@@ -1,4 +1,8 @@
-/** Probes a GPU with processes of the native worker. */
+/**
+ * Implements the probes with which gpu-watch.ts asks a native worker for its GPU. A worker lists its cards once, in the
+ * `ready` frame at its start, which we call its hello. So `hello` shows what the slot's worker found back then, and
+ * `freshHello` starts a second worker to see what the driver offers now.
+ */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NativeProverSlot } from '../proving/prover.ts';
 import type { NativeChild } from '../worker/native-child.ts';
@@ -15,7 +19,7 @@ export function workerProbes(slot: NativeProverSlot, openSecond: () => NativeChi
 	};
 	const hello = async (): Promise<GpuHello> => {
 		const found = await helloOf(program);
-		// The slot learns its device, for which the node keeps the choice of engines.
+		// This call makes the slot record its device. The node stores its choice of engines by device.
 		if (!(found instanceof PosterError)) await slot.gpus();
 		return found;
 	};

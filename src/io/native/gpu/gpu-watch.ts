@@ -80,8 +80,10 @@ export class GpuWatch {
 	async untilRoom(signal: AbortSignal): Promise<void> {
 		const { bytes = 0, freeBytes = 0 } = this.#need ?? {};
 		// Only a slot that shares a lock needs less free memory than its circuit takes.
-		while (freeBytes < bytes && this.health.faults > 0 && !signal.aborted) {
-			if (((await this.#probes.status()).card?.freeBytes ?? bytes) >= bytes) return;
+		const sharesLock = freeBytes < bytes;
+		while (sharesLock && this.health.faults > 0 && !signal.aborted) {
+			const { card } = await this.#probes.status();
+			if ((card?.freeBytes ?? bytes) >= bytes) return;
 			await this.#clock.sleep(this.#epochMs, signal).catch(() => undefined);
 		}
 	}
@@ -94,7 +96,7 @@ export class GpuWatch {
 	async failed(error: PosterError): Promise<PosterError> {
 		const { card, error: smiError } = await this.#probes.status();
 		const why = withSmi(error, card === undefined ? smiError : cardText(card));
-		this.#apply(this.#shortage(card) ?? { type: 'job-failed', why });
+		this.#apply(this.#memoryShortage(card) ?? { type: 'job-failed', why });
 		return why;
 	}
 
@@ -107,11 +109,11 @@ export class GpuWatch {
 		if (this.#isClosed) return;
 		const before = this.health;
 		this.health = nextHealth(before, evidence);
-		if (this.health.state !== before.state) this.#schedule();
+		if (this.health.state !== before.state) this.#scheduleProbe();
 		this.#device.changed();
 	}
 
-	#schedule(): void {
+	#scheduleProbe(): void {
 		this.#cancelProbe();
 		if (this.#isClosed) return;
 		const pauseMs = GPU_STATES[this.health.state].probeEpochs * this.#epochMs;
@@ -124,25 +126,28 @@ export class GpuWatch {
 			this.#probing = undefined;
 			// A job that has changed the state meanwhile is newer evidence.
 			if (evidence !== undefined && this.health.state === state) this.#apply(evidence);
-			this.#schedule();
+			this.#scheduleProbe();
 		});
 		return this.#probing;
 	}
 
 	/** Returns undefined if there is no new evidence. */
 	async #examine(state: GpuHealth['state']): Promise<GpuEvidence | undefined> {
-		const { card, error } = await this.#probes.status();
+		const { card, error: smiError } = await this.#probes.status();
 		const hello = await this.#probes.hello();
 		if (hello instanceof PosterError) {
 			// A worker that fails to start is restarted anyway.
-			if (hello.code !== 'prover-no-gpu') return this.#judge(hello, error);
-			// A full card has no room for the context of a new worker.
-			const shortage = this.#shortage(card);
-			return shortage ?? (state === 'starting' ? this.#judge(hello, error) : this.#replaceWorker(error));
+			if (hello.code !== 'prover-no-gpu') return this.#evidenceFromHello(hello, smiError);
+			// The worker runs, but has found no card. A full card does that, since it has no room for a new context.
+			const shortage = this.#memoryShortage(card);
+			if (shortage !== undefined) return shortage;
+			// The first hello is fresh. Later, only a new worker can show whether the card is back.
+			return state === 'starting' ? this.#evidenceFromHello(hello, smiError) : this.#replaceWorker(smiError);
 		}
-		if (state === 'full') return this.#shortage(card, hello.pid) ?? this.#judge(hello, error);
+		if (state === 'full') return this.#memoryShortage(card, hello.pid) ?? this.#evidenceFromHello(hello, smiError);
 		if (card === undefined && state === 'stranded') return undefined;
-		return card === undefined && state === 'working' ? this.#examineUnlisted(error) : this.#judge(hello, error);
+		if (card === undefined && state === 'working') return this.#examineUnlisted(smiError);
+		return this.#evidenceFromHello(hello, smiError);
 	}
 
 	/**
@@ -151,17 +156,18 @@ export class GpuWatch {
 	 */
 	async #examineUnlisted(smiError: string | undefined): Promise<GpuEvidence | undefined> {
 		if (this.#device.isBusy() || this.#isClosed) return undefined;
-		if (!((await this.#probes.freshHello()) instanceof PosterError) || this.#device.isBusy()) return undefined;
+		const secondHello = await this.#probes.freshHello();
+		if (!(secondHello instanceof PosterError) || this.#device.isBusy()) return undefined;
 		if (smiError?.includes(DRIVER_UNOPENED)) return { type: 'stranded', why: stranded(this.#slot, smiError) };
 		return this.#replaceWorker(smiError);
 	}
 
 	async #replaceWorker(smiError: string | undefined): Promise<GpuEvidence> {
 		await this.#probes.replace();
-		return this.#judge(await this.#probes.hello(), smiError);
+		return this.#evidenceFromHello(await this.#probes.hello(), smiError);
 	}
 
-	#judge(hello: GpuHello, smiError: string | undefined): GpuEvidence {
+	#evidenceFromHello(hello: GpuHello, smiError: string | undefined): GpuEvidence {
 		if (hello instanceof PosterError) return { type: 'unusable', why: withSmi(hello, smiError) };
 		const { memoryBytes = Infinity } = hello;
 		if (this.#need === undefined || memoryBytes >= this.#need.bytes) return { type: 'probe-passed' };
@@ -172,7 +178,7 @@ export class GpuWatch {
 	 * Returns `full` if the card is large enough, but other programs leave too little of it. The memory of the slot's own
 	 * worker counts as free.
 	 */
-	#shortage(card: Card | undefined, ownPid?: number): GpuEvidence | undefined {
+	#memoryShortage(card: Card | undefined, ownPid?: number): GpuEvidence | undefined {
 		const need = this.#need;
 		if (need === undefined || card?.freeBytes === undefined || (card.totalBytes ?? 0) < need.bytes) return undefined;
 		const ownBytes = card.users.find(({ pid }) => pid === ownPid)?.usedBytes ?? 0;

@@ -48,28 +48,28 @@ export class NativeChecker implements VanillaChecker {
  * One spool file, which is one job of the worker. Each request waits for its reply:
  *
  *     request   reply     resolves
- *     begin     resumed   #begun, after a `checked` for each valid proof that was already in the file
+ *     begin     resumed   #beginReply, after a `checked` for each valid proof that was already in the file
  *     blob      checked   the entry in #pending
- *     end       spooled   #spooled
- *     drop      dropped   #closed
+ *     end       spooled   #endReply
+ *     drop      dropped   #dropReply
  */
 class CheckSession implements SpoolSession {
 	readonly spool: Spool;
 	readonly resumed: SectorNumber[] = [];
-	readonly listener = { frame: this.#frame.bind(this), lost: this.#lost.bind(this) };
+	readonly listener = { frame: this.#onFrame.bind(this), lost: this.#failAll.bind(this) };
 	readonly #request: VanillaRequest;
 	readonly #clock: Clock;
-	readonly #begun = Promise.withResolvers<void>();
+	readonly #beginReply = Promise.withResolvers<void>();
 	/** Restarts the reply timeout. */
 	#resetTimeout = (): void => undefined;
 	/** Proofs that await a verdict, by tag. The pipe's backpressure bounds them. */
 	readonly #pending = new Map<number, PromiseWithResolvers<CheckVerdict>>();
 	#job: NativeJob | undefined;
 	#lastTag = 0;
-	#spooled: PromiseWithResolvers<void> | undefined;
-	#closed: PromiseWithResolvers<void> | undefined;
-	#end: PosterError | undefined;
-	#dropped: Promise<void> | undefined;
+	#endReply: PromiseWithResolvers<void> | undefined;
+	#dropReply: PromiseWithResolvers<void> | undefined;
+	#endCause: PosterError | undefined;
+	#dropping: Promise<void> | undefined;
 
 	constructor(request: VanillaRequest, path: string, clock: Clock) {
 		this.#request = request;
@@ -87,11 +87,11 @@ class CheckSession implements SpoolSession {
 			spool: this.spool.path,
 			resume: true,
 		};
-		await this.#awaitReply(this.#begun.promise, job.send(header, encodeSectorList(this.#request.sectors)));
+		await this.#awaitReply(this.#beginReply.promise, job.send(header, encodeSectorList(this.#request.sectors)));
 	}
 
 	async check(sector: SectorNumber, proof: Uint8Array): Promise<CheckVerdict> {
-		const job = this.#open();
+		const job = this.#requireJob();
 		this.#lastTag = (this.#lastTag + 1) >>> 0;
 		const tag = this.#lastTag;
 		const verdict = Promise.withResolvers<CheckVerdict>();
@@ -106,10 +106,10 @@ class CheckSession implements SpoolSession {
 	}
 
 	async finish(): Promise<void> {
-		const job = this.#open();
-		this.#spooled ??= Promise.withResolvers<void>();
+		const job = this.#requireJob();
+		this.#endReply ??= Promise.withResolvers<void>();
 		try {
-			await this.#awaitReply(this.#spooled.promise, job.send({ type: 'end' }));
+			await this.#awaitReply(this.#endReply.promise, job.send({ type: 'end' }));
 			await this.#endJob(true);
 		} catch (cause) {
 			throw checkError(cause);
@@ -117,31 +117,31 @@ class CheckSession implements SpoolSession {
 	}
 
 	drop(): Promise<void> {
-		this.#dropped ??= this.#drop();
-		return this.#dropped;
+		this.#dropping ??= this.#drop();
+		return this.#dropping;
 	}
 
 	async #drop(): Promise<void> {
 		// Delete the file even if the worker fails.
-		if (this.#end === undefined) await this.#endJob(false).catch(() => undefined);
+		if (this.#endCause === undefined) await this.#endJob(false).catch(() => undefined);
 		await mounts.rm(this.spool.path);
 	}
 
 	/** Ends the job. Proofs still queued in the worker get no verdict. */
 	async #endJob(keep: boolean): Promise<void> {
-		const job = this.#open();
-		this.#closed ??= Promise.withResolvers<void>();
-		await this.#awaitReply(this.#closed.promise, job.send({ type: 'drop', keep }));
+		const job = this.#requireJob();
+		this.#dropReply ??= Promise.withResolvers<void>();
+		await this.#awaitReply(this.#dropReply.promise, job.send({ type: 'drop', keep }));
 	}
 
 	/** Waits for a reply. A timeout kills the worker, which rejects both promises. */
 	async #awaitReply<T>(answer: Promise<T>, sent: Promise<void>): Promise<T> {
-		const wait = (): (() => void) =>
+		const startTimeout = (): (() => void) =>
 			this.#clock.after(limits.nativeAnswerMs, () => this.#job?.kill(stuck(limits.nativeAnswerMs)));
-		let cancelTimeout = wait();
+		let cancelTimeout = startTimeout();
 		this.#resetTimeout = () => {
 			cancelTimeout();
-			cancelTimeout = wait();
+			cancelTimeout = startTimeout();
 		};
 		try {
 			const [value] = await Promise.all([answer, sent]);
@@ -151,22 +151,22 @@ class CheckSession implements SpoolSession {
 		}
 	}
 
-	#open(): NativeJob {
-		if (this.#end !== undefined) throw checkError(this.#end);
+	#requireJob(): NativeJob {
+		if (this.#endCause !== undefined) throw checkError(this.#endCause);
 		if (this.#job === undefined) throw new PosterError('check-unavailable', 'the spool session has not begun');
 		return this.#job;
 	}
 
-	#frame(frame: NativeFrame): void {
+	#onFrame(frame: NativeFrame): void {
 		const type = textField(frame.header, 'type');
-		if (type === 'checked') this.#checked(frame);
-		else if (type === 'resumed') this.#begun.resolve();
-		else if (type === 'spooled') this.#spooled?.resolve();
+		if (type === 'checked') this.#onChecked(frame);
+		else if (type === 'resumed') this.#beginReply.resolve();
+		else if (type === 'spooled') this.#endReply?.resolve();
 		else if (type === 'dropped') this.#onDropped();
 		else if (type !== 'begun') throw frameError(`a "${type}" frame in a spool session`);
 	}
 
-	#checked({ header }: NativeFrame): void {
+	#onChecked({ header }: NativeFrame): void {
 		const sector = sectorNumber(numberField(header, 'sector'));
 		if (header['resumed'] === true) {
 			this.resumed.push(sector);
@@ -187,15 +187,15 @@ class CheckSession implements SpoolSession {
 
 	#onDropped(): void {
 		this.#job?.close();
-		this.#closed?.resolve();
-		this.#lost(new PosterError('check-unavailable', 'the spool session is closed'));
+		this.#dropReply?.resolve();
+		this.#failAll(new PosterError('check-unavailable', 'the spool session is closed'));
 	}
 
-	#lost(cause: PosterError): void {
-		this.#end ??= cause;
-		this.#begun.reject(cause);
-		this.#spooled?.reject(cause);
-		this.#closed?.reject(cause);
+	#failAll(cause: PosterError): void {
+		this.#endCause ??= cause;
+		this.#beginReply.reject(cause);
+		this.#endReply?.reject(cause);
+		this.#dropReply?.reject(cause);
 		for (const waiting of this.#pending.values()) waiting.reject(cause);
 	}
 }

@@ -1,5 +1,9 @@
 /**
- * `ProverSlot` over `poster-native prove`. Each device has its own process, so a fault affects only that device's jobs.
+ * Implements `ProverSlot` with a worker process: `poster-native prove`, or an external prover with its own
+ * `ProverDialect`. Each device has its own process, so a fault affects only that device's jobs.
+ *
+ * A job is one request. The worker answers with `phase` frames and then a `proof`. A running proof cannot be interrupted,
+ * so cancelling it usually ends the process, and `NativeChild` starts a new one.
  */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -76,12 +80,12 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	/** Names of the worker's GPUs. Rejects if the worker fails to start or the signal aborts. */
 	async gpus(signal?: AbortSignal): Promise<readonly string[]> {
 		const hello = await this.#child.start(signal);
-		this.#note(hello);
+		this.#recordHello(hello);
 		return readGpus(hello);
 	}
 
 	/** Keeps what the worker says about itself in `hello`, the header of its `ready` frame. */
-	#note(hello: FrameHeader): void {
+	#recordHello(hello: FrameHeader): void {
 		const { arithmetic, gpuMemory, kernels, version } = hello;
 		this.arithmetic = typeof arithmetic === 'string' ? arithmetic : undefined;
 		if (typeof gpuMemory === 'number' && Array.isArray(kernels)) {
@@ -123,44 +127,41 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		const answer = Promise.withResolvers<ProofOutput>();
 		/** Resolves if the worker stays alive after a cancel, because the job was not running. */
-		const idle = Promise.withResolvers<void>();
+		const endedWithoutExit = Promise.withResolvers<void>();
 		// It may reject before it is awaited.
 		answer.promise.catch(() => undefined);
-		const native = await this.#open(
-			{
-				frame: (frame) => {
-					const type = textField(frame.header, 'type');
-					if (type === 'phase') onPhase(readPhase(frame.header));
-					else if (type === 'proof') answer.resolve(readProof(frame, native.hello));
-					else if (type !== 'cancelled') throw frameError(`a "${type}" frame in a proof`);
-					else if (!booleanField(frame.header, 'exits')) idle.resolve();
-				},
-				lost: (cause) => {
-					const error = lost(cause);
-					answer.reject(error);
-					// The job failed before the cancel arrived, so the cancel gets no response.
-					if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) idle.resolve();
-				},
-			},
-			signal,
-		);
-		const onAbort = Promise.withResolvers<void>();
-		const abort = (): void => onAbort.resolve();
+		const onFrame = (frame: NativeFrame): void => {
+			const type = textField(frame.header, 'type');
+			if (type === 'phase') onPhase(readPhase(frame.header));
+			else if (type === 'proof') answer.resolve(readProof(frame, native.hello));
+			else if (type === 'cancelled') {
+				if (!booleanField(frame.header, 'exits')) endedWithoutExit.resolve();
+			} else throw frameError(`a "${type}" frame in a proof`);
+		};
+		const onLost = (cause: PosterError): void => {
+			const error = toSlotError(cause);
+			answer.reject(error);
+			// The job failed before the cancel arrived, so the cancel gets no response.
+			if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) endedWithoutExit.resolve();
+		};
+		const native = await this.#open({ frame: onFrame, lost: onLost }, signal);
+		const whenAborted = Promise.withResolvers<void>();
+		const abort = (): void => whenAborted.resolve();
 		signal.addEventListener('abort', abort, { once: true });
 		try {
 			if (signal.aborted) abort();
 			// Building the request may block on a hung mount.
-			const request = await Promise.race([this.#dialect.request(job), onAbort.promise]);
+			const request = await Promise.race([this.#dialect.request(job), whenAborted.promise]);
 			if (request === undefined) throw cancelled(signal);
 			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
-			native.send(header, request.body).catch((cause) => answer.reject(lost(cause)));
-			const made = await Promise.race([answer.promise, onAbort.promise]);
-			if (made !== undefined) return made;
-			await this.#cancel(native, idle.promise, isPosterError(signal.reason, HUNG));
+			native.send(header, request.body).catch((cause) => answer.reject(toSlotError(cause)));
+			const output = await Promise.race([answer.promise, whenAborted.promise]);
+			if (output !== undefined) return output;
+			await this.#cancel(native, endedWithoutExit.promise, isPosterError(signal.reason, HUNG));
 			throw cancelled(signal);
 		} catch (error) {
 			if (isGpuFallback(error))
-				await this.#orKill(native, native.exited, 'the worker did not exit after a CPU fallback');
+				await this.#awaitOrKill(native, native.exited, 'the worker did not exit after a CPU fallback');
 			throw error;
 		} finally {
 			signal.removeEventListener('abort', abort);
@@ -171,7 +172,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	async #open(listener: Parameters<NativeChild['open']>[0], signal: AbortSignal): Promise<NativeJob> {
 		try {
 			const native = await this.#child.open(listener, signal);
-			this.#note(native.hello);
+			this.#recordHello(native.hello);
 			return native;
 		} catch (cause) {
 			if (signal.aborted) throw cancelled(signal);
@@ -187,17 +188,18 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	 * slot stays busy until the process is gone, so that two never share a device. A hung built-in worker is killed at
 	 * once: it might acknowledge the cancel while its proving thread stays stuck.
 	 */
-	async #cancel(native: NativeJob, idle: Promise<void>, isHung: boolean): Promise<void> {
+	async #cancel(native: NativeJob, endedWithoutExit: Promise<void>, isHung: boolean): Promise<void> {
 		const why = isHung ? 'the proof hangs' : 'the worker ignored a cancel';
 		const { cancels } = this.#dialect;
+		const asksFirst = cancels === 'any' || (cancels === 'unhung' && !isHung);
 		// A failed write means that the process is gone, as wanted.
-		if (cancels === 'any' || (cancels === 'unhung' && !isHung)) native.send({ type: 'cancel' }).catch(() => undefined);
+		if (asksFirst) native.send({ type: 'cancel' }).catch(() => undefined);
 		else native.kill(new PosterError(CANCELLED, why));
-		await this.#orKill(native, Promise.race([native.exited, idle]), why);
+		await this.#awaitOrKill(native, Promise.race([native.exited, endedWithoutExit]), why);
 	}
 
 	/** Kills the worker unless `ended` resolves in time. The kill counts as a cancel, not as a crash. */
-	async #orKill(native: NativeJob, ended: Promise<unknown>, why: string): Promise<void> {
+	async #awaitOrKill(native: NativeJob, ended: Promise<unknown>, why: string): Promise<void> {
 		const stopKill = this.#clock.after(NATIVE_CANCEL_MS, () => native.kill(new PosterError(CANCELLED, why)));
 		await ended;
 		stopKill();
@@ -293,7 +295,7 @@ export function cancelled(signal: AbortSignal): PosterError {
 }
 
 /** Maps the loss of a job to a slot error. Only a `failed` frame blames the job itself. */
-function lost(cause: PosterError): PosterError {
+function toSlotError(cause: PosterError): PosterError {
 	// A deliberate exit was caused by another job.
 	const isDeliberate = cause.code === CANCELLED || cause.meta['exitCode'] === 0;
 	const init = { cause, advice: cause.advice };

@@ -4,6 +4,9 @@
  * The obstacle travels as a phrase in the error's text, such as "Permission denied on a FUSE mount without
  * allow_other". That text already reaches every member, and earlier releases recognize a denied permission in it.
  * `obstacleIn` reads the phrase back when the advice is chosen.
+ *
+ * `findObstacles` does the search. Setup and `doctor` reach it through `findDenials`, and a running node through
+ * `ObstacleNotes`, which caches the results.
  */
 import { dirname } from 'node:path';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -43,7 +46,7 @@ function mayBeObstacle(text: string): boolean {
 	return isDenied(text) || /No such file|ENOENT|has no sealed/i.test(text);
 }
 
-/** Never rejects. */
+/** Follows each path to where it is blocked, and returns a function that explains its failures. Never rejects. */
 async function findObstacles(paths: readonly string[]): Promise<Explain> {
 	const table = await readMountTable();
 	const traces = await probeStorage('trace', [paths]).catch(() => []);
@@ -51,14 +54,14 @@ async function findObstacles(paths: readonly string[]): Promise<Explain> {
 		const trace = traces[paths.indexOf(path)];
 		if (!trace) return text;
 		const { target, stop, group } = trace;
-		// `stop` is the first part of the path that could not be looked up, so this is the last directory that we reached.
-		const above = dirname(stop?.path ?? '/');
+		// `stop` is the first part of the path that could not be looked up.
+		const lastReached = dirname(stop?.path ?? '/');
 		// The systemd unit hides a home directory in one of two ways: it mounts a tmpfs over it, or its user may not enter
 		// it. systemd sets INVOCATION_ID, which shows that this process runs as a service.
-		const isCovered = table.get(above)?.type === 'tmpfs';
-		const isClosed = stop?.code === 'EACCES' && process.env['INVOCATION_ID'] !== undefined;
-		if (HOME_DIRECTORY.test(above) && (isCovered || isClosed)) return `${path}: ${HIDDEN}`;
-		const mount = mountOf(table, stop === undefined ? target : above);
+		const isCovered = table.get(lastReached)?.type === 'tmpfs';
+		const isForbidden = stop?.code === 'EACCES' && process.env['INVOCATION_ID'] !== undefined;
+		if (HOME_DIRECTORY.test(lastReached) && (isCovered || isForbidden)) return `${path}: ${HIDDEN}`;
+		const mount = mountOf(table, stop === undefined ? target : lastReached);
 		if (!isDenied(text) && stop?.code !== 'EACCES') return text;
 		const denial = isDenied(text) ? text : `${path}: Permission denied`;
 		if (mount?.isPrivate) return denial + PRIVATE_MOUNT;
@@ -73,7 +76,9 @@ export async function findDenials(
 ): Promise<ReadonlyMap<string, string>> {
 	const failures = paths.flatMap((path, i) => {
 		const { code, message } = listings[i]?.failure ?? {};
-		const text = code === 'EACCES' || code === 'EPERM' ? message?.replace(/^[^,]*/, 'Permission denied') : message;
+		const isPermissionError = code === 'EACCES' || code === 'EPERM';
+		// Node writes "EACCES: permission denied, open …", but `isDenied` expects the words of the operating system.
+		const text = isPermissionError ? message?.replace(/^[^,]*/, 'Permission denied') : message;
 		return text !== undefined && mayBeObstacle(text) ? { path, text: `${path}: ${text}` } : [];
 	});
 	const explain = await findObstacles(failures.map(({ path }) => path));
@@ -114,9 +119,12 @@ export class ObstacleNotes {
 		return this.#last.problems;
 	}
 
+	/** `detail` is the text of a failed read, which starts with the path of the sector's file. */
 	async ofSector(detail: string): Promise<string> {
 		const path = isDenied(detail) ? SECTOR_FILE.exec(detail)?.[1] : undefined;
-		return path === undefined ? detail : (await this.#search(path, [path]))(path, detail);
+		if (path === undefined) return detail;
+		const explain = await this.#search(path, [path]);
+		return explain(path, detail);
 	}
 
 	#search(key: string, paths: readonly string[]): Promise<Explain> {

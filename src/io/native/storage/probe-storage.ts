@@ -1,6 +1,9 @@
 /**
  * Looks at storage paths from a short-lived process. All access outside the native worker goes through here. A call to a
  * hung mount cannot be cancelled: it would keep one of libuv's four threads, and the process could never exit.
+ *
+ * For example, `probeStorage('exist', [paths])` runs the probe `exist` of storage-probes.ts. Every probe takes the
+ * paths as its first argument.
  */
 import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
@@ -35,8 +38,8 @@ export async function probeStorage<Name extends keyof Probes>(
 	timeoutMs: number = limits.pathProbeMs,
 ): Promise<Awaited<ReturnType<Probes[Name]>>> {
 	type Value = Awaited<ReturnType<Probes[Name]>>;
-	if (args[0].length === 0) return [] as Value;
 	const [paths, ...rest] = args;
+	if (paths.length === 0) return [] as Value;
 	// A search ends when it has found everything, so it needs all paths in one process.
 	if (paths.length > PATHS_PER_PROCESS && name !== 'locate') {
 		const parts = [paths.slice(0, PATHS_PER_PROCESS), paths.slice(PATHS_PER_PROCESS)];
@@ -44,7 +47,7 @@ export async function probeStorage<Name extends keyof Probes>(
 			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs);
 		return (await Promise.all(parts.map(probe))).flat() as Value;
 	}
-	const env = { ...process.env, UV_THREADPOOL_SIZE: String(args[0].length + EXTRA_THREADS) };
+	const env = { ...process.env, UV_THREADPOOL_SIZE: String(paths.length + EXTRA_THREADS) };
 	// A process that lingers must not hold this one's stderr open.
 	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'] });
 	const line = Promise.withResolvers<string>();
@@ -60,12 +63,13 @@ export async function probeStorage<Name extends keyof Probes>(
 		child.on('error', fail);
 		child.stdin.on('error', fail);
 		createInterface(child.stdout).once('line', line.resolve).once('close', fail);
-		const started = detachments;
-		const stillHung = [...lingering].flatMap(([hung, since]) => (since === started ? hung : []));
+		const detachmentsAtStart = detachments;
+		const stillHung = [...lingering].flatMap(([hung, count]) => (count === detachmentsAtStart ? hung : []));
 		const request: ProbeRequest = { name, args, timeoutMs, hung: stillHung };
 		child.stdin.end(JSON.stringify(request));
 		const { value, hung } = JSON.parse(await line.promise) as ProbeAnswer;
-		if (child.signalCode === null) lingering.set(hung, started);
+		// The probe kills itself after its answer, so without a signal it has not exited yet.
+		if (child.signalCode === null) lingering.set(hung, detachmentsAtStart);
 		child.once('exit', () => lingering.delete(hung));
 		return value as Value;
 	} finally {

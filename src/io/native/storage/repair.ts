@@ -1,4 +1,8 @@
-/** Runs the worker's commands `repair`, `replicas` and `p-aux` (docs/lost-sectors.md). The worker limits the time of each file operation. */
+/**
+ * Runs the worker's commands for damaged sectors (docs/lost-sectors.md): `repair` rebuilds a sector's cache from its
+ * replica, `replicas` lists the replicas, and `p-aux` reads the `p_aux` files. Each prints JSON lines, of which the last
+ * has `done`. The worker limits the time of each file operation.
+ */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
@@ -132,12 +136,11 @@ async function run(
 ): Promise<RepairFault | null> {
 	signal?.throwIfAborted();
 	const all: typeof options = { miner: minerId, 'timeout-ms': timeoutMs, ...options };
-	const args = [
-		...storage.flatMap((path) => ['--storage', path]),
-		...Object.entries(all).flatMap(([name, value]) =>
-			value === undefined ? [] : [`--${name}`, ...(value === true ? [] : [String(value)])],
-		),
-	];
+	const args = storage.flatMap((path) => ['--storage', path]);
+	for (const [name, value] of Object.entries(all)) {
+		if (value === true) args.push(`--${name}`);
+		else if (value !== undefined) args.push(`--${name}`, String(value));
+	}
 	const child = spawn(program, [...prefix, command, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
 	let reason = '';
 	child.on('error', ({ message }) => {

@@ -24,7 +24,9 @@ export async function findReplicas(
 	miner: ActorId,
 	sectors: readonly ProvenSector[],
 ): Promise<readonly Replica[]> {
-	const wanted = sectors.flatMap((sector) => kindsOf(sector).map((kind) => entriesOf(kind, miner, sector)));
+	const wanted = sectors.flatMap((sector) =>
+		subfoldersOf(sector).map((subfolder) => possibleEntries(subfolder, miner, sector)),
+	);
 	const listings = await probeStorage('locate', [folders, wanted], PATH_SEARCH_MS).catch((cause: unknown) => {
 		throw new PosterError('prover-failed', 'cannot search the storage paths', { cause });
 	});
@@ -33,21 +35,20 @@ export async function findReplicas(
 		.map((folder, i) => ({ folder, entries: new Set(listings[i]?.entries), hasFailed: Boolean(listings[i]?.failure) }))
 		.filter(({ entries }) => entries.size > 0)
 		.sort((a, b) => Number(a.hasFailed) - Number(b.hasFailed));
-	const find = (kind: string, sector: ProvenSector): string => {
-		const names = entriesOf(kind, miner, sector);
+	const find = (subfolder: string, sector: ProvenSector): string => {
+		const names = possibleEntries(subfolder, miner, sector);
 		for (const { folder, entries } of places) {
 			const entry = names.find((one) => entries.has(one));
 			if (entry !== undefined) return join(folder, entry);
 		}
 		const hung = folders.filter((_, i) => listings[i] === null);
-		const hint =
-			hung.length > 0
-				? ` (no answer from ${hung.slice(0, limits.sectorsNamed).join(', ')}${hung.length > limits.sectorsNamed ? ' and others' : ''})`
-				: '';
-		throw notHere(sector, kind, hint);
+		if (hung.length === 0) throw notHere(sector, subfolder);
+		const named = hung.slice(0, limits.sectorsNamed).join(', ');
+		const more = hung.length > limits.sectorsNamed ? ' and others' : '';
+		throw notHere(sector, subfolder, ` (no answer from ${named}${more})`);
 	};
 	return sectors.map((sector) => {
-		const [sealed, cache] = kindsOf(sector);
+		const [sealed, cache] = subfoldersOf(sector);
 		return { ...sector, sealedFile: find(sealed, sector), cacheDir: find(cache, sector) };
 	});
 }
@@ -66,7 +67,7 @@ export async function findReplicaIn(
 	for (const updated of [true, false]) {
 		const sector = { ...given, updated };
 		const [sealedFile, cacheDir] = await Promise.all(
-			kindsOf(sector).map((kind) => firstPresent(folder, entriesOf(kind, miner, sector))),
+			subfoldersOf(sector).map((subfolder) => firstPresent(folder, possibleEntries(subfolder, miner, sector))),
 		);
 		if (sealedFile === undefined) continue;
 		if (cacheDir !== undefined) return { ...sector, sealedFile, cacheDir };
@@ -88,16 +89,16 @@ async function firstPresent(folder: string, entries: readonly string[]): Promise
 	return undefined;
 }
 
-function kindsOf({ updated }: ProvenSector): [string, string] {
+function subfoldersOf({ updated }: ProvenSector): [string, string] {
 	return updated ? ['update', 'update-cache'] : ['sealed', 'cache'];
 }
 
-function entriesOf(kind: string, miner: ActorId, { number }: ProvenSector): string[] {
-	return ['s-t0', 's-f0'].map((prefix) => `${kind}/${prefix}${miner}-${number}`);
+function possibleEntries(subfolder: string, miner: ActorId, { number }: ProvenSector): string[] {
+	return ['s-t0', 's-f0'].map((prefix) => `${subfolder}/${prefix}${miner}-${number}`);
 }
 
-function notHere({ number }: ProvenSector, kind: string, hint = ''): PosterError {
-	return new PosterError('prover-failed', `sector ${number} has no ${kind} on this machine${hint}`, {
+function notHere({ number }: ProvenSector, what: string, hint = ''): PosterError {
+	return new PosterError('prover-failed', `sector ${number} has no ${what} on this machine${hint}`, {
 		meta: { code: 'not-held-here', sector: number },
 	});
 }

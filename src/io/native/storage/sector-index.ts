@@ -56,7 +56,10 @@ const HEADER = TABLE.extend({
 export type PathTable = z.infer<typeof TABLE> & { readonly tag: string };
 export const NO_TABLE: PathTable = { tag: '', problems: [] };
 
-/** Three values per run: first offset, last offset, storage path. */
+/**
+ * Three values per run: first offset, last offset, storage path. For example, [5, 9, 2] in page 1 says that the sectors
+ * 65,541 to 65,545 are in path 2.
+ */
 type Runs = Uint16Array;
 
 export class SectorIndex {
@@ -65,37 +68,39 @@ export class SectorIndex {
 	holdings: Holdings = { pages: new Map(), problems: [] };
 	table = NO_TABLE;
 	/** By page, the runs of each sector's first copy. They ascend, so `folderOf` can use a binary search. */
-	#runs = new Map<number, Runs>();
+	#firstCopies = new Map<number, Runs>();
 
 	/**
-	 * `known` is the table whose tag the scan sent. Yields to the event loop after each page. A malformed frame changes
+	 * `currentTable` is the table whose tag the scan sent. Yields to the event loop after each page. A malformed frame changes
 	 * nothing.
 	 */
-	async apply({ header, body }: NativeFrame, known = NO_TABLE): Promise<void> {
+	async apply({ header, body }: NativeFrame, currentTable = NO_TABLE): Promise<void> {
 		const parsed = HEADER.safeParse(header);
 		if (!parsed.success) throw frameError('an invalid holdings header', parsed.error);
 		const { folders, version, delta, tableBytes } = parsed.data;
-		const table = tableOf(parsed.data, body, known);
+		const table = readTable(parsed.data, body, currentTable);
 		const { paths, problems } = table;
-		const runs = new Map(delta ? this.#runs : []);
+		const runs = new Map(delta ? this.#firstCopies : []);
 		const pages = new Map(delta ? this.holdings.pages : []);
 		const copies = new Map(delta ? this.holdings.copies : []);
 		const view = new DataView(body.buffer, body.byteOffset, body.length - tableBytes);
-		for (const [page, pageRuns] of version === undefined ? readList(view, folders) : readPages(view)) {
+		const isListFormat = version === undefined;
+		const received = isListFormat ? readList(view, folders) : readPages(view);
+		for (const [page, pageRuns] of received) {
 			const first = firstCopies(pageRuns);
 			copies.set(page, pageRuns);
 			runs.set(page, first);
 			pages.set(page, sectorsOf(page, first));
 			await nextTurn();
 		}
-		this.#runs = runs;
+		this.#firstCopies = runs;
 		this.table = table;
 		this.holdings = { pages, problems, ...(paths && { paths, copies }) };
 		this.version = version ?? 0;
 	}
 
 	folderOf(sector: number): number | undefined {
-		const runs = this.#runs.get(Math.floor(sector / PAGE_SECTORS)) ?? [];
+		const runs = this.#firstCopies.get(Math.floor(sector / PAGE_SECTORS)) ?? [];
 		const offset = sector % PAGE_SECTORS;
 		for (let low = 0, high = runs.length / 3; low < high; ) {
 			const middle = (low + high) >>> 1;
@@ -107,11 +112,11 @@ export class SectorIndex {
 	}
 }
 
-function tableOf(header: z.infer<typeof HEADER>, body: Uint8Array, known: PathTable): PathTable {
+function readTable(header: z.infer<typeof HEADER>, body: Uint8Array, currentTable: PathTable): PathTable {
 	const { table: tag, tableBytes, paths, problems } = header;
 	if (tableBytes > body.length) throw frameError('a truncated table of paths');
 	if (tag === '') return { tag, paths, problems };
-	if (tag === known.tag) return known;
+	if (tag === currentTable.tag) return currentTable;
 	const parsed = TABLE.safeParse(parseJson(new TextDecoder().decode(body.subarray(body.length - tableBytes))));
 	if (!parsed.success) throw frameError('an invalid table of paths', parsed.error);
 	return { ...parsed.data, tag };
@@ -120,7 +125,11 @@ function tableOf(header: z.infer<typeof HEADER>, body: Uint8Array, known: PathTa
 /** Returns the runs before those of the further copies. It also clears `FURTHER_COPY` in `runs`, in place. */
 function firstCopies(runs: Runs): Runs {
 	let end = runs.length;
-	for (; (runs[end - 1] ?? 0) >= FURTHER_COPY; end -= 3) runs[end - 1] = (runs[end - 1] as number) - FURTHER_COPY;
+	// `runs[end - 1]` is the storage path of the last remaining run.
+	while ((runs[end - 1] ?? 0) >= FURTHER_COPY) {
+		runs[end - 1] = (runs[end - 1] as number) - FURTHER_COPY;
+		end -= 3;
+	}
 	return runs.subarray(0, end);
 }
 

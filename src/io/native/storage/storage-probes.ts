@@ -51,17 +51,17 @@ const GRACE_MS = 2_000;
 /** In each answer, null stands for a path that hangs. */
 const PROBES = {
 	/** Whether each path exists. */
-	exist: (paths: readonly string[]) => each(paths, exists),
+	exist: (paths: readonly string[]) => probeEach(paths, exists),
 
 	/** Each path with its links resolved. Null also if it is missing. */
-	realPaths: (paths: readonly string[]) => each(paths, (path) => realpath(path).catch(() => null)),
+	realPaths: (paths: readonly string[]) => probeEach(paths, (path) => realpath(path).catch(() => null)),
 
 	/**
 	 * Follows each path's links as far as it can. Unlike `realPaths`, it also answers for a missing or forbidden path.
 	 * `group` owns the last directory that it reached.
 	 */
 	trace: (paths: readonly string[]) =>
-		each(paths, async (path) => {
+		probeEach(paths, async (path) => {
 			const found = await trace(resolve(path), MAX_LINKS);
 			const reached = await stat(found.stop ? dirname(found.stop.path) : found.target).catch(() => undefined);
 			return { ...found, group: reached?.gid };
@@ -69,14 +69,14 @@ const PROBES = {
 
 	/** The id in each path's sectorstore.json. Null also if there is none. */
 	storeIds: (paths: readonly string[]) =>
-		each(paths, async (path) => {
+		probeEach(paths, async (path) => {
 			const json = await readFile(join(path, 'sectorstore.json'), 'utf8').catch(() => '');
 			return /"id"\s*:\s*"([^"]+)"/i.exec(json)?.[1] ?? null;
 		}),
 
 	/** The stores that each path's storage.json lists, if it has one. */
 	listedStores: (paths: readonly string[]) =>
-		each(paths, async (path) => {
+		probeEach(paths, async (path) => {
 			const json = await readFile(join(path, 'storage.json'), 'utf8').catch(() => '');
 			return [...json.matchAll(/"path"\s*:\s*"(\/[^"]*)"/gi)].map(([, store = '']) => store);
 		}),
@@ -84,33 +84,33 @@ const PROBES = {
 	/** The directories that match a pattern and have the file. One that hangs is included, because it may have it. */
 	async scan(patterns: readonly string[], file: string): Promise<string[]> {
 		const folders = (await Promise.all(patterns.map(expand))).flat();
-		const found = await each(folders, (folder) => exists(join(folder, file)));
+		const found = await probeEach(folders, (folder) => exists(join(folder, file)));
 		return folders.filter((_, i) => found[i] !== false).sort();
 	},
 
 	/** The sector directories of each path, after opening a sample of their files. */
 	inspect: (paths: readonly string[]) =>
-		each(paths, (path) =>
-			attempt(async (entries) => {
+		probeEach(paths, (path) =>
+			collectListing(async (entries) => {
 				const until = performance.now() + request.timeoutMs / 2;
 				entries.push(...(await readdir(path)).filter((name) => DIRECTORIES.includes(name)));
-				const most = Math.min(SAMPLE, Math.ceil(SAMPLE_TOTAL / paths.length));
-				for (const name of entries) await openSample(join(path, name), 2, most, until);
+				const maxEntries = Math.min(SAMPLE, Math.ceil(SAMPLE_TOTAL / paths.length));
+				for (const name of entries) await openSample(join(path, name), 2, maxEntries, until);
 			}),
 		),
 
-	/** For each path, the name and size of one replica per miner, among the first `most` entries. */
-	sample: (paths: readonly string[], most: number) =>
-		each(paths, async (path) => {
+	/** For each path, the name and size of one replica per miner, among the first `maxEntries` entries. */
+	sample: (paths: readonly string[], maxEntries: number) =>
+		probeEach(paths, async (path) => {
 			const replicas = new Map<string, string>();
-			const { failure } = await attempt(async () => {
+			const { failure } = await collectListing(async () => {
 				for (const folder of [join(path, 'sealed'), join(path, 'update')]) {
 					if (!(await exists(folder))) continue;
 					let seen = 0;
 					for await (const { name } of await opendir(folder)) {
 						const miner = /^s-([ft]0\d+)-\d+$/.exec(name)?.[1];
 						if (miner !== undefined) replicas.set(miner, join(folder, name));
-						if (++seen >= most) break;
+						if (++seen >= maxEntries) break;
 					}
 				}
 			});
@@ -126,7 +126,7 @@ const PROBES = {
 		const found = new Set<string>();
 		const complete = Promise.withResolvers<void>();
 		const all = paths.map(async (path, i) => {
-			const listing = await within(path, () => listWanted(path, names));
+			const listing = await withTimeout(path, () => listWanted(path, names));
 			listings[i] = listing;
 			for (const entry of listing?.failure === null ? listing.entries : []) found.add(entry);
 			if (wanted.every((entries) => entries.some((entry) => found.has(entry)))) complete.resolve();
@@ -145,6 +145,7 @@ function exists(path: string): Promise<boolean> {
 	);
 }
 
+/** Resolves the parent directory first, and then the last part of the path. It follows at most `links` nested links. */
 async function trace(path: string, links: number): Promise<Trace> {
 	if (path === sep) return { target: path };
 	const above = await trace(dirname(path), links);
@@ -163,20 +164,26 @@ async function trace(path: string, links: number): Promise<Trace> {
 async function expand(pattern: string): Promise<string[]> {
 	let folders: string[] = [sep];
 	for (const part of resolve(pattern).split(sep)) {
-		const names = /[*?[{]/.test(part) ? await each(folders, (folder) => readdir(folder).catch(() => [])) : undefined;
-		folders = folders.flatMap((folder, i) =>
-			(names ? (names[i] ?? []).filter((name) => matchesGlob(name, part)) : [part]).map((name) => join(folder, name)),
-		);
+		if (!/[*?[{]/.test(part)) {
+			folders = folders.map((folder) => join(folder, part));
+			continue;
+		}
+		const listings = await probeEach(folders, (folder) => readdir(folder).catch(() => []));
+		folders = folders.flatMap((folder, i) => {
+			const matching = (listings[i] ?? []).filter((name) => matchesGlob(name, part));
+			return matching.map((name) => join(folder, name));
+		});
 	}
 	return folders;
 }
 
-async function openSample(directory: string, depth: number, most: number, until: number): Promise<void> {
+/** Opens some files, down to `depth` levels, and rejects if one cannot be opened. It stops at the time `until`. */
+async function openSample(directory: string, depth: number, maxEntries: number, until: number): Promise<void> {
 	let seen = 0;
 	for await (const entry of await opendir(directory)) {
 		// Lotus keeps partial downloads in `fetching`.
 		if (entry.name === 'fetching') continue;
-		if (++seen > most || performance.now() > until) return;
+		if (++seen > maxEntries || performance.now() > until) return;
 		const path = join(directory, entry.name);
 		if (entry.isDirectory() && depth > 1) await openSample(path, depth - 1, SAMPLE, until);
 		else await (await open(path)).close();
@@ -185,7 +192,7 @@ async function openSample(directory: string, depth: number, most: number, until:
 
 /** Also reads from one sector, because a hung mount can still list its cached names. */
 function listWanted(path: string, names: ReadonlySet<string>): Promise<Listing> {
-	return attempt(async (entries) => {
+	return collectListing(async (entries) => {
 		for (const kind of DIRECTORIES) {
 			const listed = await readdir(join(path, kind)).catch(() => []);
 			entries.push(...listed.map((name) => `${kind}/${name}`).filter((entry) => names.has(entry)));
@@ -197,7 +204,8 @@ function listWanted(path: string, names: ReadonlySet<string>): Promise<Listing> 
 	});
 }
 
-async function attempt(run: (entries: string[]) => Promise<void>): Promise<Listing> {
+/** `run` adds entries to the list. If it fails, the result has those found so far, and the failure. */
+async function collectListing(run: (entries: string[]) => Promise<void>): Promise<Listing> {
 	const entries: string[] = [];
 	try {
 		await run(entries);
@@ -208,12 +216,12 @@ async function attempt(run: (entries: string[]) => Promise<void>): Promise<Listi
 	}
 }
 
-function each<T>(paths: readonly string[], run: (path: string) => Promise<T>): Promise<(T | null)[]> {
-	return Promise.all(paths.map((path) => within(path, () => run(path))));
+function probeEach<T>(paths: readonly string[], run: (path: string) => Promise<T>): Promise<(T | null)[]> {
+	return Promise.all(paths.map((path) => withTimeout(path, () => run(path))));
 }
 
 /** Returns null if the path does not answer in time, or lies in one that is known to hang. */
-async function within<T>(path: string, run: () => Promise<T>): Promise<T | null> {
+async function withTimeout<T>(path: string, run: () => Promise<T>): Promise<T | null> {
 	if (request.hung.some((hung) => `${path}${sep}`.startsWith(`${hung}${sep}`))) return null;
 	waiting.add(path);
 	return Promise.race([run().finally(() => waiting.delete(path)), sleep(request.timeoutMs, null)]);

@@ -47,7 +47,7 @@ export class NativeVanillaSource implements VanillaSource {
 	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
 		for (let from = 0; from < request.sectors.length; from += VANILLA_CHUNK_SECTORS) {
 			const sectors = request.sectors.slice(from, from + VANILLA_CHUNK_SECTORS);
-			for await (const result of this.#chunk({ ...request, sectors }, signal)) {
+			for await (const result of this.#generateChunk({ ...request, sectors }, signal)) {
 				yield 'proof' in result ? result : { ...result, detail: await this.#obstacles.ofSector(result.detail) };
 			}
 		}
@@ -63,21 +63,19 @@ export class NativeVanillaSource implements VanillaSource {
 		const { index, freshUntil } = this.#indexes.get(miner) ?? { index: new SectorIndex(), freshUntil: 0 };
 		if (this.#clock.now() < freshUntil) return index.holdings;
 		try {
-			const known = this.#table;
+			const table = this.#table;
 			const header = {
 				type: 'scan',
 				minerId: miner,
 				since: index.version,
 				index: this.#indexDir,
 				copies: true,
-				table: known.tag,
+				table: table.tag,
 			};
 			// If this scan fails, the next one must ask for all pages.
 			index.version = 0;
-			await index.apply(
-				await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs),
-				known,
-			);
+			const frame = await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs);
+			await index.apply(frame, table);
 			this.#table = index.table;
 			const isIncremental = index.version > 0;
 			this.#indexes.set(miner, { index, freshUntil: isIncremental ? 0 : this.#clock.now() + FULL_SCAN_PAUSE_MS });
@@ -95,40 +93,39 @@ export class NativeVanillaSource implements VanillaSource {
 		return this.#child.close();
 	}
 
-	async *#chunk(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<VanillaResult> {
-		const missing = new Set(request.sectors.map((sector) => sector.number));
+	/**
+	 * Runs one job of the worker, which sends a frame for each sector and then `done`. `onFrame` queues the results in
+	 * `generated`, and wakes the loop that yields them.
+	 */
+	async *#generateChunk(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<VanillaResult> {
+		const unanswered = new Set(request.sectors.map((sector) => sector.number));
 		const { vanillaBytes } = proofShape(request.proofType);
 		const generated: VanillaResult[] = [];
 		let done = false;
 		let failure: unknown;
 		/** Stops the watchdog once the worker is done, however slow the consumer is. */
-		let answered = (): void => undefined;
+		let stopSilenceWatch = (): void => undefined;
 		let wake = Promise.withResolvers<void>();
 		const fail = (cause: unknown): void => {
 			failure ??= cause;
 			wake.resolve();
 		};
 		const abort = (): void => fail(signal.reason);
+		const onFrame = (frame: NativeFrame): void => {
+			this.#silence.recordActivity();
+			if (frame.header['type'] === 'done') {
+				done = true;
+				stopSilenceWatch();
+			} else generated.push(readResult(frame, unanswered, vanillaBytes));
+			wake.resolve();
+		};
 		try {
 			signal.throwIfAborted();
-			const job = await this.#child.open(
-				{
-					frame: (frame) => {
-						this.#silence.recordActivity();
-						if (frame.header['type'] === 'done') {
-							done = true;
-							answered();
-						} else generated.push(readResult(frame, missing, vanillaBytes));
-						wake.resolve();
-					},
-					lost: fail,
-				},
-				signal,
-			);
+			const job = await this.#child.open({ frame: onFrame, lost: fail }, signal);
 			signal.addEventListener('abort', abort, { once: true });
 			if (signal.aborted) abort();
 			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
-			answered = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
+			stopSilenceWatch = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
 			try {
 				const { proofType, miner, randomness, challenges, sectors } = request;
 				const header = { type: 'open', proofType, minerId: miner, randomness, challenges };
@@ -141,7 +138,7 @@ export class NativeVanillaSource implements VanillaSource {
 					wake = Promise.withResolvers<void>();
 				}
 			} finally {
-				answered();
+				stopSilenceWatch();
 				signal.removeEventListener('abort', abort);
 				job.close();
 				// A failed write means that the worker has exited.
@@ -150,15 +147,15 @@ export class NativeVanillaSource implements VanillaSource {
 		} catch (cause) {
 			throw signal.aborted ? signal.reason : unavailable(cause);
 		}
-		if (missing.size > 0) throw unavailable(frameError(`no answer for ${missing.size} sectors`));
+		if (unanswered.size > 0) throw unavailable(frameError(`no answer for ${unanswered.size} sectors`));
 	}
 }
 
-/** Also removes the sector from `missing`. */
-function readResult({ header, body }: NativeFrame, missing: Set<SectorNumber>, vanillaBytes: number): VanillaResult {
+/** Also removes the sector from `unanswered`. */
+function readResult({ header, body }: NativeFrame, unanswered: Set<SectorNumber>, vanillaBytes: number): VanillaResult {
 	const type = textField(header, 'type');
 	const sector = sectorNumber(numberField(header, 'sector'));
-	if (!missing.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);
+	if (!unanswered.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);
 	if (type === 'sector') {
 		if (body.length !== vanillaBytes) throw frameError(`a vanilla proof of ${body.length} bytes`);
 		// Copy, because the cache would otherwise keep the whole pipe chunk alive.

@@ -1,6 +1,9 @@
 /**
  * Supervises a native worker: starts it, restarts it with backoff, and routes frames to jobs. A crash fails each open
  * job once. Retries are up to the caller, which knows whether its input may be the cause.
+ *
+ * The first call that needs the worker starts it. From then on, each exit and each failed start leads through
+ * `#restart` to the next `#launch`, until `close`. New jobs meanwhile wait for that start.
  */
 import { rm } from 'node:fs/promises';
 import { raceSignal } from 'race-signal';
@@ -10,7 +13,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import { type FrameHeader, type NativeFrame, numberField, textField } from './frame.ts';
-import { type WorkerOptions, WorkerProcess } from './worker-process.ts';
+import { type WorkerEvents, type WorkerOptions, WorkerProcess } from './worker-process.ts';
 
 /** Open jobs per worker. The worker enforces the same limit. */
 export const NATIVE_JOBS = 256;
@@ -20,7 +23,7 @@ const NATIVE_START_MS = 60_000;
  * Unkillable vanilla, check or verify workers that may linger while a new one starts. A hung disk adds one every
  * three minutes, so healthy disks are still served for hours.
  */
-const NATIVE_LEFT = 64;
+const MAX_UNKILLABLE = 64;
 /** Longest restart backoff, so that a repaired worker is ready within an epoch. */
 export const NATIVE_RESTART_MAX_MS = 20_000;
 
@@ -73,14 +76,13 @@ export class NativeChild {
 	#closed: Promise<void> | undefined;
 	/** Deaths since the last frame of a job. */
 	#failures = 0;
-	#lastJob = 0;
+	#lastJobId = 0;
 	#deaths = 0;
 	#idleCrashes = 0;
 	#inService = true;
 	/** Resume functions of the active pauses. Slots that share the process pause it independently. */
 	readonly #pauses = new Set<() => void>();
-	/** Why it is out of service, if it is. */
-	#why: unknown;
+	#outOfServiceReason: unknown;
 	readonly #watchers: Parameters<ProverSlot['watch']>[0][] = [];
 
 	constructor(components: NativeComponents, options: WorkerOptions) {
@@ -91,7 +93,7 @@ export class NativeChild {
 
 	/** Returns the `ready` header. Rejects if the current start attempt fails. */
 	async start(signal?: AbortSignal): Promise<FrameHeader> {
-		return (await this.#running(signal)).hello;
+		return (await this.#untilRunning(signal)).hello;
 	}
 
 	get pid(): number | undefined {
@@ -117,7 +119,7 @@ export class NativeChild {
 	 */
 	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
 		this.#watchers.push(changed);
-		if (!this.#inService) changed(false, this.#why);
+		if (!this.#inService) changed(false, this.#outOfServiceReason);
 	}
 
 	/**
@@ -137,14 +139,14 @@ export class NativeChild {
 
 	/** Rejects `native-busy`, `native-stopped`, the cause of a failed start, or the signal's reason. */
 	async open(listener: JobListener, signal?: AbortSignal): Promise<NativeJob> {
-		const { process, hello } = await this.#running(signal);
+		const { process, hello } = await this.#untilRunning(signal);
 		if (process.end !== undefined) throw process.end;
 		if (this.#jobs.size >= NATIVE_JOBS) {
 			throw new PosterError('native-busy', `the native worker has ${this.#jobs.size} jobs`, {
 				advice: 'This machine is overloaded. The request is retried when some jobs have finished.',
 			});
 		}
-		const id = this.#freeJob();
+		const id = this.#nextJobId();
 		this.#jobs.set(id, listener);
 		return {
 			hello,
@@ -205,7 +207,7 @@ export class NativeChild {
 		await rm(this.#options.scratch, { recursive: true, force: true });
 	}
 
-	async #running(signal?: AbortSignal): Promise<Running> {
+	async #untilRunning(signal?: AbortSignal): Promise<Running> {
 		this.#closing.signal.throwIfAborted();
 		signal?.throwIfAborted();
 		this.#current ??= this.#launch(0);
@@ -214,7 +216,7 @@ export class NativeChild {
 
 	/** Makes one start attempt, and schedules the next if it fails. */
 	#launch(pauseMs: number): Promise<Running> {
-		const attempt = this.#attempt(pauseMs);
+		const attempt = this.#startProcess(pauseMs);
 		attempt.catch((cause: unknown) => {
 			if (this.#closing.signal.aborted) return;
 			this.#log.error({ error: cause, failures: this.#failures }, 'native worker did not start');
@@ -223,45 +225,34 @@ export class NativeChild {
 		return attempt;
 	}
 
-	async #attempt(pauseMs: number): Promise<Running> {
+	async #startProcess(pauseMs: number): Promise<Running> {
 		const closing = this.#closing.signal;
 		if (pauseMs > 0) await this.#clock.sleep(pauseMs, closing);
 		const { env, prepare } = this.#options;
-		const added = prepare && (await raceSignal(prepare(), closing));
+		const extraEnv = prepare && (await raceSignal(prepare(), closing));
 		closing.throwIfAborted();
-		let started = false;
-		const process = await WorkerProcess.spawn(
-			{ ...this.#options, env: { ...env, ...added } },
-			{
-				frame: (frame) => this.#dispatch(frame),
-				exited: (cause, gone) => {
-					this.#process = undefined;
-					if (gone !== undefined) this.#unkillable.add(gone);
-					void gone?.then(() => this.#unkillable.delete(gone));
-					if (started) this.#died(cause);
-				},
+		let wasReady = false;
+		const events: WorkerEvents = {
+			frame: (frame) => this.#dispatch(frame),
+			exited: (cause, gone) => {
+				this.#process = undefined;
+				if (gone !== undefined) this.#unkillable.add(gone);
+				void gone?.then(() => this.#unkillable.delete(gone));
+				// An earlier exit rejects this start, which `#launch` handles.
+				if (wasReady) this.#onDeath(cause);
 			},
-			this.#clock,
-			this.#log,
-		);
+		};
+		const options = { ...this.#options, env: { ...env, ...extraEnv } };
+		const process = await WorkerProcess.spawn(options, events, this.#clock, this.#log);
 		this.#process = process;
-		const { command: words, readyMs = NATIVE_START_MS } = this.#options;
-		const cancelTimeout = this.#clock.after(readyMs, () => {
-			const [command] = words;
-			process.kill(
-				new PosterError('native-start-timeout', `${command} did not become ready in ${readyMs} ms`, {
-					advice:
-						'Check the preceding log lines. The machine may be overloaded, the parameter disk slow, or the command wrong.',
-					meta: { command },
-				}),
-			);
-		});
+		const { command, readyMs = NATIVE_START_MS } = this.#options;
+		const cancelTimeout = this.#clock.after(readyMs, () => process.kill(startTimeout(command[0], readyMs)));
 		const abort = (): void => void process.stop();
 		closing.addEventListener('abort', abort, { once: true });
 		if (closing.aborted) abort();
 		try {
 			const hello = await process.ready;
-			started = true;
+			wasReady = true;
 			this.#setInService(true);
 			if (this.#pauses.size > 0 && !closing.aborted) process.setPaused(true);
 			return { process, hello };
@@ -271,17 +262,18 @@ export class NativeChild {
 		}
 	}
 
-	#died(cause: PosterError): void {
+	#onDeath(cause: PosterError): void {
 		this.#deaths++;
 		const lost = [...this.#jobs.values()];
 		this.#jobs.clear();
 		// A kill that cancels a proof does not count as a failure.
 		const wasCancelled = cause.code === CANCELLED;
 		if (wasCancelled) this.#failures = 0;
-		else if (lost.length === 0 && cause.meta['exitCode'] !== 0) this.#idleCrashes++;
+		// The worker exits with code 0 to cancel a proof.
+		const isDeliberate = wasCancelled || cause.meta['exitCode'] === 0;
+		if (!isDeliberate && lost.length === 0) this.#idleCrashes++;
 		if (!this.#closing.signal.aborted) {
-			// The worker exits with code 0 to cancel a proof.
-			if (cause.meta['exitCode'] === 0 || wasCancelled) this.#log.info({ jobs: lost.length }, 'native worker ended');
+			if (isDeliberate) this.#log.info({ jobs: lost.length }, 'native worker ended');
 			else this.#log.warn({ error: cause, jobs: lost.length }, 'native worker died');
 			this.#restart(cause);
 		}
@@ -289,7 +281,8 @@ export class NativeChild {
 	}
 
 	#restart(cause: unknown): void {
-		if (this.#unkillable.size > (this.#options.isReplaceable === true ? NATIVE_LEFT : 0)) {
+		const tolerated = this.#options.isReplaceable === true ? MAX_UNKILLABLE : 0;
+		if (this.#unkillable.size > tolerated) {
 			this.#restartLater(cause);
 			return;
 		}
@@ -316,9 +309,9 @@ export class NativeChild {
 	}
 
 	#setInService(inService: boolean, why?: unknown): void {
-		if (inService === this.#inService && messageOf(why) === messageOf(this.#why)) return;
+		if (inService === this.#inService && messageOf(why) === messageOf(this.#outOfServiceReason)) return;
 		this.#inService = inService;
-		this.#why = why;
+		this.#outOfServiceReason = why;
 		for (const changed of this.#watchers) changed(inService, why);
 	}
 
@@ -341,13 +334,21 @@ export class NativeChild {
 		);
 	}
 
-	#freeJob(): number {
-		let id = this.#lastJob;
+	#nextJobId(): number {
+		let id = this.#lastJobId;
 		do id = (id % 0xffff_ffff) + 1;
 		while (this.#jobs.has(id));
-		this.#lastJob = id;
+		this.#lastJobId = id;
 		return id;
 	}
+}
+
+function startTimeout(command: string, readyMs: number): PosterError {
+	return new PosterError('native-start-timeout', `${command} did not become ready in ${readyMs} ms`, {
+		advice:
+			'Check the preceding log lines. The machine may be overloaded, the parameter disk slow, or the command wrong.',
+		meta: { command },
+	});
 }
 
 function messageOf(why: unknown): string | undefined {

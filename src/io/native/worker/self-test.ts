@@ -36,10 +36,10 @@ export interface SelfTestResult {
 /** Takes as long as two proofs, or three on a CUDA device. Rejects with `self-test-failed` or the signal's reason. */
 export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<SelfTestResult> {
 	const { command, keys, decoded, proofType, gpu, scratch } = test;
-	const [native = '', ...args] = [
-		...[...command, 'self-test', ...keys, '--own-dir', decoded],
-		...['--proof-type', String(proofType), ...(gpu ? ['--gpu'] : [])],
-	];
+	const [native = '', ...args] = [...command, 'self-test', ...keys];
+	args.push('--own-dir', decoded, '--proof-type', String(proofType));
+	if (gpu) args.push('--gpu');
+	// All lines that the worker prints, merged. The first has `bitEqual` and the times, and a second may add `sppark`.
 	const result: Record<string, unknown> = {};
 	try {
 		// Use empty directories, as the slots do, so that no stray settings or lock file applies.

@@ -1,5 +1,8 @@
 /**
  * One worker process from spawn to exit: its pipes, its signals and the cause of its exit. `NativeChild` restarts it.
+ *
+ * The worker's first frame is `ready`, whose header we call its hello. Every end goes through `#finish`: a failed spawn,
+ * an exit, or a process that outlasts SIGKILL because it hangs in a disk or a driver.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -84,7 +87,7 @@ export class WorkerProcess {
 	#hello: FrameHeader | undefined;
 	#end: PosterError | undefined;
 	/** The reason for our kill, or the worker's `fatal` frame. It takes precedence over the exit code. */
-	#cause: PosterError | undefined;
+	#knownCause: PosterError | undefined;
 	#drain: PromiseWithResolvers<void> | undefined;
 
 	/** Rejects only with file system errors. A command that cannot run rejects `ready`. */
@@ -100,8 +103,8 @@ export class WorkerProcess {
 		// A separate session keeps Ctrl-C away from the worker, so that the node can shut it down gracefully.
 		const child = spawn(file, args, { cwd, env, stdio: 'pipe', detached: true });
 		const worker = new WorkerProcess(child, options, events, clock, log.child({ pid: child.pid ?? 0 }));
-		worker.#lowerPriority(options.nice);
-		if (options.isLowPriority) void worker.#yieldMachine();
+		worker.#setNice(options.nice);
+		if (options.isLowPriority) void worker.#lowerSessionPriority();
 		return worker;
 	}
 
@@ -134,8 +137,8 @@ export class WorkerProcess {
 	/** See `activityOf`. Undefined if a GPU or another process may be doing the work. */
 	get activity(): string | undefined {
 		const { pid, gpus } = this.#hello ?? {};
-		const isAlone = pid === this.pid && Array.isArray(gpus) && gpus.length === 0;
-		return isAlone && !this.#isForeign && this.pid !== undefined ? activityOf(this.pid) : undefined;
+		const doesAllWork = pid === this.pid && Array.isArray(gpus) && gpus.length === 0;
+		return doesAllWork && !this.#isForeign && this.pid !== undefined ? activityOf(this.pid) : undefined;
 	}
 
 	get isReady(): boolean {
@@ -164,7 +167,7 @@ export class WorkerProcess {
 	/** Closes stdin, then escalates to SIGTERM and SIGKILL. Resolves like `exited`. */
 	async stop(): Promise<void> {
 		const cause = new PosterError('native-stopped', 'the native worker was stopped');
-		this.#cause ??= cause;
+		this.#knownCause ??= cause;
 		// A stopped process would not notice that stdin is closed.
 		if (this.#isStoppable) this.#child.kill('SIGCONT');
 		this.#child.stdin.end();
@@ -194,7 +197,7 @@ export class WorkerProcess {
 	/** Sends SIGKILL. A process in uninterruptible sleep can outlast it. */
 	kill(cause: PosterError): void {
 		if (this.#end !== undefined) return;
-		this.#cause ??= cause;
+		this.#knownCause ??= cause;
 		this.#child.kill('SIGKILL');
 		this.#cancelGiveUp ??= this.#clock.after(NATIVE_KILL_MS, () => this.#giveUp(cause));
 	}
@@ -223,7 +226,7 @@ export class WorkerProcess {
 		return this.#isForeign ? FOREIGN_ADVICE : NATIVE_ADVICE;
 	}
 
-	#lowerPriority(nice: number): void {
+	#setNice(nice: number): void {
 		if (this.pid === undefined) return;
 		try {
 			setPriority(this.pid, nice);
@@ -234,7 +237,7 @@ export class WorkerProcess {
 	}
 
 	/** With autogroups, Linux gives each session an equal share of the CPU, whatever the nice levels of its processes. */
-	async #yieldMachine(): Promise<void> {
+	async #lowerSessionPriority(): Promise<void> {
 		try {
 			// The start has a time limit, so the worker keeps its share of the CPU until it is ready.
 			await this.ready;
@@ -277,11 +280,11 @@ export class WorkerProcess {
 			for (const frame of this.#decoder.push(chunk)) this.#dispatch(frame);
 		} catch (cause) {
 			this.#child.stdout.removeAllListeners('data').resume();
-			this.kill(this.#violation(cause));
+			this.kill(this.#protocolError(cause));
 		}
 	}
 
-	#violation(cause: unknown): PosterError {
+	#protocolError(cause: unknown): PosterError {
 		const advice = this.#advice.protocol;
 		if (!(cause instanceof PosterError)) {
 			return new PosterError('native-protocol', 'a frame of the worker could not be handled', { cause, advice });
@@ -294,7 +297,7 @@ export class WorkerProcess {
 	#dispatch(frame: NativeFrame): void {
 		const type = textField(frame.header, 'type');
 		if (type === 'fatal') {
-			this.#cause ??= new PosterError('native-fatal', textField(frame.header, 'reason'), {
+			this.#knownCause ??= new PosterError('native-fatal', textField(frame.header, 'reason'), {
 				advice: textField(frame.header, 'advice'),
 				meta: { code: textField(frame.header, 'code') },
 			});
@@ -314,8 +317,10 @@ export class WorkerProcess {
 	#finish(exit: PosterError, gone?: Promise<void>): void {
 		if (this.#end !== undefined) return;
 		this.#cancelGiveUp?.();
-		const ended = this.#cause ?? exit;
-		const end = this.#hello !== undefined || this.#isForeign ? ended : (refusalIn(ended) ?? ended);
+		const cause = this.#knownCause ?? exit;
+		// A built-in worker that ends before it is ready may be of another version, which does not know our arguments.
+		const mayBeOtherVersion = !this.isReady && !this.#isForeign;
+		const end = mayBeOtherVersion ? (argumentErrorIn(cause) ?? cause) : cause;
 		this.#end = end;
 		this.#child.stdin.destroy();
 		this.#child.stdout.destroy();
@@ -344,7 +349,7 @@ const FOREIGN_ADVICE: Advice = {
 };
 
 /** Recognizes a `bad-arguments` exit, from the frame or the exit code. */
-function refusalIn(cause: PosterError): PosterError | undefined {
+function argumentErrorIn(cause: PosterError): PosterError | undefined {
 	const { code, exitCode } = cause.meta;
 	if (code !== 'bad-arguments' && exitCode !== FATAL_EXIT) return undefined;
 	return new PosterError('native-refused', `the native worker rejected its arguments: ${cause.message}`, {
