@@ -419,16 +419,22 @@ function memberView(state: State, entry: RosterPeer): MemberView {
 	const incarnation = heartbeat?.incarnation ?? null;
 	const silentMs = record && (peer === undefined || self ? 0 : state.now - peer.recordAt);
 	const isReachable = membership.isReachable(state, entry.id);
-	// A frozen process keeps its connections.
-	const isGone = peer?.dead === true || (peer?.record != null && state.now > membership.recordExpiresAt(peer));
-	// A member without a connection to this node is up if others still relay its heartbeats.
-	const isRelayed = peer !== undefined && peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
-	// An idle member's next heartbeat is far off, but the probe that follows a reset reaches it through others at once.
-	const hasAnswered = peer !== undefined && peer.aliveAt >= Math.max(0, peer.disconnectedAt);
-	// A bad link can lose every heartbeat and probe, but only a running process completes a handshake.
-	const hasReconnected = peer?.connected === true && state.now < peer.disconnectedAt + limits.beaconMs;
-	const isUp = self || hasReconnected || (!isGone && (isReachable || isRelayed || hasAnswered));
+	const isUp = self || (peer === undefined ? isReachable : isPeerUp(state, peer, isReachable));
 	const epoch = peer?.mark?.epoch ?? -1;
 	const isConnected = peer?.connected ?? false;
 	return { ...entry, self, isUp, isReachable, isConnected, silentMs, record, incarnation, epoch };
+}
+
+function isPeerUp({ now }: State, peer: membership.Peer, isReachable: boolean): boolean {
+	// A bad link can lose every heartbeat and probe, but only a running process completes a handshake.
+	const hasReconnected = peer.connected && now < peer.disconnectedAt + limits.beaconMs;
+	if (hasReconnected) return true;
+	// An older connection proves nothing, because a frozen process keeps its connections.
+	const isGone = peer.dead || (peer.record !== null && now > membership.recordExpiresAt(peer));
+	if (isGone) return false;
+	// A member without a connection to this node is up if others still relay its heartbeats.
+	const isRelayed = peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
+	// An idle member's next heartbeat is far off, but the probe that follows a reset reaches it through others at once.
+	const hasAnswered = peer.aliveAt >= Math.max(0, peer.disconnectedAt);
+	return isReachable || isRelayed || hasAnswered;
 }

@@ -13,7 +13,7 @@ import { hasRole, isNewer } from '../membership/index.ts';
 import { currentEpoch, del, ignore, keys, latestEpoch, type Runtime, type StatementOf } from '../runtime/index.ts';
 import { addPartition, itemsOf, raisePartitionAlarm } from './partitions.ts';
 import { announcerQuota, dropAnnouncer, evictFor } from './retention.ts';
-import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+import type { DeadlinesContext, Partition, Tables, Usage, Uses } from './state.ts';
 import { isAdmissible, storeStatement } from './statement-log.ts';
 
 /** Longest window of an announcement. Public networks use 80 epochs and dry runs 240; test chains may use more. */
@@ -32,11 +32,7 @@ export function onAnnouncement(state: DeadlinesContext, usage: Usage, statement:
 	applyAnnouncement(state, usage, statement);
 }
 
-export function onTombstone(
-	state: Uses<'roster' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-	statement: StatementOf<'tomb'>,
-): void {
+export function onTombstone(state: Tables & Uses<'roster'>, usage: Usage, statement: StatementOf<'tomb'>): void {
 	const { from, body } = statement.envelope;
 	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
 		ignore(state, 'tombstone-without-role');
@@ -59,11 +55,7 @@ function isTimely(state: Runtime, { kind, challenge, open, close }: Challenge): 
 	return epoch <= close + limits.announcementGraceEpochs && begin <= latest + limits.announcementAheadEpochs;
 }
 
-export function applyAnnouncement(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests' | 'chain'>,
-	usage: Usage,
-	statement: StatementOf<'ann'>,
-): void {
+export function applyAnnouncement(state: Tables & Uses<'chain'>, usage: Usage, statement: StatementOf<'ann'>): void {
 	const { from, incarnation, sequence, body } = statement.envelope;
 	const items = itemsOf(state, body.challenge, body.items);
 	const ids = items.map(({ id }) => id);
@@ -77,21 +69,18 @@ export function applyAnnouncement(
 	evictFor(state, usage, admitted, from);
 	for (const item of admitted) {
 		const { id } = item;
-		let known = state.partitions.get(id);
-		if (known === undefined) {
-			known = addPartition(state, item, from);
-			hasNewPartition = true;
-		}
-		if (known === undefined) continue;
-		const before = known.announcers.get(from);
+		if (!state.partitions.has(id)) hasNewPartition = true;
+		const partition = addPartition(state, item, from);
+		if (partition === undefined) continue;
+		const before = partition.announcers.get(from);
 		if (before !== undefined && !isNewer(version, before)) continue;
-		known.announcers.set(from, version);
+		partition.announcers.set(from, version);
 		// An author's latest statement about a partition wins.
-		const tombstone = known.tombstones.get(from);
-		if (tombstone !== undefined && isNewer(version, tombstone)) known.tombstones.delete(from);
+		const tombstone = partition.tombstones.get(from);
+		if (tombstone !== undefined && isNewer(version, tombstone)) partition.tombstones.delete(from);
 		state.dirty = true;
-		if (known.localView === 'unknown' && contradictsView(state, known)) {
-			known.localView = 'differs';
+		if (partition.localView === 'unknown' && contradictsView(state, partition)) {
+			partition.localView = 'differs';
 			raisePartitionAlarm(state, 'announcement-differs', from, { work: id });
 		}
 	}
@@ -99,11 +88,7 @@ export function applyAnnouncement(
 	if (hasNewPartition) for (const tombstone of tombstonesOf(state, body.challenge)) markRetracted(state, tombstone);
 }
 
-export function applyTombstone(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-	statement: StatementOf<'tomb'>,
-): void {
+export function applyTombstone(state: Tables, usage: Usage, statement: StatementOf<'tomb'>): void {
 	const { works } = statement.envelope.body;
 	if (!isAdmissible(state, statement, works)) return;
 	markRetracted(state, statement);
@@ -112,8 +97,8 @@ export function applyTombstone(
 
 /** A challenge's stored tombstones. Some may have arrived before the partitions that they name. */
 function tombstonesOf(state: Uses<'announcements'>, challenge: Challenge): readonly StatementOf<'tomb'>[] {
-	const known = state.announcements.statements.get(challengeKey(state.config.network, challenge))?.values() ?? [];
-	return known.filter((other): other is StatementOf<'tomb'> => other.envelope.kind === 'tomb');
+	const stored = state.announcements.statements.get(challengeKey(state.config.network, challenge))?.values() ?? [];
+	return stored.filter((other): other is StatementOf<'tomb'> => other.envelope.kind === 'tomb');
 }
 
 function markRetracted(state: Uses<'partitions'>, { envelope }: StatementOf<'tomb'>): void {
@@ -122,10 +107,11 @@ function markRetracted(state: Uses<'partitions'>, { envelope }: StatementOf<'tom
 	const key = challengeKey(state.config.network, body.challenge);
 	for (const id of body.works) {
 		const partition = state.partitions.get(id);
-		const announced = partition?.announcers.get(from);
-		const before = partition?.tombstones.get(from);
 		// The author's role was checked only for this challenge's miner.
-		if (partition?.item.key !== key || (announced !== undefined && !isNewer(version, announced))) continue;
+		if (partition?.item.key !== key) continue;
+		const announced = partition.announcers.get(from);
+		if (announced !== undefined && !isNewer(version, announced)) continue;
+		const before = partition.tombstones.get(from);
 		if (before === undefined || isNewer(version, before)) partition.tombstones.set(from, version);
 		state.dirty = true;
 	}
@@ -141,10 +127,7 @@ function contradictsView(state: Uses<'chain'>, { item }: Partition): boolean {
 }
 
 /** After a roster change, discards the statements of members that lost the chain role. */
-export function pruneAnnouncers(
-	state: Uses<'roster' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-): void {
+export function pruneAnnouncers(state: Tables & Uses<'roster'>, usage: Usage): void {
 	for (const [key, statements] of state.announcements.statements) {
 		for (const [identity, { envelope }] of statements) {
 			if (hasRole(state, envelope.from, 'chain', envelope.body.challenge.miner)) continue;

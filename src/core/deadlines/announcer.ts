@@ -4,7 +4,6 @@
  */
 
 import type { Announcement, Tombstone } from '../../codec/mesh/announcement.ts';
-import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';
 import { publish, ranking, selfHasRole } from '../membership/index.ts';
@@ -13,7 +12,7 @@ import { applyAnnouncement, applyTombstone } from './announcements.ts';
 import { addPartition, itemsOf } from './partitions.ts';
 import { ANNOUNCER_QUORUM, countSupporters } from './quorum.ts';
 import { evictFor } from './retention.ts';
-import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+import type { DeadlinesContext, Partition, Tables, Usage, Uses } from './state.ts';
 
 /** Delay between the announcements of chain nodes after the two best-ranked. */
 const ANNOUNCE_STEP_MS = 2_000;
@@ -87,31 +86,21 @@ export function announceDryRun(
 	announceItems(state, usage, items);
 }
 
-export function cancelDryRun(
-	state: Uses<'identity' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-	key: ChallengeKey,
-): void {
+export function cancelDryRun(state: Tables & Uses<'identity'>, usage: Usage, key: ChallengeKey): void {
 	const partitions = [...state.partitions.values()].filter(({ item }) => item.key === key && item.kind === 'dry');
 	const [first] = partitions;
-	if (first !== undefined)
-		publishTombstones(
-			state,
-			usage,
-			first.item,
-			'cancelled',
-			partitions.map(({ item }) => item.id),
-		);
+	if (first !== undefined) publishTombstones(state, usage, first.item, 'cancelled', partitions);
 }
 
+/** Retracts this node's announcements of the partitions. */
 export function publishTombstones(
-	state: Uses<'identity' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	state: Tables & Uses<'identity'>,
 	usage: Usage,
 	challenge: Challenge,
 	reason: Tombstone['reason'],
-	works: readonly WorkId[],
+	partitions: readonly Partition[],
 ): void {
-	const ordered = works.toSorted();
+	const ordered = partitions.map(({ item }) => item.id).sort();
 	for (let i = 0; i < ordered.length; i += limits.announcementItems) {
 		const body = { challenge: pickChallenge(challenge), reason, works: ordered.slice(i, i + limits.announcementItems) };
 		applyTombstone(state, usage, { envelope: publish(state, { kind: 'tomb', body }), raw: null });

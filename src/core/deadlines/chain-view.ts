@@ -1,4 +1,10 @@
-/** Applies what the local full node reports: heads, and each miner's state at a head. */
+/**
+ * Applies what the local full node reports: heads, and each miner's state at a head.
+ *
+ * A miner's state is called a view. The partitions that it shows as due enter the table, and a chain node announces
+ * them to the mesh. A known partition of the same deadline that the view lacks is rejected. That happens after a reorg,
+ * for example, because new randomness gives each partition a new id.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
@@ -9,7 +15,7 @@ import { clearAlarm, isReached, observeHead, raiseAlarm, SortedMap } from '../ru
 import { publishTombstones, scheduleAnnouncement } from './announcer.ts';
 import { addPartition, itemsOf, partitionsOf, raisePartitionAlarm } from './partitions.ts';
 import { evictFor } from './retention.ts';
-import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+import type { DeadlinesContext, Partition, Tables, Usage, Uses } from './state.ts';
 
 /** Heads without a view before `miner-unread` is raised. Reading a large deadline takes several epochs. */
 export const UNREAD_HEADS = 10;
@@ -34,54 +40,48 @@ export function applyChainView(state: DeadlinesContext, usage: Usage, view: Chai
 	state.chain.views.set(view.miner, view);
 	state.dirty = true;
 	if (view.sender.pool !== null) noteMinerRead(state, view.miner);
-	for (const seen of view.challenges) {
-		const items = itemsOf(state, seen.challenge, seen.due);
-		const current = new Set(items.map(({ id }) => id));
+	for (const deadline of view.challenges) {
+		const items = itemsOf(state, deadline.challenge, deadline.due);
+		const dueIds = new Set(items.map(({ id }) => id));
 		evictFor(state, usage, items, null);
 		for (const item of items) {
 			const partition = addPartition(state, item, null);
 			if (partition === undefined) continue;
 			partition.localView = 'agrees';
-			if (seen.posted !== null) partition.posted = seen.posted.has(item.partition);
+			if (deadline.posted !== null) partition.posted = deadline.posted.has(item.partition);
 		}
-		rejectAbsent(state, usage, view, seen, current);
+		rejectAbsent(state, usage, view, deadline, dueIds);
 		if (selfHasRole(state, 'chain', view.miner)) scheduleAnnouncement(state, items);
 	}
 }
 
 /** Rejects the deadline's partitions that the local view lacks, and retracts this node's announcements of them. */
 function rejectAbsent(
-	state: Uses<'identity' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	state: Tables & Uses<'identity'>,
 	usage: Usage,
 	view: ChainView,
 	{ challenge }: ChallengeView,
-	current: ReadonlySet<WorkId>,
+	dueIds: ReadonlySet<WorkId>,
 ): void {
-	const gone = new SortedMap<ChallengeKey, Partition[]>();
+	const toRetract = new SortedMap<ChallengeKey, Partition[]>();
 	for (const partition of partitionsOf(state, view.miner)) {
 		const { item } = partition;
-		const same = item.periodStart === challenge.periodStart && item.deadline === challenge.deadline;
-		if (!same || current.has(item.id)) continue;
+		const isSameDeadline = item.periodStart === challenge.periodStart && item.deadline === challenge.deadline;
+		if (!isSameDeadline || dueIds.has(item.id)) continue;
 		if (partition.localView !== 'differs') {
 			const [announcer] = partition.announcers.keys();
 			if (announcer !== undefined && announcer !== state.config.self) {
 				raisePartitionAlarm(state, 'announcement-differs', announcer, { work: item.id });
 			}
-			if (partition.announcers.has(state.config.self)) gone.obtain(item.key, () => []).push(partition);
+			if (partition.announcers.has(state.config.self)) toRetract.obtain(item.key, () => []).push(partition);
 		}
 		partition.localView = 'differs';
 	}
-	for (const partitions of gone.values()) {
+	for (const partitions of toRetract.values()) {
 		const [first] = partitions;
 		if (first === undefined) continue;
 		const reason = first.item.randomness === challenge.randomness ? 'superseded' : 'reorg';
-		publishTombstones(
-			state,
-			usage,
-			first.item,
-			reason,
-			partitions.map(({ item }) => item.id),
-		);
+		publishTombstones(state, usage, first.item, reason, partitions);
 	}
 }
 

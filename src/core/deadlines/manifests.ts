@@ -64,17 +64,26 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 		if (fetching >= MANIFEST_FETCHES) return;
 		const entry = state.manifests.get(partition.item.sectorRoot);
 		if (entry === undefined || entry.fetching) continue;
-		// Rotate through the peers, so that retries reach all of them.
-		const ordered = [...new Set([...connected, ...announcersToDial(state, partition, entry.tries)])]
-			.map((id) => ({ id, rank: manifestRank(state, partition, id) }))
-			.sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
-			.map(({ id }) => id);
-		const start = (entry.tries * limits.gatherPeers) % ordered.length;
-		const from = rotate(ordered, start).slice(0, limits.gatherPeers);
+		const from = peersToAsk(state, partition, connected, entry.tries);
 		entry.fetching = true;
 		fetching++;
 		emit(state, { type: 'fetch-manifest', root: partition.item.sectorRoot, from });
 	}
+}
+
+/** The first try goes to the peers that most likely have the manifest. Each retry moves on, so that all are reached. */
+function peersToAsk(
+	state: Uses<'roster' | 'peers'>,
+	partition: Partition,
+	connected: readonly NodeId[],
+	tries: number,
+): readonly NodeId[] {
+	const ordered = [...new Set([...connected, ...announcersToDial(state, partition, tries)])]
+		.map((id) => ({ id, rank: manifestRank(state, partition, id) }))
+		.sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
+		.map(({ id }) => id);
+	const start = (tries * limits.gatherPeers) % ordered.length;
+	return rotate(ordered, start).slice(0, limits.gatherPeers);
 }
 
 /**
@@ -99,11 +108,11 @@ function manifestRank(state: Uses<'roster'>, partition: Partition, id: NodeId): 
  * partition.
  */
 export function pruneManifests(state: Uses<'partitions' | 'manifests'>): void {
-	const named = byRoot(state.partitions);
+	const usedRoots = byRoot(state.partitions);
 	// Every partition's manifest has an entry, so equal sizes mean that no entry is unused.
-	if (named.size === state.manifests.size) return;
+	if (usedRoots.size === state.manifests.size) return;
 	for (const [root, { fetching, retryAt }] of state.manifests) {
-		if (fetching || named.has(root) || !isReached(state, retryAt)) continue;
+		if (fetching || usedRoots.has(root) || !isReached(state, retryAt)) continue;
 		state.manifests.delete(root);
 		emit(state, { type: 'forget-manifest', root });
 	}

@@ -1,4 +1,9 @@
-/** The table of known partitions, its indexes, and the time left until a deadline closes. */
+/**
+ * The table of known partitions, its indexes, and the time left until a deadline closes.
+ *
+ * An entry is one partition under one challenge, and its `item` describes the proof to make. There are three kinds:
+ * `post` for a real deadline, `dry` for an operator's test, and `request` for a proof that a member has asked for.
+ */
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { challengeKey, workItem } from '../../codec/mesh/work-id.ts';
@@ -80,11 +85,11 @@ export function itemsOf(
 	const { network } = state.config;
 	const key = challengeKey(network, challenge);
 	const group = byChallenge(state.partitions).get(key);
-	const same = group && byIndex(group);
+	const indexed = group && byIndex(group);
 	return due.map((entry) => {
-		const known = same?.get(entry.partition)?.at(-1)?.item;
-		const isSame = known?.sectorRoot === entry.sectorRoot && known.sectorCount === entry.sectorCount;
-		return isSame ? known : workItem(network, challenge, entry);
+		const existing = indexed?.get(entry.partition)?.at(-1)?.item;
+		const isSame = existing?.sectorRoot === entry.sectorRoot && existing.sectorCount === entry.sectorCount;
+		return isSame ? existing : workItem(network, challenge, entry);
 	});
 }
 
@@ -117,12 +122,15 @@ export function compareCloses({ item: a }: Partition, { item: b }: Partition): n
 /** Cache of `recentPartitions` by epoch. A change of the table empties it. */
 const recentCache = derived<Partition, Map<number, readonly Partition[]>>(() => new Map());
 
-/** The partitions that are still replicated, by id. The table keeps the others for a day, but no rule acts on them. */
+/**
+ * The partitions that have not closed, or only just, by id. The table keeps the others for a day, but no rule acts on
+ * them.
+ */
 export function recentPartitions({ partitions, clock, now }: Uses<'partitions'>): readonly Partition[] {
 	const epoch = currentEpoch(clock, now);
 	const cache = recentCache(partitions);
-	const known = cache.get(epoch);
-	if (known !== undefined) return known;
+	const cached = cache.get(epoch);
+	if (cached !== undefined) return cached;
 	const groups = byClose(partitions);
 	const recent = groups
 		.keys()

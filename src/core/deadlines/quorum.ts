@@ -1,6 +1,9 @@
 /**
  * Decides whether a partition is really due. The local full node has the last word. Without one, two chain nodes must
  * agree, or one if the roster has no second.
+ *
+ * A partition on which they agree is confirmed. An unconfirmed one is still proven after a short wait, because the
+ * second chain node may be down. It comes after all confirmed work, so this file also defines that order (`urgency`).
  */
 
 import type { ActorId, NodeId } from '../../domain/ids.ts';
@@ -87,7 +90,8 @@ export function orderingClose({ item, postponed }: Partition): number {
  * number. So a backlog or a false announcement cannot make an ordinary proof start early and skip sectors.
  */
 export function tierOf(state: Uses<'roster'>, partition: Partition): number {
-	return isConfirmed(state, partition) ? Number(partition.postponed !== null) : 2;
+	if (!isConfirmed(state, partition)) return 2;
+	return partition.postponed === null ? 0 : 1;
 }
 
 /** The announcer of an unconfirmed partition. */

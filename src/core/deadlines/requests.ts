@@ -43,6 +43,7 @@ export function requestsIn(partitions: DeadlinesContext['partitions']): readonly
 	return byKind(partitions).get('request')?.values() ?? [];
 }
 
+/** Makes the table follow the members' lists: adds new requests, updates their times, and removes the ended ones. */
 export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 	const listings = extensionsWith(state, OPEN_REQUESTS_KEY).flatMap((envelope) => listingsOf(state, envelope));
 	for (const { item, from } of listings) {
@@ -93,10 +94,10 @@ function updateRequesters(state: Uses<'extensions'>, partition: Partition, listi
 	const leftMs = Math.max(0, ...listings.map((listing) => listedMs(state, listing)));
 	// Members list a duration, not a time. It counts from now only if it has changed or a requester has joined, or every
 	// run of the rules would extend it.
+	const isRenewed = leftMs !== partition.request?.leftMs || listings.some(({ from }) => !announcers.has(from));
 	let dueAt = partition.request?.dueAt ?? state.now;
 	if (listings.length === 0) dueAt = Math.min(dueAt, state.now);
-	else if (leftMs !== partition.request?.leftMs || listings.some(({ from }) => !announcers.has(from)))
-		dueAt = state.now + leftMs;
+	else if (isRenewed) dueAt = state.now + leftMs;
 	for (const from of announcers.keys()) announcers.delete(from);
 	for (const { from, version } of listings) announcers.set(from, version);
 	partition.request = { dueAt, leftMs, suppliers: listings.filter(({ supplied }) => supplied).map(({ from }) => from) };
@@ -111,10 +112,10 @@ function setClose(state: Uses<'partitions'>, partition: Partition, dueAt: number
 	const { clock, now } = state;
 	const current = currentEpoch(clock, now);
 	const epochMs = longEpochMs(clock);
-	const beganAt = now + (msUntil(clock, current, now, epochMs) ?? -(now % epochMs));
+	const epochStartAt = now + (msUntil(clock, current, now, epochMs) ?? -(now % epochMs));
 	// Set a timer for the next update.
-	setTimer(state, beganAt + epochMs);
-	const close = epoch(current + Math.floor((dueAt - beganAt) / epochMs));
+	setTimer(state, epochStartAt + epochMs);
+	const close = epoch(current + Math.floor((dueAt - epochStartAt) / epochMs));
 	const { item } = partition;
 	// Replace the entry, so that the indexes by close are rebuilt.
 	if (close !== item.close) state.partitions.set(item.id, { ...partition, item: { ...item, close } });

@@ -2,13 +2,10 @@ import { workIdOf } from '../../domain/ids.ts';
 import { challengeKeyOf } from '../../domain/work.ts';
 import { type StoreReader, storedStatements } from '../runtime/index.ts';
 import { applyAnnouncement, applyTombstone } from './announcements.ts';
-import type { Partition, Usage, Uses } from './state.ts';
+import type { Partition, Tables, Usage, Uses } from './state.ts';
 
 /** Restores announcements first, because tombstones refer to their partitions. */
-export function deadlineReaders(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests' | 'chain'>,
-	usage: Usage,
-): readonly StoreReader[] {
+export function deadlineReaders(state: Tables & Uses<'chain'>, usage: Usage): readonly StoreReader[] {
 	return [
 		{
 			prefix: 'a',

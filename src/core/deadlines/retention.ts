@@ -1,5 +1,7 @@
 /**
- * Bounds the partition table with announcer quotas, eviction and expiry.
+ * Keeps the table of partitions from growing without bound. Housekeeping removes old ones (`retireExpired`). A chain
+ * node may announce only so many (`announcerQuota`), and a full table drops the least useful ones (`evictFor`). Every
+ * removal goes through `retire`.
  *
  * A partition is kept for a proving period after its close. The quotas and eviction matter only if more than
  * `limits.works` would be kept, as when a faulty chain node announces partitions that do not exist.
@@ -16,12 +18,13 @@ import {
 	epochNow,
 	isReached,
 	keys,
+	largestGroup,
 	latestEpoch,
 	logDecision,
 	longEpochMs,
 } from '../runtime/index.ts';
 import { byChallenge, byClose, byKind, byRoot, compareCloses, recentPartitions } from './partitions.ts';
-import type { Partition, Usage, Uses } from './state.ts';
+import type { Partition, Tables, Usage, Uses } from './state.ts';
 
 /** Partitions retired per second: a deadline of 3,000 takes under a minute. */
 export const RETIRED_PER_SECOND = 64;
@@ -32,14 +35,14 @@ export const RETIRED_PER_SECOND = 64;
  */
 export function announcerQuota(state: Uses<'partitions'>, from: NodeId, miner: ActorId): number {
 	const epoch = currentEpoch(state.clock, state.now);
-	let ofMiner: number = limits.announcerWorks;
-	let overall = limits.works / 2;
+	let leftForMiner: number = limits.announcerWorks;
+	let leftOverall = limits.works / 2;
 	for (const { item, addedBy, localView } of recentPartitions(state)) {
 		if (addedBy !== from || localView === 'agrees' || epoch > item.close) continue;
-		overall--;
-		if (item.miner === miner) ofMiner--;
+		leftOverall--;
+		if (item.miner === miner) leftForMiner--;
 	}
-	return Math.min(ofMiner, overall);
+	return Math.min(leftForMiner, leftOverall);
 }
 
 /**
@@ -47,19 +50,14 @@ export function announcerQuota(state: Uses<'partitions'>, from: NodeId, miner: A
  * partitions that the local full node contradicts, closed ones, the surplus of the largest sole announcer and, if
  * `from` is null, any known only from peers.
  */
-export function evictFor(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-	items: readonly WorkItem[],
-	from: NodeId | null,
-): void {
-	const coming = new Set(items.map(({ id }) => id));
-	const lacking = state.partitions.size + items.filter(({ id }) => !state.partitions.has(id)).length - limits.works;
-	if (lacking <= 0) return;
+export function evictFor(state: Tables, usage: Usage, items: readonly WorkItem[], from: NodeId | null): void {
+	const incoming = new Set(items.map(({ id }) => id));
+	const excess = state.partitions.size + items.filter(({ id }) => !state.partitions.has(id)).length - limits.works;
+	if (excess <= 0) return;
 	const epoch = currentEpoch(state.clock, state.now);
 	const idle = state.partitions
 		.values()
-		.filter((partition) => !usage.hasJob(partition) && !coming.has(partition.item.id))
+		.filter((partition) => !usage.hasJob(partition) && !incoming.has(partition.item.id))
 		.sort(compareCloses);
 	const evictable = new Set([
 		...idle.filter(({ localView }) => localView === 'differs'),
@@ -67,7 +65,7 @@ export function evictFor(
 		...announcerSurplus(usage, idle, from),
 		...idle.filter(({ localView }) => from === null && localView === 'unknown'),
 	]);
-	retire(state, [...evictable].slice(0, lacking), 'no-room');
+	retire(state, [...evictable].slice(0, excess), 'no-room');
 }
 
 /**
@@ -79,43 +77,40 @@ function announcerSurplus(usage: Usage, partitions: readonly Partition[], from: 
 	const lone = partitions.filter(
 		(partition) => partition.localView === 'unknown' && partition.announcers.size < 2 && !usage.hasResult(partition),
 	);
-	const byAnnouncer = Map.groupBy(lone, ({ announcers }) => announcers.keys()[0] ?? null);
-	const most = [...byAnnouncer.values()].reduce((a, b) => (b.length > a.length ? b : a), []);
-	const own = byAnnouncer.get(from)?.length ?? 0;
-	return most.slice(0, Math.floor((most.length - own) / 2));
+	const announcerOf = ({ announcers }: Partition): NodeId | null => announcers.keys()[0] ?? null;
+	const largest = largestGroup(lone, announcerOf);
+	const fromCount = lone.filter((partition) => announcerOf(partition) === from).length;
+	return largest.slice(0, Math.floor((largest.length - fromCount) / 2));
 }
 
 /** Retires partitions one proving period after their close, and dry runs soon after theirs. */
-export function retireExpired(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-): void {
+export function retireExpired(state: Tables, usage: Usage): void {
 	const epoch = epochNow(state);
 	if (epoch < 0) return;
 	const latest = latestEpoch(state.clock, state.now);
-	// Also wait by local time, so that one false epoch report cannot retire a partition that is still open.
-	const isOver = ({ item, firstSeenAt }: Partition): boolean =>
-		item.kind === 'post'
-			? epoch > item.close + limits.retentionEpochs &&
-				isReached(state, firstSeenAt + (item.close - item.challenge) * longEpochMs(state.clock))
-			: item.kind === 'dry' && epoch > item.close + limits.announcementGraceEpochs;
 	const old: Partition[] = [];
 	for (const close of byClose(state.partitions).keys()) {
 		if (epoch <= close + limits.retentionEpochs) break;
 		old.push(...(byClose(state.partitions).get(close)?.values() ?? []).filter(({ item }) => item.kind === 'post'));
 	}
 	const dry = byKind(state.partitions).get('dry')?.values() ?? [];
-	const ended = [...old, ...dry, ...recentPartitions(state).filter(({ item }) => item.kind !== 'dry')]
-		.filter((partition) => (isOver(partition) || isTooFarAhead(usage, partition, latest)) && !usage.hasJob(partition))
+	const recent = recentPartitions(state).filter(({ item }) => item.kind !== 'dry');
+	const ended = [...old, ...dry, ...recent]
+		.filter((partition) => isExpired(state, partition, epoch) || isTooFarAhead(usage, partition, latest))
+		.filter((partition) => !usage.hasJob(partition))
 		// Retiring a whole deadline in one step would delay the other rules.
 		.slice(0, RETIRED_PER_SECOND);
-	const early = new Set(ended.filter((partition) => isTooFarAhead(usage, partition, latest)));
-	retire(state, [...early], 'not-timely');
-	retire(
-		state,
-		ended.filter((partition) => !early.has(partition)),
-		'past-retention',
-	);
+	const tooFarAhead = new Set(ended.filter((partition) => isTooFarAhead(usage, partition, latest)));
+	const expired = ended.filter((partition) => !tooFarAhead.has(partition));
+	retire(state, [...tooFarAhead], 'not-timely');
+	retire(state, expired, 'past-retention');
+}
+
+function isExpired(state: Tables, { item, firstSeenAt }: Partition, epoch: number): boolean {
+	if (item.kind === 'dry') return epoch > item.close + limits.announcementGraceEpochs;
+	if (item.kind !== 'post' || epoch <= item.close + limits.retentionEpochs) return false;
+	// Also wait by local time, so that one false epoch report cannot retire a partition that is still open.
+	return isReached(state, firstSeenAt + (item.close - item.challenge) * longEpochMs(state.clock));
 }
 
 /**
@@ -129,13 +124,7 @@ function isTooFarAhead(usage: Usage, partition: Partition, latest: number): bool
 }
 
 /** Discards one announcer's statements about the partition. Retires it if no announcer is left and it is not in use. */
-export function dropAnnouncer(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	usage: Usage,
-	partition: Partition,
-	from: NodeId,
-	why: string,
-): void {
+export function dropAnnouncer(state: Tables, usage: Usage, partition: Partition, from: NodeId, why: string): void {
 	const { item, announcers, tombstones, localView } = partition;
 	announcers.delete(from);
 	tombstones.delete(from);
@@ -145,11 +134,7 @@ export function dropAnnouncer(
 }
 
 /** Removes partitions, along with the announcements and manifests that no other partition needs. */
-export function retire(
-	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
-	partitions: readonly Partition[],
-	why: string,
-): void {
+export function retire(state: Tables, partitions: readonly Partition[], why: string): void {
 	if (partitions.length === 0) return;
 	for (const { item } of partitions) {
 		logDecision(state, 'retire', why, { work: item.id });
@@ -157,14 +142,23 @@ export function retire(
 		state.retired.push(item.id);
 		clearAlarmsOf(state, item.id);
 	}
-	for (const key of new Set(partitions.map(({ item }) => item.key))) {
+	dropUnusedAnnouncements(state, partitions);
+	dropUnusedManifests(state, partitions);
+}
+
+function dropUnusedAnnouncements(state: Tables, retired: readonly Partition[]): void {
+	for (const key of new Set(retired.map(({ item }) => item.key))) {
 		if (byChallenge(state.partitions).has(key)) continue;
 		for (const identity of state.announcements.statements.get(key)?.keys() ?? [])
 			del(state, keys.announcement(key, identity));
 		state.announcements.statements.delete(key);
 	}
-	const roots = new Set(partitions.map(({ item }) => item.sectorRoot));
-	for (const { item } of partitions) {
+}
+
+/** A manifest is a partition's list of sectors. Partitions with the same sectors share one. */
+function dropUnusedManifests(state: Tables, retired: readonly Partition[]): void {
+	const roots = new Set(retired.map(({ item }) => item.sectorRoot));
+	for (const { item } of retired) {
 		const manifest = item.kind === 'request' ? state.manifests.get(item.sectorRoot) : undefined;
 		if (manifest?.sectors == null) continue;
 		// The miner software may repeat an ended request at once. So its manifest stays until `pruneManifests` deletes it.

@@ -83,6 +83,9 @@ export type DeadlinesContext = Runtime &
 /** The part of the context that one function needs. */
 export type Uses<K extends keyof DeadlinesContext> = Runtime & Pick<DeadlinesContext, K>;
 
+/** The partition table, and what is deleted together with a partition. */
+export type Tables = Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>;
+
 export function createDeadlinesState(): DeadlinesState {
 	return {
 		partitions: new SortedMap(),

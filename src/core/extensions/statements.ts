@@ -25,18 +25,17 @@ import {
 } from '../runtime/index.ts';
 import type { Extensions, Uses } from './state.ts';
 
+type ExtensionEnvelope = StatementOf<'ext'>['envelope'];
+
 export function extensionsOf(state: Uses<'extensions'>, author: NodeId): Extensions {
 	return state.extensions.get(author) ?? new SortedMap();
 }
 
 /** A cache outside the state. It has a few entries, because each feature reads its own key prefix. */
-const prefixCache = new WeakMap<object, Map<string, readonly StatementOf<'ext'>['envelope'][]>>();
+const prefixCache = new WeakMap<object, Map<string, readonly ExtensionEnvelope[]>>();
 
 /** The statements of all authors. The list keeps its identity until one of them changes. */
-export function extensionsWith(
-	{ extensions }: Uses<'extensions'>,
-	keyPrefix: string,
-): readonly StatementOf<'ext'>['envelope'][] {
+export function extensionsWith({ extensions }: Uses<'extensions'>, keyPrefix: string): readonly ExtensionEnvelope[] {
 	const lists = prefixCache.get(extensions) ?? new Map();
 	const matching = ({ envelope }: StatementOf<'ext'>) => (envelope.body.key.startsWith(keyPrefix) ? envelope : []);
 	const list = lists.get(keyPrefix) ?? extensions.values().flatMap((stored) => stored.values().flatMap(matching));
@@ -44,7 +43,7 @@ export function extensionsWith(
 	return list;
 }
 
-function noteChange({ extensions }: Uses<'extensions'>, key: string): void {
+function invalidatePrefixCache({ extensions }: Uses<'extensions'>, key: string): void {
 	const lists = prefixCache.get(extensions);
 	for (const prefix of lists?.keys() ?? []) if (key.startsWith(prefix)) lists?.delete(prefix);
 }
@@ -56,7 +55,8 @@ export function currentExtension(
 	key: string,
 ): Extension | undefined {
 	const envelope = state.extensions.get(peer)?.get(key)?.envelope;
-	return envelope?.incarnation === state.peers.get(peer)?.record?.envelope.incarnation ? envelope?.body : undefined;
+	const currentIncarnation = state.peers.get(peer)?.record?.envelope.incarnation;
+	return envelope?.incarnation === currentIncarnation ? envelope?.body : undefined;
 }
 
 /** Stores the statement unless it is expired, superseded or over its author's quota. Returns true if it was stored. */
@@ -68,7 +68,7 @@ export function onExtension(state: Uses<'roster' | 'extensions'>, statement: Sta
 	}
 	const { from, body } = statement.envelope;
 	state.extensions.obtain(from, () => new SortedMap()).set(body.key, statement);
-	noteChange(state, body.key);
+	invalidatePrefixCache(state, body.key);
 	put(state, keys.extension(from, body.key), writeStatement(statement));
 	state.dirty = true;
 	return true;
@@ -110,7 +110,7 @@ export function pruneExtensions(state: Uses<'roster' | 'extensions'>): void {
 		for (const [key, { envelope }] of stored) {
 			if (isMember && !isEpochReached(state, envelope.body.expires)) continue;
 			stored.delete(key);
-			noteChange(state, key);
+			invalidatePrefixCache(state, key);
 			del(state, keys.extension(author, key));
 		}
 		if (stored.size === 0) state.extensions.delete(author);
@@ -146,10 +146,9 @@ export function newerExtensions(
 	{ author, known }: ExtensionsPull,
 ): readonly StatementOf<'ext'>[] {
 	const versions = new Map(known.map((version) => [version.key, version]));
-	return extensionsOf(state, author)
-		.values()
-		.filter(({ envelope }) => {
-			const version = versions.get(envelope.body.key);
-			return version === undefined || isNewer(envelope, version);
-		});
+	const stored = extensionsOf(state, author).values();
+	return stored.filter(({ envelope }) => {
+		const version = versions.get(envelope.body.key);
+		return version === undefined || isNewer(envelope, version);
+	});
 }

@@ -9,6 +9,8 @@ export function leaseReaders(state: Uses<'partitions' | 'claims'>): readonly Sto
 		partitionReader(state, 'c', (partition, value) => {
 			claimOf(state, partition).term = readNumbers(value)[0] ?? 0;
 		}),
-		partitionReader(state, 'k', (partition, value) => Object.assign(claimOf(state, partition), readCrashes(value))),
+		partitionReader(state, 'k', (partition, value) => {
+			claimOf(state, partition).crashes = readCrashes(value);
+		}),
 	];
 }

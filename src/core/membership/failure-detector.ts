@@ -1,7 +1,16 @@
 /**
- * The failure detector. A silent peer is presumed dead only after direct and indirect probes fail. A connection reset
- * triggers the probes at once. Many peers going silent together are treated as a network split. Timeouts grow while
- * this node is itself slow.
+ * Decides which peers are alive, so that a dead prover's partitions are taken over and a slow one's are not. The signs
+ * of life are a peer's heartbeat records, and its answers to probes. A probe is a ping, sent both directly and through
+ * other members. A peer can be marked in three ways:
+ *
+ *     suspect     a connection to it was reset, so it is probed at once
+ *     dead        a probe has failed, so its leases have expired
+ *     splitOff    it went silent together with many others, so it is probably still proving behind a network split
+ *
+ * Example: a prover loses power in the middle of a proof. Just before its lease would expire, `probeSilent` pings it.
+ * No answer arrives, so `onProbed` marks it dead, and another prover takes over. Its next record clears all marks.
+ *
+ * Timeouts grow while this node is itself slow. A large mesh has fewer connections and heartbeats (roll-call.ts).
  */
 
 import type { NodeId } from '../../domain/ids.ts';
@@ -117,8 +126,9 @@ export function onDisconnected(
 	state.dirty = true;
 	// A reset always suggests a crash. A large mesh also closes idle connections, but never those between neighbours. So
 	// there a neighbour's clean close means that it has stopped, which the other members would not notice.
-	const isLost = cause === 'reset' || (isLarge(state) && !state.identity.stopping && isNeighbour(state, id));
-	if (!isLost || peer.record === null || (isLarge(state) && peer.dead)) return;
+	const hasNeighbourLeft = isLarge(state) && !state.identity.stopping && isNeighbour(state, id);
+	if (cause !== 'reset' && !hasNeighbourLeft) return;
+	if (peer.record === null || (isLarge(state) && peer.dead)) return;
 	startRollCall(state, [id]);
 	peer.suspect = true;
 	state.liveness.suspicion = true;
@@ -195,16 +205,15 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 	// handshakes of its probes would slow down the others. If the peer is overloaded, it answers late.
 	const patienceMs = (peer: Peer): number =>
 		Math.max(state.liveness.health * limits.leaseMs, slowPauseMs(peer.record?.envelope.body.health ?? 0));
-	let running = 0;
+	let runningProbes = 0;
 	for (const [id, peer] of state.peers) {
 		state.liveness.suspicion ||= peer.suspect || peer.dueAt !== null;
-		running += Number(peer.probing);
+		runningProbes += Number(peer.probing);
 		if (peer.record === null || peer.dead || peer.probing) continue;
-		const near = leaseTimeoutMs(state, peer) - limits.probeMs;
-		if (peer.suspect || (holdsLease(peer) && isSilentFor(state, peer, near))) probe(state, id, peer);
+		if (peer.suspect || isLeaseAboutToExpire(state, peer)) probe(state, id, peer);
 		else if (peer.dueAt !== null && isReached(state, peer.dueAt + patienceMs(peer))) overdue.push([id, peer]);
 	}
-	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - running))) probe(state, id, peer, []);
+	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - runningProbes))) probe(state, id, peer, []);
 }
 
 function mayTakeOver(state: Uses<'roster'>, peer: Peer): boolean {
@@ -225,12 +234,12 @@ function probe(
 	state: Uses<'roster' | 'peers'>,
 	id: NodeId,
 	peer: Peer,
-	others: readonly NodeId[] = helpersFor(state, id, peer),
+	helpers: readonly NodeId[] = helpersFor(state, id, peer),
 ): void {
 	peer.probing = true;
 	peer.probedAt = state.now;
-	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, others.length));
-	const via = rotate(others, first).slice(0, PROBE_VIA);
+	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, helpers.length));
+	const via = rotate(helpers, first).slice(0, PROBE_VIA);
 	emit(state, { type: 'probe', peer: id, via, timeoutMs: limits.probeMs });
 }
 
@@ -242,7 +251,12 @@ export function isClearlyAlive(state: Uses<'liveness'>, peer: Peer): boolean {
 
 /** Sets the probe timer for a lease holder whose record did not wake the rules. */
 export function scheduleProbe(state: Uses<'liveness'>, peer: Peer): void {
-	if (holdsLease(peer) && isSilentFor(state, peer, leaseTimeoutMs(state, peer) - limits.probeMs)) wakeAtNextTick(state);
+	if (isLeaseAboutToExpire(state, peer)) wakeAtNextTick(state);
+}
+
+/** True once there is only time for one probe before the peer's leases expire. */
+function isLeaseAboutToExpire(state: Uses<'liveness'>, peer: Peer): boolean {
+	return holdsLease(peer) && isSilentFor(state, peer, leaseTimeoutMs(state, peer) - limits.probeMs);
 }
 
 function holdsLease(peer: Peer): boolean {
@@ -251,16 +265,16 @@ function holdsLease(peer: Peer): boolean {
 
 /** After a peer is presumed dead, probes a sample of other silent provers and checks for a network split. */
 function detectSplit(state: Uses<'roster' | 'peers' | 'liveness'>): void {
-	const recent = [...state.peers].filter(
+	const provers = [...state.peers].filter(
 		([id, peer]) => peer.record !== null && hasRole(state, id, 'prover') && state.now - peer.recordAt <= limits.rankMs,
 	);
 	if (state.now - state.liveness.sampledAt >= SAMPLE_PAUSE_MS) {
 		state.liveness.sampledAt = state.now;
-		const silent = recent.filter(([, peer]) => !peer.dead && !peer.probing && silenceMs(state, peer) > limits.renewMs);
+		const silent = provers.filter(([, peer]) => !peer.dead && !peer.probing && silenceMs(state, peer) > limits.renewMs);
 		for (const [id, peer] of silent.slice(0, MASS_PROBES)) probe(state, id, peer);
 	}
 	// A connection reset means that the process died. Only silence can indicate a split.
-	const lost = recent.filter(([, peer]) => peer.dead && !peer.suspect);
-	if (lost.length < MASS_LOSS_LEAST || lost.length * 100 < recent.length * MASS_LOSS_PERCENT) return;
+	const lost = provers.filter(([, peer]) => peer.dead && !peer.suspect);
+	if (lost.length < MASS_LOSS_LEAST || lost.length * 100 < provers.length * MASS_LOSS_PERCENT) return;
 	for (const [, peer] of lost) peer.splitOff = true;
 }

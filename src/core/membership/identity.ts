@@ -68,10 +68,9 @@ export function beginShutdown(state: Uses<'identity'>): void {
  */
 export function detectClone(state: Uses<'identity' | 'catchUp'>, envelope: Envelope): void {
 	const { identity, catchUp } = state;
-	const future =
-		envelope.incarnation > identity.incarnation ||
-		(envelope.incarnation === identity.incarnation && envelope.sequence >= identity.sequence);
-	if (!future || identity.cloned) return;
+	// `identity` holds the version that this node will use next.
+	const wasIssuedHere = isNewer(identity, envelope);
+	if (wasIssuedHere || identity.cloned) return;
 	if (catchUp.completed === 0) {
 		// A node with a lost or rolled-back store meets statements of its previous run during the first sync. Continue
 		// after them.
@@ -104,7 +103,9 @@ export function beginCatchUp(state: Uses<'catchUp'>): void {
 }
 
 export function noteSyncCompleted(state: Uses<'catchUp'>): void {
-	if (state.catchUp.completed++ > state.catchUp.outdated) return;
+	const wasSynced = state.catchUp.completed > state.catchUp.outdated;
+	state.catchUp.completed++;
+	if (wasSynced) return;
 	// The first sync unblocks claiming and signing.
 	state.dirty = true;
 	wakeAtNextTick(state);

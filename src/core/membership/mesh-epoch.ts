@@ -1,4 +1,13 @@
-/** Feeds the epoch clock from the statements of chain nodes, for nodes without a working full node. */
+/**
+ * Most members have no full node, but all need to know the epoch. Every signed statement carries its author's epoch, so
+ * this file derives it from the statements of chain nodes, and sets the clock (runtime/epoch-clock.ts). It takes the
+ * median, so that one wrong full node cannot move the clock. It learns the duration of an epoch in the same way.
+ *
+ * A mark is an epoch with the local time at which it was seen. A record (`rec`) is a member's heartbeat.
+ *
+ * Example: three chain nodes report the epochs 100, 100 and 40, because the third is catching up. The mesh epoch is
+ * 100.
+ */
 
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
@@ -18,7 +27,7 @@ import { type Peer, peerOf, type Uses } from './state.ts';
 /** Statements arrive at any point within an epoch, so a duration sample must span several epochs. */
 const SAMPLE_EPOCHS = 8;
 
-/** Every statement carries its author's epoch. The mesh epoch is the median of recent reports from chain nodes. */
+/** Called for every statement of a peer. */
 export function observePeerEpoch(state: Uses<'roster' | 'peers'>, event: EventOf<'statement'>): void {
 	const { envelope, relay, ageMs } = event;
 	const { from, epoch } = envelope;
@@ -30,19 +39,19 @@ export function observePeerEpoch(state: Uses<'roster' | 'peers'>, event: EventOf
 	const mark = { epoch, at: state.now - ageMs };
 	if (envelope.kind === 'rec' && relay === from) sampleEpochDuration(state, peer, mark);
 	// The latest record wins even if its epoch is lower, because the previous report may have been wrong.
-	const before = peer.mark?.epoch ?? -1;
-	if (mark.epoch === before || (mark.epoch < before && envelope.kind !== 'rec')) return;
+	const previousEpoch = peer.mark?.epoch ?? -1;
+	if (mark.epoch === previousEpoch || (mark.epoch < previousEpoch && envelope.kind !== 'rec')) return;
 	peer.mark = mark;
 	const epochMs = longEpochMs(state.clock);
 	// Reports arrive at different times. To compare them, each is converted to the time at which epoch 0 would have
 	// begun.
-	const beginning = (of: EpochMark): number => of.at - of.epoch * epochMs;
+	const genesisAt = (report: EpochMark): number => report.at - report.epoch * epochMs;
 	const reports = state.peers.values().flatMap((other) => other.mark ?? []);
 	// Sort by the epoch extrapolated to now, lowest first.
-	const fresh = reports.filter(({ at }) => state.now - at <= limits.rankMs).sort((a, b) => beginning(b) - beginning(a));
+	const fresh = reports.filter(({ at }) => state.now - at <= limits.rankMs).sort((a, b) => genesisAt(b) - genesisAt(a));
 	// The lower and the upper median, which differ only for an even number of reports.
-	state.clock.others = fresh[(fresh.length - 1) >>> 1] ?? mark;
-	state.clock.latest = fresh[fresh.length >>> 1] ?? mark;
+	state.clock.others = fresh[Math.floor((fresh.length - 1) / 2)] ?? mark;
+	state.clock.latest = fresh[Math.floor(fresh.length / 2)] ?? mark;
 	if (reference(state.clock, state.now) !== state.clock.own) wakeAtNextTick(state);
 }
 
@@ -51,9 +60,11 @@ export function observePeerEpoch(state: Uses<'roster' | 'peers'>, event: EventOf
  * author's current run. A chain node whose full node has stalled only repeats the mesh epoch, so it does not count.
  */
 function carriesCurrentEpoch({ record }: Peer, { envelope, relay }: EventOf<'statement'>): boolean {
-	const last = record?.envelope;
-	if (envelope.kind === 'rec') return envelope.body.chain && (last === undefined || isNewer(envelope, last));
-	return relay === envelope.from && last?.body.chain !== false && envelope.incarnation >= (last?.incarnation ?? 0);
+	const lastRecord = record?.envelope;
+	if (envelope.kind === 'rec')
+		return envelope.body.chain && (lastRecord === undefined || isNewer(envelope, lastRecord));
+	const isOfCurrentRun = envelope.incarnation >= (lastRecord?.incarnation ?? 0);
+	return relay === envelope.from && isOfCurrentRun && lastRecord?.body.chain !== false;
 }
 
 /** Pass only records received directly from their author, because a relay can misreport their age. */
@@ -63,10 +74,10 @@ function sampleEpochDuration(state: Uses<'roster' | 'peers'>, peer: Peer, mark: 
 	peer.epochMs = intervalMs(peer.intervalStart, mark);
 	peer.intervalStart = mark;
 	if (state.clock.own !== null) return;
-	const reported = [...state.peers].filter(
+	const chainNodes = [...state.peers].filter(
 		([id, other]) => other.intervalStart !== null && isPeerPresent(state, other) && hasRole(state, id, 'chain'),
 	);
 	// Take one sample per chain node and wait for a majority: a node whose epochs run too fast has a sample first.
-	const durations = reported.flatMap(([, { epochMs }]) => epochMs ?? []);
-	if (durations.length * 2 > reported.length) learnFromPeers(state.clock, durations);
+	const durations = chainNodes.flatMap(([, { epochMs }]) => epochMs ?? []);
+	if (durations.length * 2 > chainNodes.length) learnFromPeers(state.clock, durations);
 }

@@ -31,9 +31,9 @@ export function updatePeer(
 ): void {
 	const { from, incarnation, body } = record.envelope;
 	const before = peer.record?.envelope;
-	const known = before?.body.ended ?? [];
-	const released = body.ended.find(
-		({ work, reason }) => !known.some((old) => old.work === work && old.reason === reason),
+	const earlierReleases = before?.body.ended ?? [];
+	const newRelease = body.ended.find(
+		({ work, reason }) => !earlierReleases.some((old) => old.work === work && old.reason === reason),
 	);
 	if (peer.record === null || peer.dead) state.dirty = true;
 	const wasAway = !isPeerPresent(state, peer);
@@ -41,18 +41,18 @@ export function updatePeer(
 	if (wasAway) peer.otherRosterAt = null;
 	// A peer that has returned, restarted or changed its roster may lack our heartbeat, which can be rare in a large
 	// mesh.
-	if (wasAway || incarnation !== before?.incarnation || body.rosterHash !== before.body.rosterHash)
-		answerRollCall(state);
+	const hasRestarted = incarnation !== before?.incarnation;
+	if (wasAway || hasRestarted || body.rosterHash !== before.body.rosterHash) answerRollCall(state);
 	peer.record = record;
 	peer.recordAt = Math.max(peer.recordAt, state.now - ageMs);
 	peer.idleSince = body.idle === 0 ? null : (peer.idleSince ?? state.now);
-	peer.lastRelease = released?.reason ?? peer.lastRelease;
+	peer.lastRelease = newRelease?.reason ?? peer.lastRelease;
 	peer.suspect = false;
 	peer.dead = false;
 	peer.splitOff = false;
 	noteSignOfLife(state, from, peer, ageMs);
-	const named = body.suspects.filter((id) => !before?.body.suspects.includes(id));
-	if (named.length > 0) startRollCall(state, named);
+	const newSuspects = body.suspects.filter((id) => !before?.body.suspects.includes(id));
+	if (newSuspects.length > 0) startRollCall(state, newSuspects);
 	onSuspicion(state, body.suspects);
 	checkVerifyingKeys(state, from, body);
 	checkRosterConflict(state, peer, body);

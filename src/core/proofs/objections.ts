@@ -38,9 +38,9 @@ export function objectToSkips(
 		const skipped = bestResult(state, partition)?.result.skipped;
 		if (reads === undefined || skipped === undefined || skipped.size === 0 || isClosed(state, partition)) continue;
 		if (!selfHasRole(state, 'storage', partition.item.miner)) continue;
-		const here = skipped.intersect(reads.ok);
-		if (here.size > 0 && objectedSectorsAt(state, partition, self).intersect(skipped).size === 0) {
-			added.push(...raiseObjections(state, partition, here, self, 'sector-is-here'));
+		const readable = skipped.intersect(reads.ok);
+		if (readable.size > 0 && objectedSectorsAt(state, partition, self).intersect(skipped).size === 0) {
+			added.push(...raiseObjections(state, partition, readable, self, 'sector-is-here'));
 		}
 	}
 	return added;
@@ -57,8 +57,8 @@ export function raiseObjections(
 	const { id } = partition.item;
 	const used = countObjectionsBy(state, partition, state.config.self);
 	// Later objections name one sector, so that the quota lasts while a disk is restored step by step.
-	const most = used === 0 ? OBJECTIONS_PER_WORK : Math.min(1, OBJECTIONS_PER_AUTHOR - used);
-	const named = [...sectors.subtract(objectedSectorsAt(state, partition, holder))].slice(0, most);
+	const maxSectors = used === 0 ? OBJECTIONS_PER_WORK : Math.min(1, OBJECTIONS_PER_AUTHOR - used);
+	const named = [...sectors.subtract(objectedSectorsAt(state, partition, holder))].slice(0, maxSectors);
 	if (named.length === 0) return [];
 	markRecordChanged(state);
 	logDecision(state, 'object', why, { work: id, peer: holder, facts: { sectors: named.length } });
@@ -166,14 +166,13 @@ function writeObjections(objections: readonly KnownObjection[]): Uint8Array {
 /** Throws `bad-cbor` if the value is damaged. */
 function readObjections(value: Uint8Array): readonly Omit<KnownObjection, 'spent'>[] {
 	const most = limits.rosterPeers * OBJECTIONS_PER_AUTHOR;
-	return cborList(decodeCbor(value, limits.storeValueBytes, 'stored objections'), most, 'stored objections').map(
-		(entry) => {
-			const [sector, holder, by] = cborTuple(entry, 3, 'stored objection');
-			return {
-				sector: sectorNumber(cborInteger(sector, 0, U53_MAX, 'stored sector')),
-				holder: cborNodeId(holder, 'stored holder'),
-				by: cborNodeId(by, 'stored author'),
-			};
-		},
-	);
+	const decoded = decodeCbor(value, limits.storeValueBytes, 'stored objections');
+	return cborList(decoded, most, 'stored objections').map((entry) => {
+		const [sector, holder, by] = cborTuple(entry, 3, 'stored objection');
+		return {
+			sector: sectorNumber(cborInteger(sector, 0, U53_MAX, 'stored sector')),
+			holder: cborNodeId(holder, 'stored holder'),
+			by: cborNodeId(by, 'stored author'),
+		};
+	});
 }

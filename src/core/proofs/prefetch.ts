@@ -14,7 +14,7 @@ import {
 	urgency,
 } from '../deadlines/index.ts';
 import { selfHasRole } from '../membership/index.ts';
-import { emit } from '../runtime/index.ts';
+import { emit, isSameList } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
 import { bestResult, type ProofsContext, type Uses } from './state.ts';
 
@@ -27,15 +27,10 @@ export function planPrefetch(state: ProofsContext, partitions: readonly Partitio
 		if (sectors.size > 0) wanted.push({ partition, sectors, priority: urgency(state, partition) });
 	}
 	wanted.sort((a, b) => a.priority - b.priority || (a.partition.item.id < b.partition.item.id ? -1 : 1));
-	const previous = state.prefetching;
-	const isSame = ({ partition, sectors }: (typeof wanted)[number], i: number): boolean =>
-		previous[i]?.work === partition.item.id && previous[i].sectors.equals(sectors);
-	if (wanted.length === previous.length && wanted.every(isSame)) return;
-	state.prefetching = wanted.map(({ partition, sectors }) => ({ work: partition.item.id, sectors }));
-	emit(state, {
-		type: 'prefetch',
-		works: wanted.map(({ partition, sectors }) => ({ work: partition.item, sectors })),
-	});
+	const next = wanted.map(({ partition, sectors }) => ({ work: partition.item.id, sectors }));
+	if (isSameList(state.prefetching, next, (a, b) => a.work === b.work && a.sectors.equals(b.sectors))) return;
+	state.prefetching = next;
+	emit(state, { type: 'prefetch', works: wanted.map(({ partition, sectors }) => ({ work: partition.item, sectors })) });
 }
 
 /**

@@ -1,6 +1,10 @@
 /**
- * Replicates results. Each node advertises its stored results in the `have` list of its record, and a prover
- * republishes its result until enough nodes have it.
+ * A finished proof, called a result, must survive the death of its prover and reach a submitter. Each node lists the
+ * results that it has stored in the `have` field of its heartbeat record. That list has two readers:
+ *
+ * 1. The prover takes it as a receipt, and publishes its result again until enough nodes have it (`offerResults`).
+ * 2. A node that missed the result learns that it exists, and fetches it instead of proving again
+ * (`onAdvertisedResults`).
  */
 
 import type { NodeRecord } from '../../codec/mesh/record.ts';
@@ -27,14 +31,14 @@ export function onAdvertisedResults(
 ): boolean {
 	if (state.config.keys === null || have.length === 0 || have === before) return false;
 	const added = new Map<ChallengeKey, Bitfield>();
-	let at = 0;
+	let cursor = 0;
 	for (const { key, partitions } of have) {
-		// Both lists are sorted by key, and mostly the same.
-		let entry = before[at];
-		while (entry !== undefined && entry.key !== key && entry.key < key) entry = before[++at];
-		const old = entry?.key === key ? entry.partitions : Bitfield.empty;
-		if (entry?.key === key) at++;
-		if (!partitions.equals(old)) added.set(key, partitions.subtract(old));
+		// Both lists are sorted by challenge key, so one pass through `before` finds each earlier entry.
+		let entry = before[cursor];
+		while (entry !== undefined && entry.key !== key && entry.key < key) entry = before[++cursor];
+		const listedBefore = entry?.key === key ? entry.partitions : Bitfield.empty;
+		if (entry?.key === key) cursor++;
+		if (!partitions.equals(listedBefore)) added.set(key, partitions.subtract(listedBefore));
 	}
 	if (added.size === 0) return false;
 	const lacking = [...added]
@@ -49,12 +53,8 @@ export function onAdvertisedResults(
 
 /** True if a peer advertised a result within the last two sync rounds. Waiting for it is better than proving again. */
 export function isResultExpected(state: Uses<'results'>, partition: Partition): boolean {
-	const results = resultsOf(state, partition);
-	return (
-		results.best === null &&
-		results.advertisedAt !== null &&
-		!isReached(state, results.advertisedAt + 2 * limits.syncMs)
-	);
+	const { best, advertisedAt } = resultsOf(state, partition);
+	return best === null && advertisedAt !== null && !isReached(state, advertisedAt + 2 * limits.syncMs);
 }
 
 /** The present members that have stored a result for the partition, including this node. */
@@ -91,12 +91,12 @@ export function offerResults(
 
 /** True once `RESULT_REPLICAS` nodes including a submitter have the result, or all nodes that can verify it do. */
 function isAcknowledged(state: Uses<'roster' | 'peers' | 'results'>, partition: Partition): boolean {
-	const holders = replicasOf(state, partition);
-	const able: NodeId[] = [];
+	const replicas = replicasOf(state, partition);
+	const verifyingPeers: NodeId[] = [];
 	for (const [id, peer] of state.peers) {
-		if (peer.record?.envelope.body.keys != null && isPeerPresent(state, peer)) able.push(id);
+		if (peer.record?.envelope.body.keys != null && isPeerPresent(state, peer)) verifyingPeers.push(id);
 	}
-	if (holders.length >= able.length + 1) return true;
-	const submitter = (id: NodeId): boolean => hasRole(state, id, 'submitter', partition.item.miner);
-	return holders.length >= RESULT_REPLICAS && (holders.some(submitter) || !able.some(submitter));
+	if (replicas.length >= verifyingPeers.length + 1) return true;
+	const isSubmitter = (id: NodeId): boolean => hasRole(state, id, 'submitter', partition.item.miner);
+	return replicas.length >= RESULT_REPLICAS && (replicas.some(isSubmitter) || !verifyingPeers.some(isSubmitter));
 }

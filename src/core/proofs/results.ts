@@ -2,9 +2,11 @@
  * A result is a prover's published proof of a partition, with the sectors that it skips. It is a candidate until this
  * node has verified it, and only then is it stored, served or submitted. Each partition keeps its best result. A peer
  * that publishes an invalid one is distrusted: its results are ignored for about a day.
+ *
+ * A peer's result passes through `onResult`, `verifyCandidates` and `onCandidateVerified`, and ends in `acceptResult`
+ * or `rejectResult`. This node's own proof is verified by its job, and goes straight to `acceptResult`.
  */
 
-import type { Result } from '../../codec/mesh/result.ts';
 import { resultHash } from '../../codec/mesh/work-id.ts';
 import { type Epoch, type Hex32, type NodeId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -42,10 +44,7 @@ const MAX_BAD_RESULTS = 256;
 const LOWEST_PRIORITY = toEpoch(Number.MAX_SAFE_INTEGER);
 
 /** Negative if `a` is better: fewer skipped sectors, then the lower hash. */
-export function compareResults(
-	a: { readonly result: Result; readonly hash: Hex32 },
-	b: { readonly result: Result; readonly hash: Hex32 },
-): number {
+export function compareResults(a: Pick<BestResult, 'result' | 'hash'>, b: Pick<BestResult, 'result' | 'hash'>): number {
 	const skips = a.result.skipped.size - b.result.skipped.size;
 	return skips !== 0 ? skips : a.hash < b.hash ? -1 : a.hash > b.hash ? 1 : 0;
 }
@@ -106,7 +105,7 @@ function isVouchedFor(state: Uses<'peers' | 'results'>, partition: Partition): b
 export function verifyCandidates(
 	state: Uses<'peers' | 'partitions' | 'manifests' | 'results' | 'unverified' | 'watchedMiners'>,
 ): void {
-	const busy = new Set<NodeId>();
+	const busyAuthors = new Set<NodeId>();
 	const waiting: {
 		readonly partition: Partition;
 		readonly priority: Epoch;
@@ -124,7 +123,7 @@ export function verifyCandidates(
 		for (const [hash, candidate] of resultsOf(state, partition).candidates) {
 			if (candidate.verifying) {
 				running++;
-				busy.add(candidate.statement.envelope.from);
+				busyAuthors.add(candidate.statement.envelope.from);
 			} else waiting.push({ partition, priority, hash, candidate });
 		}
 	}
@@ -135,7 +134,7 @@ export function verifyCandidates(
 		const { from } = candidate.statement.envelope;
 		if (running >= limits.verifications) return;
 		const sectors = manifestOf(state, partition);
-		if (busy.has(from) || sectors === null || !isReached(state, candidate.retryAt)) continue;
+		if (busyAuthors.has(from) || sectors === null || !isReached(state, candidate.retryAt)) continue;
 		const { skipped, proof } = candidate.result;
 		if (!skipped.isSubsetOf(sectors) || skipped.size === sectors.size) {
 			rejectResult(state, partition, hash, from);
@@ -143,7 +142,7 @@ export function verifyCandidates(
 		}
 		candidate.verifying = true;
 		running++;
-		busy.add(from);
+		busyAuthors.add(from);
 		emit(state, { type: 'verify', work: partition.item, hash, proof, skipped });
 	}
 }
@@ -207,7 +206,8 @@ export function acceptResult(
 	if (!stored) put(state, keys.result(item.id), writeStatement(statement));
 	const { from } = statement.envelope;
 	acknowledge(state, from);
-	logDecision(state, 'result-stored', stored ? 'recovered' : before === null ? 'first' : 'better', {
+	const reason = before === null ? 'first' : 'better';
+	logDecision(state, 'result-stored', stored ? 'recovered' : reason, {
 		work: item.id,
 		peer: from,
 		facts: { skipped: result.skipped.size, proveMs: result.proveMs },

@@ -1,6 +1,15 @@
 /**
- * Classifies skipped sectors. A skip makes the sector faulty on chain. It is "backed" if every storage node that lists
- * the sector has signed a refusal for it. A slow or offline holder backs nothing.
+ * A proof that skips a sector makes it faulty on chain. If the sector may still become readable, the submitters hold
+ * that proof back, so that a better one can replace it. This file decides whether and for how long (`holdOf`), and
+ * raises the alarms about skips (`reportSkips`).
+ *
+ * A skip is backed if every storage node that lists the sector has signed a refusal, which says that it cannot read it.
+ * A slow or offline node backs nothing.
+ *
+ *     the proof skips                                    it is
+ *     a few sectors, all backed                          sent at once
+ *     a few sectors whose files are still being copied   held for a while, as `sectors-arriving`
+ *     many sectors, or any other that is not backed      held until near the close, as `doubtful-skips`
  */
 
 import type { Facts } from '../../domain/alarms.ts';
@@ -30,14 +39,14 @@ export function backedSkips(
 	sectors: Bitfield,
 ): Bitfield {
 	let listed = Bitfield.empty;
-	let withheld = Bitfield.empty;
+	let unrefused = Bitfield.empty;
 	for (const id of holdersOf(state, partition.item.miner, sectors)) {
 		const held = (holdingsOf(state, id, partition.item.miner) ?? Bitfield.empty).intersect(sectors);
 		const refused = refusalBy(state, partition, id)?.envelope.body.sectors ?? Bitfield.empty;
 		listed = listed.union(held);
-		withheld = withheld.union(held.subtract(refused));
+		unrefused = unrefused.union(held.subtract(refused));
 	}
-	return listed.subtract(withheld);
+	return listed.subtract(unrefused);
 }
 
 export function hasUnbackedSkip(
@@ -49,9 +58,8 @@ export function hasUnbackedSkip(
 }
 
 export function hasManySkips(partition: Partition, skipped: Pick<Bitfield, 'size'>): boolean {
-	return (
-		skipped.size > limits.manySkips || skipped.size * PERMILLE > partition.item.sectorCount * limits.manySkipsPermille
-	);
+	const isLargeShare = skipped.size * PERMILLE > partition.item.sectorCount * limits.manySkipsPermille;
+	return skipped.size > limits.manySkips || isLargeShare;
 }
 
 /** The best result's skips, without those that the operator gave up. An objection overrides a give-up. */
@@ -118,7 +126,8 @@ export function holdOf(
 	if (!isHeld) return null;
 	const { base, reopened, improving } = HOLD_EPOCHS[reason];
 	const afterObjection = resultsOf(state, partition).improving ? improving : reopened;
-	const until = Math.max(close - (isReopened(state, partition) ? afterObjection : base), modeEpoch);
+	const epochsBeforeClose = isReopened(state, partition) ? afterObjection : base;
+	const until = Math.max(close - epochsBeforeClose, modeEpoch);
 	// Use the head epoch: a lagging view might reach this epoch only after the close.
 	return isEpochReached(state, until) ? null : { until: epoch(until), reason };
 }
@@ -148,10 +157,8 @@ export function reportSkips(state: HoldContext & Uses<'partitions'>, partition: 
 		if (isRaised) raisePartitionAlarm(state, code, id, factsOf(partition, skipped));
 		else clearAlarm(state, code, id);
 	};
-	report(
-		'unbacked-skip',
-		hasUnbackedSkip(state, partition, skipped.subtract(arrivingSkips(state, partition, skipped))),
-	);
+	const notArriving = skipped.subtract(arrivingSkips(state, partition, skipped));
+	report('unbacked-skip', hasUnbackedSkip(state, partition, notArriving));
 	report('many-skips', hasManySkips(partition, skipped));
 }
 

@@ -108,13 +108,8 @@ export function objectionsOf(state: Uses<'objections'>, { item }: Partition): re
 /** Deletes this module's data about a retired partition. */
 export function forgetProofs(state: Uses<'results' | 'objections'>, id: WorkId): void {
 	del(state, keys.result(id));
-	if (
-		state.objections
-			.get(id)
-			?.values()
-			.some(({ spent }) => spent)
-	)
-		del(state, keys.objections(id));
+	const objections = state.objections.get(id)?.values() ?? [];
+	if (objections.some(({ spent }) => spent)) del(state, keys.objections(id));
 	state.results.delete(id);
 	state.objections.delete(id);
 }

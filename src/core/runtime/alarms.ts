@@ -1,57 +1,63 @@
-/** Active alarms, at most one for each code and subject. */
+/**
+ * The core's active alarms. The rules raise an alarm in every run in which they find its cause, and this table reports
+ * it only once. An alarm's `code` names the problem, and its `subject` what has it, such as a partition or a slot.
+ */
 
-import { ALARMS, type Alarm, alarmOf, type Code, type Facts } from '../../domain/alarms.ts';
+import { ALARMS, alarmOf, type Code, type Facts } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
+import { largestGroup } from './lists.ts';
 import { emit, ignore } from './outbox.ts';
 import type { Runtime } from './state.ts';
 import { isReached } from './timers.ts';
 
-/**
- * Raises an alarm unless it is already active. A full table drops one alarm of the most frequent code, from the miner
- * that has the most of them. That may be the new alarm. So a problem in a thousand partitions hides no other alarm.
- * One remaining alarm of that code gets the fact `omitted`.
- */
+/** Raises an alarm unless it is already active. */
 export function raiseAlarm<C extends Code>(state: Runtime, code: C, subject: string, facts: Facts<C>): void {
 	const key = `${code}/${subject}`;
-	const known = state.alarms.get(key);
-	if (known !== undefined) {
-		known.at = state.now;
+	const active = state.alarms.get(key);
+	if (active !== undefined) {
+		active.at = state.now;
 		return;
 	}
-	if (state.alarms.size >= limits.alarms) {
-		const frequent = largestGroup(
-			state.alarms.values().map((raised) => raised.alarm),
-			(alarm) => alarm.code,
-		);
-		// `frequent` are the alarms of the most frequent code. Of these, `most` belong to the miner that has the most, and
-		// `own` to the new alarm's miner. The new alarm is dropped if it would make its own group as large as `most`.
-		const most = largestGroup(frequent, (alarm) => alarm.facts.miner);
-		const own = frequent.filter((alarm) => alarm.facts.miner === facts.miner);
-		const [first] = most;
-		const marked = frequent.find((alarm) => alarm !== first && 'omitted' in alarm.facts) ?? frequent.at(-1);
-		if (marked !== undefined) updateAlarm(state, marked.code, marked.subject, { omitted: 1 });
-		if (first === undefined || (first.code === code && most.length <= own.length + 1)) {
-			ignore(state, 'too-many-alarms');
-			return;
-		}
-		clearAlarm(state, first.code, first.subject);
+	if (state.alarms.size >= limits.alarms && !makeRoom(state, code, facts.miner)) {
+		ignore(state, 'too-many-alarms');
+		return;
 	}
 	const raised = alarmOf(code, subject, facts);
 	state.alarms.set(key, { alarm: raised, at: state.now });
 	emit(state, { type: 'alarm', alarm: raised });
 }
 
+/**
+ * A problem in a thousand partitions can fill the table, and must not hide other alarms. So we clear one alarm of the
+ * most frequent code, from the miner that has the most of them. Returns false if the new alarm is itself of that kind,
+ * and should be dropped instead.
+ */
+function makeRoom(state: Runtime, newCode: Code, newMiner: unknown): boolean {
+	const alarms = state.alarms.values().map((active) => active.alarm);
+	const ofTopCode = largestGroup(alarms, (alarm) => alarm.code);
+	const ofTopMiner = largestGroup(ofTopCode, (alarm) => alarm.facts.miner);
+	const ofNewMiner = ofTopCode.filter((alarm) => alarm.facts.miner === newMiner);
+	const [victim] = ofTopMiner;
+	// One alarm of that code gets the fact `omitted`, which shows that the list is incomplete.
+	const marked = ofTopCode.find((alarm) => alarm !== victim && 'omitted' in alarm.facts) ?? ofTopCode.at(-1);
+	if (marked !== undefined) updateAlarm(state, marked.code, marked.subject, { omitted: 1 });
+	const wouldBeTopMiner = ofNewMiner.length + 1 >= ofTopMiner.length;
+	if (victim === undefined || (victim.code === newCode && wouldBeTopMiner)) return false;
+	clearAlarm(state, victim.code, victim.subject);
+	return true;
+}
+
 /** Keeps the figures of an active alarm current, without reporting it again. */
 export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: string, facts: Partial<Facts<C>>): void {
 	const key = `${code}/${subject}`;
-	const known = state.alarms.get(key);
+	const active = state.alarms.get(key);
 	const before = alarmFacts(state, code, subject);
-	if (known === undefined || before === undefined) return;
+	if (active === undefined || before === undefined) return;
 	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
 	// A step is the command that goes with the advice (domain/setup.ts), so new advice drops the old step.
-	const { step: _step, target: _target, amountFil: _amount, ...rest } = before;
-	const kept = ('advice' in facts ? rest : before) as Facts<C>;
-	state.alarms.set(key, { ...known, alarm: alarmOf(code, subject, { ...kept, ...facts }) });
+	const { step: _step, target: _target, amountFil: _amount, ...withoutStep } = before;
+	const kept = ('advice' in facts ? withoutStep : before) as Facts<C>;
+	state.alarms.set(key, { ...active, alarm: alarmOf(code, subject, { ...kept, ...facts }) });
 }
 
 /** Undefined unless the alarm is active. */
@@ -61,13 +67,6 @@ export function alarmFacts<C extends Code>(
 	subject: string,
 ): Facts<C> | undefined {
 	return state.alarms.get(`${code}/${subject}`)?.alarm.facts as Facts<C> | undefined;
-}
-
-function largestGroup(alarms: readonly Alarm[], groupOf: (alarm: Alarm) => unknown): readonly Alarm[] {
-	return [...Map.groupBy(alarms, groupOf).values()].reduce(
-		(most, some) => (some.length > most.length ? some : most),
-		[],
-	);
 }
 
 export function clearAlarm(state: Runtime, code: Code, subject: string): void {

@@ -1,6 +1,13 @@
 /**
  * Tracks the chain epoch and estimates the epoch duration. Epochs come from the local full node, or else from the
  * statements of chain nodes, and never from the wall clock. Monotonic time fills in between reports.
+ *
+ * Both the epoch and its duration are uncertain, so each has two readings. A rule that gives something up uses
+ * `currentEpoch` and `longEpochMs`, which make a close seem further away. A rule that must start work in time uses
+ * `latestEpoch` and `shortEpochMs`, which make it seem nearer.
+ *
+ * Example: a prover has no full node, and the two chain nodes report epochs 100 and 103. Its current epoch is 100, and
+ * its latest epoch is 103. Both advance with local time until the next report.
  */
 
 import { type Epoch, epoch } from '../../domain/ids.ts';
@@ -48,8 +55,8 @@ export function observeHead(clock: EpochClock, head: EpochMark): void {
 /** Samples the epoch duration from two successive local heads. */
 export function learnInterval(clock: EpochClock, before: EpochMark, after: EpochMark): void {
 	// Heads that queued up while this node was paused arrive in a burst. Do not sample them.
-	const isLate = after.at - before.at < EPOCH_LEAST_MS * (after.epoch - before.epoch);
-	if (after.epoch > before.epoch && !isLate) addSample(clock, intervalMs(before, after));
+	const isBurst = after.at - before.at < EPOCH_LEAST_MS * (after.epoch - before.epoch);
+	if (after.epoch > before.epoch && !isBurst) addSample(clock, intervalMs(before, after));
 }
 
 /** The mean epoch duration between two marks from one source. `after` must have the higher epoch. */
@@ -68,11 +75,11 @@ function addSample(clock: EpochClock, ms: number, minSamples: number = HEADS_SHO
 }
 
 /** Takes one duration per chain node, each a mean over several epochs. `longEpochMs` uses their upper median. */
-export function learnFromPeers(clock: EpochClock, lengths: readonly number[]): void {
-	addSample(clock, median(lengths), 1);
+export function learnFromPeers(clock: EpochClock, durations: readonly number[]): void {
+	addSample(clock, median(durations), 1);
 	// The lower median of the negated values gives the upper median.
-	const longer = -median(lengths.map((ms) => -ms));
-	clock.usualMs = Math.max(clock.usualMs ?? 0, longer);
+	const upperMedian = -median(durations.map((ms) => -ms));
+	clock.usualMs = Math.max(clock.usualMs ?? 0, upperMedian);
 }
 
 /**
@@ -89,15 +96,15 @@ export function shortEpochMs(clock: EpochClock): number {
 
 /** The current epoch, or -1 if unknown. Peer reports are extrapolated; a local head is not. */
 export function currentEpoch(clock: EpochClock, now: number): Epoch {
-	return epochBy(clock, reference(clock, now), now);
+	return epochFromMark(clock, reference(clock, now), now);
 }
 
 /** The current epoch according to `latestReference`. */
 export function latestEpoch(clock: EpochClock, now: number): Epoch {
-	return epochBy(clock, latestReference(clock, now), now);
+	return epochFromMark(clock, latestReference(clock, now), now);
 }
 
-function epochBy(clock: EpochClock, mark: EpochMark | null, now: number): Epoch {
+function epochFromMark(clock: EpochClock, mark: EpochMark | null, now: number): Epoch {
 	if (mark === null) return epoch(-1);
 	if (mark === clock.own) return epoch(mark.epoch);
 	return epoch(mark.epoch + Math.floor((now - mark.at) / longEpochMs(clock)));

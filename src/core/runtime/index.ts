@@ -14,6 +14,7 @@ export {
 	shortEpochMs,
 } from './epoch-clock.ts';
 export { jitter, pseudorandom, rotate } from './jitter.ts';
+export { isSameList, largestGroup } from './lists.ts';
 export { del, emit, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
 export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
 export { derived, grouped, SortedMap } from './sorted-map.ts';

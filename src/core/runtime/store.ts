@@ -1,66 +1,80 @@
 /**
- * The core's store keys and their values. A peer's statement is stored as received, so that this node can serve it with
- * its signature. This node's own statements are stored unsigned, because signing them again gives the same bytes.
+ * What the core keeps on disk to survive a restart: the keys of its store, and the two encodings that most values use.
+ * A module writes an entry with `put` (outbox.ts), and its restore.ts reads it back at startup.
  *
- *     i                      incarnation
- *     q                      first sequence number that is not reserved
- *     e/peer                 [epoch, key fingerprint]: the peer is distrusted until that epoch
- *     ext/author/key         extension statement
- *     a/challenge/identity   announcement or tombstone
- *     h/peer/miner           sector holdings
- *     f/work/peer            refusal
- *     r/work                 best result
- *     o/work                 [[sector, holder, objector], …]: spent objections
- *     s/sender/nonce/cid     signed message
- *     w/work                 []: check after the close whether the partition was missed
- *     d/proof type           durations of local proofs, oldest first
- *     c/work                 [lease term]
- *     k/work                 [true, [slot, …]]: prover crashes
+ * Most values are statements, which are the signed messages of the mesh. The others are short CBOR lists. In a key,
+ * `work` is the id of one partition under one challenge.
+ *
+ * Example: `put(state, keys.claim(work), writeNumbers([2]))` stores that this node has leased a partition with term 2.
  */
 
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import {
-	decodeEnvelope,
-	decodePayload,
-	type Envelope,
-	encodePayload,
-	type Statement,
-} from '../../codec/mesh/envelope.ts';
+import { decodeEnvelope, decodePayload, encodePayload, type Statement } from '../../codec/mesh/envelope.ts';
 import type { ActorId, CidText, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 
+/** Nonces are padded with zeros, so that a sender's keys sort by nonce. */
 const NONCE_DIGITS = 16;
 
 export const keys = {
-	incarnation: 'i',
-	sequence: 'q',
+	// The values of these keys are statements (`writeStatement`).
+
+	/** A chain node says that partitions are due, or retracts that. `identity` is a hash (deadlines/statement-log.ts). */
 	announcement: (challenge: ChallengeKey, identity: string): string => `a/${challenge}/${identity}`,
+	/** The partition's best verified proof. */
 	result: (work: WorkId): string => `r/${work}`,
+	/** A signed Filecoin message with a proof. */
 	submission: (sender: string, nonce: number, cid: CidText): string =>
 		`s/${sender}/${String(nonce).padStart(NONCE_DIGITS, '0')}/${cid}`,
-	claim: (work: WorkId): string => `c/${work}`,
-	crashes: (work: WorkId): string => `k/${work}`,
+	/** The partition's sectors that a storage node has failed to read. */
 	refusal: (work: WorkId, peer: NodeId): string => `f/${work}/${peer}`,
+	/** The miner's sectors that a storage node has. */
 	holdings: (peer: NodeId, miner: ActorId): string => `h/${peer}/${miner}`,
+	/** Any other value that a member shares with the mesh. */
 	extension: (author: NodeId, key: string): string => `ext/${author}/${key}`,
+
+	// The values of these keys are lists of integers (`writeNumbers`).
+
+	/** [incarnation]: a number that grows with each start of this node. */
+	incarnation: 'i',
+	/** [sequence]: after a restart, this node numbers its statements from here, so that it reuses no number. */
+	sequence: 'q',
+	/** [term]: the number of this node's last lease on the partition. Each takeover uses a higher one. */
+	claim: (work: WorkId): string => `c/${work}`,
+	/** [epoch, fingerprint of our verifying keys]: the peer sent an invalid proof. We ignore its proofs until then. */
 	distrust: (peer: NodeId): string => `e/${peer}`,
+	/** [ms, ...]: how long this node's recent proofs took, oldest first. */
 	durations: (proofType: PoStProofType): string => `d/${proofType}`,
-	objections: (work: WorkId): string => `o/${work}`,
+	/** []: the key is a reminder to check, after the close, whether the partition was missed. */
 	watched: (work: WorkId): string => `w/${work}`,
+
+	// These values are encoded by the files that use them.
+
+	/** [true, [slot, ...]]: the slots in which the partition crashed the prover (leases/claiming/quarantine.ts). */
+	crashes: (work: WorkId): string => `k/${work}`,
+	/** [[sector, holder, author], ...]: disproved reports that a skipped sector is readable (proofs/objections.ts). */
+	objections: (work: WorkId): string => `o/${work}`,
 } as const;
 
+/**
+ * Encodes [isOwn, bytes]. A peer's statement is stored as it was received (`raw`), so that this node can pass it on
+ * with its signature. The core does not sign, so its own statements have no `raw` and are stored unsigned. Signing them
+ * again gives the same bytes.
+ */
 export function writeStatement({ envelope, raw }: Statement): Uint8Array {
-	return encodeCbor(raw === null ? [true, encodePayload(envelope)] : [false, raw]);
+	const isOwn = raw === null;
+	return encodeCbor([isOwn, isOwn ? encodePayload(envelope) : raw]);
 }
 
 /** Throws `bad-cbor` or another codec error if the value is damaged. */
 export function readStatement(value: Uint8Array): Statement {
-	const [own, bytes] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored statement'), 2, 'stored statement');
-	const raw = cborBytes(bytes, 1, limits.gossipBytes, 'stored envelope');
-	const envelope: Envelope = own === true ? decodePayload(raw) : decodeEnvelope(raw).envelope;
-	return { envelope, raw: own === true ? null : raw };
+	const decoded = decodeCbor(value, limits.storeValueBytes, 'stored statement');
+	const [isOwn, content] = cborTuple(decoded, 2, 'stored statement');
+	const bytes = cborBytes(content, 1, limits.gossipBytes, 'stored envelope');
+	if (isOwn === true) return { envelope: decodePayload(bytes), raw: null };
+	return { envelope: decodeEnvelope(bytes).envelope, raw: bytes };
 }
 
 export function writeNumbers(numbers: readonly number[]): Uint8Array {
@@ -69,7 +83,8 @@ export function writeNumbers(numbers: readonly number[]): Uint8Array {
 
 /** Throws `bad-cbor` if the value is damaged. */
 export function readNumbers(value: Uint8Array): readonly number[] {
-	return cborList(decodeCbor(value, limits.storeValueBytes, 'stored numbers'), limits.durations, 'stored numbers').map(
-		(n) => cborInteger(n, -Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, 'stored number'),
-	);
+	const decoded = decodeCbor(value, limits.storeValueBytes, 'stored numbers');
+	// The proof durations are the longest of these lists.
+	const list = cborList(decoded, limits.durations, 'stored numbers');
+	return list.map((n) => cborInteger(n, -Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER, 'stored number'));
 }

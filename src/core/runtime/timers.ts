@@ -2,6 +2,11 @@
  * Timers. Rules never compare `state.now` with a due time themselves. They call these functions, which record the
  * earliest time still ahead in `wakeAt`. The rules do not run again before then unless an event arrives, so an idle
  * node uses almost no CPU however many partitions it tracks.
+ *
+ * Example: at 1,000 ms a rule asks `isReached(state, 5_000)`. The answer is false, and the rules run again at 5,000 ms.
+ *
+ * The functions for epochs work alike. They count from a mark, which is an epoch with the local time at which this node
+ * learned of it. `clock.own` is the mark of the local full node (epoch-clock.ts).
  */
 
 import type { Epoch } from '../../domain/ids.ts';

@@ -1,6 +1,10 @@
 /**
- * Tracks which member stores which sectors. A member publishes its holdings for a miner either as one HOLD statement or
- * as pages in extension statements. Whichever form it published last applies.
+ * Tracks which member stores which sectors. Provers ask `holdingsOf` and `holdersOf` where to fetch a vanilla proof,
+ * and whose word they need before they skip a sector.
+ *
+ * A member publishes its holdings for a miner in one of two forms (own-holdings.ts). A HOLD statement lists all its
+ * sectors. If they do not fit in one, they are split into pages, each of which is an extension statement. Whichever
+ * form the member published last applies.
  */
 
 import { intersectPages } from '../../codec/mesh/holdings-page.ts';
@@ -87,14 +91,14 @@ export function pagedHoldings(
 	miner: ActorId,
 ): PagedHoldings | null {
 	const extensions = state.extensions.get(id);
-	const all = extensions && pagesByMiner(extensions).get(miner);
-	if (all === undefined) return null;
+	const allPages = extensions && pagesByMiner(extensions).get(miner);
+	if (allPages === undefined) return null;
 	const hold = state.holdings.statements.get(`${id}/${miner}`);
-	let paged = pagedCache.get(all);
+	let paged = pagedCache.get(allPages);
 	if (paged === undefined || paged.hold !== hold) {
-		const pages = new Map([...all].filter(([, page]) => hold === undefined || isNewer(page, hold.envelope)));
+		const pages = new Map([...allPages].filter(([, page]) => hold === undefined || isNewer(page, hold.envelope)));
 		paged = { pages, hold, intersect: cachedLookup(pages) };
-		pagedCache.set(all, paged);
+		pagedCache.set(allPages, paged);
 	}
 	return paged.pages.size > 0 ? paged : null;
 }
@@ -119,12 +123,12 @@ export function onHoldings(state: Uses<'roster' | 'holdings'>, statement: Statem
 		return false;
 	}
 	const key = `${envelope.from}/${miner}`;
-	const known = state.holdings.statements.get(key);
-	if (known !== undefined && !isNewer(envelope, known.envelope)) {
+	const previous = state.holdings.statements.get(key);
+	if (previous !== undefined && !isNewer(envelope, previous.envelope)) {
 		ignore(state, 'stale-holdings');
 		return false;
 	}
-	const isFull = known === undefined && state.holdings.statements.size >= limits.holdingsKnown;
+	const isFull = previous === undefined && state.holdings.statements.size >= limits.holdingsKnown;
 	if (isFull || totalRunsWith(state, envelope.from, envelope.body) > limits.holdingsRuns) {
 		ignore(state, 'too-many-holdings');
 		return false;
@@ -134,7 +138,7 @@ export function onHoldings(state: Uses<'roster' | 'holdings'>, statement: Statem
 	// A node that lost its store receives the statements of its previous run, which may be outdated.
 	if (envelope.from === state.config.self) state.holdings.renewedAt = null;
 	state.dirty = true;
-	return known === undefined || !envelope.body.sectors.isSubsetOf(known.envelope.body.sectors);
+	return previous === undefined || !envelope.body.sectors.isSubsetOf(previous.envelope.body.sectors);
 }
 
 /** Call after an extension was stored. Returns true if it is a holdings page, so its author may have gained sectors. */
@@ -150,11 +154,9 @@ export function totalRunsWith(
 	from: NodeId,
 	{ miner, sectors }: StatementOf<'hold'>['envelope']['body'],
 ): number {
-	const known = byAuthor(state.holdings.statements).get(from)?.values() ?? [];
-	return known.reduce(
-		(runs, { envelope: { body } }) => (body.miner === miner ? runs : runs + body.sectors.runCount),
-		sectors.runCount,
-	);
+	const stored = byAuthor(state.holdings.statements).get(from)?.values() ?? [];
+	const ofOtherMiners = stored.map(({ envelope }) => envelope.body).filter((body) => body.miner !== miner);
+	return ofOtherMiners.reduce((runs, body) => runs + body.sectors.runCount, sectors.runCount);
 }
 
 const byAuthor = grouped(({ envelope }: StatementOf<'hold'>) => envelope.from);

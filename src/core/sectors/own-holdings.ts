@@ -1,6 +1,9 @@
 /**
- * Publishes this node's holdings. They go out as one HOLD statement if they fit, because release 0.1 reads only that
- * form. Larger holdings go out as pages, and only changed pages are sent again.
+ * Tells the mesh which sectors this node stores, so that provers know whom to ask. These holdings are published for
+ * each miner when they change, and again before they expire. holdings.ts reads those of the peers.
+ *
+ * They go out as one HOLD statement if they fit, because release 0.1 reads only that form. Larger holdings are split
+ * into pages, and only changed pages are sent again.
  */
 
 import { equalBytes } from '../../codec/cbor.ts';
@@ -17,11 +20,10 @@ import { clearAlarm, epochNow, ignore, keys, put, raiseAlarm, writeStatement } f
 import { pagedHoldings, pagesByMiner, totalRunsWith } from './holdings.ts';
 import type { Uses } from './state.ts';
 
+type Publishing = Uses<'identity' | 'roster' | 'extensions' | 'holdings'>;
+
 /** Returns true if this node gained sectors. */
-export function onOwnHoldings(
-	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
-	{ miner, sectors }: EventOf<'holdings'>,
-): boolean {
+export function onOwnHoldings(state: Publishing, { miner, sectors }: EventOf<'holdings'>): boolean {
 	const before = state.holdings.own.get(miner);
 	setOwnHoldings(state, miner, sectors);
 	return before === undefined || !sectors.isSubsetOf(before);
@@ -29,7 +31,7 @@ export function onOwnHoldings(
 
 /** Returns true if this node gained sectors. */
 export function onOwnHoldingsChanged(
-	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	state: Publishing,
 	{ miner, added, removed }: EventOf<'holdings-changed'>,
 ): boolean {
 	const before = state.holdings.own.get(miner) ?? Bitfield.empty;
@@ -37,11 +39,7 @@ export function onOwnHoldingsChanged(
 	return added.size > 0;
 }
 
-function setOwnHoldings(
-	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
-	miner: ActorId,
-	sectors: Bitfield,
-): void {
+function setOwnHoldings(state: Publishing, miner: ActorId, sectors: Bitfield): void {
 	state.holdings.own.set(miner, sectors);
 	state.dirty = true;
 	if (selfHasRole(state, 'storage', miner)) publishHoldings(state, miner, sectors);
@@ -49,7 +47,7 @@ function setOwnHoldings(
 }
 
 /** Holdings may stay unchanged for months, so they are published again halfway to their expiry. */
-export function renewHoldings(state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>): void {
+export function renewHoldings(state: Publishing): void {
 	const epoch = epochNow(state);
 	if (epoch >= 0) state.holdings.datedFrom ??= epoch;
 	if (state.holdings.renewedAt === epoch) return;
@@ -59,11 +57,7 @@ export function renewHoldings(state: Uses<'identity' | 'roster' | 'extensions' |
 	}
 }
 
-function publishHoldings(
-	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
-	miner: ActorId,
-	sectors: Bitfield,
-): void {
+function publishHoldings(state: Publishing, miner: ActorId, sectors: Bitfield): void {
 	if (publishHold(state, miner, sectors) || publishPages(state, miner, sectors)) {
 		clearAlarm(state, 'holdings-too-large', String(miner));
 	} else {
@@ -83,8 +77,9 @@ function isFresh(publishedAt: number, epoch: number): boolean {
 function publishHold(state: Uses<'identity' | 'extensions' | 'holdings'>, miner: ActorId, sectors: Bitfield): boolean {
 	const { self } = state.config;
 	const key = `${self}/${miner}`;
-	const known = pagedHoldings(state, self, miner) === null ? state.holdings.statements.get(key)?.envelope : undefined;
-	if (known !== undefined && isFresh(known.epoch, epochNow(state)) && known.body.sectors.equals(sectors)) return true;
+	const isReplacedByPages = pagedHoldings(state, self, miner) !== null;
+	const last = isReplacedByPages ? undefined : state.holdings.statements.get(key)?.envelope;
+	if (last !== undefined && isFresh(last.epoch, epochNow(state)) && last.body.sectors.equals(sectors)) return true;
 	const fits =
 		sectors.size <= limits.bitfieldMembers &&
 		sectors.runCount <= limits.bitfieldRuns &&
@@ -98,16 +93,12 @@ function publishHold(state: Uses<'identity' | 'extensions' | 'holdings'>, miner:
 }
 
 /** Publishes the pages that changed or are due for renewal. Returns false if this node would have too many. */
-function publishPages(
-	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
-	miner: ActorId,
-	sectors: Bitfield,
-): boolean {
+function publishPages(state: Publishing, miner: ActorId, sectors: Bitfield): boolean {
 	const { self } = state.config;
-	let room: number = limits.holdingsPages;
-	for (const [other, { size }] of pagesByMiner(extensionsOf(state, self))) if (other !== miner) room -= size;
+	let pagesLeft: number = limits.holdingsPages;
+	for (const [other, { size }] of pagesByMiner(extensionsOf(state, self))) if (other !== miner) pagesLeft -= size;
 	const encoded = pagesOf(sectors);
-	if (encoded === null || encoded.size > room) return false;
+	if (encoded === null || encoded.size > pagesLeft) return false;
 	const pages = new Map(encoded);
 	const epoch = epochNow(state);
 	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known. A miner without a sender may
@@ -119,8 +110,8 @@ function publishPages(
 		if (!pages.has(index) && body.data.length > 0) pages.set(index, new Uint8Array());
 	}
 	for (const [index, data] of pages) {
-		const known = published?.get(index);
-		if (known !== undefined && isFresh(known.epoch, epoch) && equalBytes(known.body.data, data)) continue;
+		const last = published?.get(index);
+		if (last !== undefined && isFresh(last.epoch, epoch) && equalBytes(last.body.data, data)) continue;
 		publishExtension(state, {
 			key: `holdings/${miner}/${index}`,
 			expires: toEpoch(epoch + limits.holdingsEpochs + 1),

@@ -71,8 +71,8 @@ export function onRefusal(state: Uses<'roster' | 'partitions' | 'refusals'>, sta
 		ignore(state, 'refusal-too-quick');
 		return;
 	}
-	const known = refusalBy(state, partition, envelope.from);
-	if (known !== undefined && !isNewer(envelope, known.envelope)) {
+	const previous = refusalBy(state, partition, envelope.from);
+	if (previous !== undefined && !isNewer(envelope, previous.envelope)) {
 		ignore(state, 'stale-refusal');
 		return;
 	}
@@ -91,22 +91,22 @@ export function onSectorsRead(
 ): void {
 	const partition = state.partitions.get(id);
 	if (partition === undefined) return;
-	const known = currentEpoch(state.clock, state.now);
+	const chainEpoch = currentEpoch(state.clock, state.now);
 	// A mesh that knows no epoch still serves requests. The holder then counts epochs of local time.
-	const epoch =
-		known < 0 && partition.item.kind === 'request' ? Math.floor(state.now / longEpochMs(state.clock)) : known;
+	const usesLocalTime = chainEpoch < 0 && partition.item.kind === 'request';
+	const epoch = usesLocalTime ? Math.floor(state.now / longEpochMs(state.clock)) : chainEpoch;
 	const reads = state.localReads.obtain(id, () => initialReads(state, partition));
 	const bad = Bitfield.of(failed.map(({ sector }) => sector)).subtract(ok);
-	const again = noteFailures(reads, ok, bad, epoch);
+	const failedAgain = noteFailures(reads, ok, bad, epoch);
 	reads.ok = reads.ok.union(ok).subtract(bad);
-	const refused = reads.failedTwice.union(again).subtract(ok);
+	const refused = reads.failedTwice.union(failedAgain).subtract(ok);
 	const changed = !refused.equals(reads.failedTwice);
 	reads.failedTwice = refused;
 	state.dirty = true;
 	if (!changed || !selfHasRole(state, 'storage', partition.item.miner)) return;
 	// A refusal carries one epoch for all its sectors: the latest of their first failures.
-	const firsts = [...reads.failedFirst].filter(([, sectors]) => sectors.intersect(refused).size > 0);
-	const body = { work: id, sectors: refused, first: toEpoch(firsts.at(-1)?.[0] ?? epoch) };
+	const firstFailures = [...reads.failedFirst].filter(([, sectors]) => sectors.intersect(refused).size > 0);
+	const body = { work: id, sectors: refused, first: toEpoch(firstFailures.at(-1)?.[0] ?? epoch) };
 	onRefusal(state, { envelope: publish(state, { kind: 'ref', body }), raw: null });
 }
 
@@ -120,17 +120,17 @@ function initialReads(state: Uses<'refusals'>, partition: Partition): LocalReads
 
 /** Records the epoch of each sector's first failure. Returns the sectors that also failed in an earlier epoch. */
 function noteFailures({ failedFirst }: LocalReads, ok: Bitfield, bad: Bitfield, epoch: number): Bitfield {
-	let fresh = bad;
-	let again = Bitfield.empty;
+	let newlyFailed = bad;
+	let failedAgain = Bitfield.empty;
 	for (const [first, sectors] of [...failedFirst]) {
-		fresh = fresh.subtract(sectors);
-		if (first < epoch) again = again.union(sectors.intersect(bad));
-		const left = sectors.subtract(ok);
-		if (left.size > 0) failedFirst.set(first, left);
+		newlyFailed = newlyFailed.subtract(sectors);
+		if (first < epoch) failedAgain = failedAgain.union(sectors.intersect(bad));
+		const stillFailing = sectors.subtract(ok);
+		if (stillFailing.size > 0) failedFirst.set(first, stillFailing);
 		else failedFirst.delete(first);
 	}
-	if (fresh.size > 0) failedFirst.set(epoch, (failedFirst.get(epoch) ?? Bitfield.empty).union(fresh));
-	return again;
+	if (newlyFailed.size > 0) failedFirst.set(epoch, (failedFirst.get(epoch) ?? Bitfield.empty).union(newlyFailed));
+	return failedAgain;
 }
 
 /** Deletes this module's data about a retired partition. */

@@ -1,5 +1,7 @@
 /**
- * The table of planning times (planning-time.ts). Every rule asks here how long a proof takes.
+ * Every rule asks here how long a proof takes. The answer is a planning time: a cautious figure from a slot's recent
+ * proofs (planning-time.ts), which an estimate carries as `p95Ms`. A slot that has one is called timed. The first half
+ * of this file reads those times, and the second half updates them.
  *
  * A slot that has no time of its own gets the first of these that exists:
  * 1. that of the node's slowest timed slot in service;
@@ -111,18 +113,19 @@ export function watchdogMs(state: Uses<'slots' | 'durations'>, { item }: Partiti
  */
 export function ownEstimates(state: Uses<'slots' | 'durations'>): readonly ProofEstimate[] {
 	const { names, times } = state.slots;
-	const own = new SortedMap<string, ProofEstimate>();
-	for (const [timed, reported] of times) {
-		const slot = timed.slice(0, timed.lastIndexOf('/'));
+	const byDevice = new SortedMap<string, ProofEstimate>();
+	for (const [slotAndType, reported] of times) {
+		const slot = slotAndType.slice(0, slotAndType.lastIndexOf('/'));
 		const isReplaced = !names.includes(slot) && names.some((name) => times.has(timeKey(name, reported.proofType)));
 		if (isReplaced || isReserve(state.config, slot)) continue;
 		const key = estimateKey(reported);
-		if (reported.p95Ms > (own.get(key)?.p95Ms ?? 0)) own.set(key, reported);
+		if (reported.p95Ms > (byDevice.get(key)?.p95Ms ?? 0)) byDevice.set(key, reported);
 	}
 	for (const [proofType, { estimate }] of state.durations) {
-		if (!own.values().some((reported) => reported.proofType === proofType)) own.set(estimateKey(estimate), estimate);
+		if (!byDevice.values().some((reported) => reported.proofType === proofType))
+			byDevice.set(estimateKey(estimate), estimate);
 	}
-	return own.values().slice(0, limits.recordEstimates);
+	return byDevice.values().slice(0, limits.recordEstimates);
 }
 
 /** A record lists estimates for all the proof types that its node supports, or for none yet. */
@@ -143,11 +146,11 @@ export function onSlotTime(state: Uses<'slots'>, { slot, estimate: reported }: E
 export function learnUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string, ms: number): void {
 	const { times, unfinished } = state.slots;
 	const key = timeKey(slot, proofType);
-	const known = times.get(key) ?? estimateOf(proofType, '', [ms]);
-	if (ms < known.p95Ms) return;
-	const plannedMs = planningMs([known.p95Ms, unfinished.get(key) ?? known.p95Ms, ms]);
+	const estimate = times.get(key) ?? estimateOf(proofType, '', [ms]);
+	if (ms < estimate.p95Ms) return;
+	const plannedMs = planningMs([estimate.p95Ms, unfinished.get(key) ?? estimate.p95Ms, ms]);
 	unfinished.set(key, ms);
-	times.set(key, { ...known, p95Ms: plannedMs, p99Ms: Math.max(known.p99Ms, plannedMs) });
+	times.set(key, { ...estimate, p95Ms: plannedMs, p99Ms: Math.max(estimate.p99Ms, plannedMs) });
 }
 
 export function forgetUnfinished(state: Uses<'slots'>, proofType: PoStProofType, slot: string): void {

@@ -7,6 +7,10 @@
  *
  * Example: slot A needs 4 minutes per proof, and slot B needs 10. Of 4 proofs, A finishes three after 4, 8 and 12
  * minutes, and B one after 10. The demand ends after 12 minutes, and B is free for the next after 10.
+ *
+ * `fitProofs` takes one demand after the other. `place` chooses between the ordinary and the reserve slots, and
+ * `occupy` books them. It does not assign proofs one by one: it finds the time by which the slots have made enough of
+ * them.
  */
 
 import { limits } from '../../domain/limits.ts';
@@ -97,8 +101,8 @@ function place(groups: Group[], demand: Demand, times: readonly ProofTime[], epo
 		const fromMs = Math.ceil(Math.max(readyMs, group.freeAtMs));
 		(group.isReserve ? reserves : ordinary).push({ group, fromMs, proofMs: Math.max(1, Math.ceil(time)) });
 	}
-	const marginMs = closeMs - limits.marginEpochs * epochMs;
-	const lateProofs = Math.max(0, proofs - finishedBy(ordinary, marginMs));
+	const marginStartMs = closeMs - limits.marginEpochs * epochMs;
+	const lateProofs = Math.max(0, proofs - finishedBy(ordinary, marginStartMs));
 	const usable = lateProofs === 0 ? ordinary : [...ordinary, ...reserves];
 	const slots = usable.reduce((sum, { group }) => sum + group.count, 0);
 	const proofMs = slots === 0 ? 0 : Math.min(...usable.map((queue) => queue.proofMs));
@@ -114,7 +118,7 @@ function place(groups: Group[], demand: Demand, times: readonly ProofTime[], epo
 	if (slots === 0) return fit(null);
 
 	// If the reserve slots can make the late proofs in time, they get only those. Otherwise all usable slots share the work.
-	if (lateProofs > 0 && lateProofs < proofs && finishedBy(reserves, marginMs) >= lateProofs) {
+	if (lateProofs > 0 && lateProofs < proofs && finishedBy(reserves, marginStartMs) >= lateProofs) {
 		const ordinaryEndMs = occupy(groups, ordinary, proofs - lateProofs, closeMs).endMs;
 		const reserveEndMs = occupy(groups, reserves, lateProofs, closeMs).endMs;
 		return fit(Math.max(ordinaryEndMs, reserveEndMs), lateProofs);
@@ -146,6 +150,7 @@ function occupy(
 		if (finalSlots === group.count) {
 			group.freeAtMs = freeAfter(endMs);
 		} else if (finalSlots > 0) {
+			// Only some of the group's slots make a last proof. They become free later, and so form a new group.
 			groups.push({ ...group, count: finalSlots, freeAtMs: freeAfter(endMs) });
 			group.count -= finalSlots;
 		}
@@ -153,6 +158,7 @@ function occupy(
 	return { endMs, reserveProofs };
 }
 
+/** How many proofs each of the queue's slots has finished by `ms`. */
 function roundsBy({ fromMs, proofMs }: Queue, ms: number): number {
 	return Math.max(0, Math.floor((ms - fromMs) / proofMs));
 }

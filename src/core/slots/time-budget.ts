@@ -28,7 +28,7 @@ export function closesBeforeAnyProof(state: Uses<'durations'>, partition: Partit
 export function pastNoReturn(
 	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,
-	tenths: number,
+	tenths: number = 0,
 	proofMs: number = nodeProofMs(state, partition),
 ): boolean {
 	const ms = noReturnMs(proofMs, tenths);

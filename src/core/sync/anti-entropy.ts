@@ -49,31 +49,31 @@ export function driveSync(state: SyncContext): void {
 		if (!isReached(state, sync.active.at + scaleByHealth(state, SYNC_TIMEOUT_MS))) return;
 		failExchange(state, sync.active.peer);
 	}
-	const isTime = isReached(state, sync.nextAt);
-	if (sync.wanted.size === 0 && !isTime) return;
+	const isPeriodicDue = isReached(state, sync.nextAt);
+	if (sync.wanted.size === 0 && !isPeriodicDue) return;
 	const connected = connectedPeers(state);
 	for (const id of sync.wanted.keys()) if (!connected.includes(id)) sync.wanted.delete(id);
 	for (const id of sync.partners.keys()) if (!state.peers.has(id)) sync.partners.delete(id);
-	const wanted = isTime && sync.wasWanted ? undefined : longestWaiting(state);
+	const wanted = isPeriodicDue && sync.wasWanted ? undefined : longestWaiting(state);
 	if (wanted !== undefined) {
 		sync.wasWanted = true;
-		beginExchange(state, wanted[0], wanted[1]);
+		beginExchange(state, wanted, sync.wanted.get(wanted) ?? null);
 		return;
 	}
-	if (!isTime || connected.length === 0) return;
+	if (!isPeriodicDue || connected.length === 0) return;
 	sync.nextAt = state.now + (isQuiet(state) ? QUIET_SYNC_MS : limits.syncMs);
 	sync.wasWanted = false;
 	const available = connected.filter((id) => isBackoffOver(state, id));
-	const from = available.length > 0 ? available : connected;
-	const chosen = from[jitter(state.config.self, 'sync', sync.rounds++, from.length)];
+	const candidates = available.length > 0 ? available : connected;
+	const chosen = candidates[jitter(state.config.self, 'sync', sync.rounds++, candidates.length)];
 	if (chosen !== undefined) beginExchange(state, chosen, null);
 }
 
-function longestWaiting(state: Uses<'sync'>): readonly [NodeId, Digest | null] | undefined {
+function longestWaiting(state: Uses<'sync'>): NodeId | undefined {
 	const { wanted, partners } = state.sync;
 	const lastAt = (id: NodeId): number => partners.get(id)?.at ?? Number.MIN_SAFE_INTEGER;
-	const ready = wanted.entries().filter(([id]) => isBackoffOver(state, id));
-	return ready.sort(([a], [b]) => lastAt(a) - lastAt(b))[0];
+	const ready = wanted.keys().filter((id) => isBackoffOver(state, id));
+	return ready.sort((a, b) => lastAt(a) - lastAt(b))[0];
 }
 
 function partnerOf(state: Uses<'sync'>, id: NodeId): Partner {
@@ -141,9 +141,9 @@ function pullFrom(state: SyncContext, peer: NodeId, theirs: Digest): void {
 		sync.nextAt = state.now + limits.syncMs;
 		return;
 	}
-	const part = truncatePull(state, peer, pull);
-	sync.active = { peer, at: state.now, stage: 'pull', asked, isComplete: part === pull };
-	emit(state, { type: 'pull', peer, pull: part });
+	const trimmed = truncatePull(state, peer, pull);
+	sync.active = { peer, at: state.now, stage: 'pull', asked, isComplete: trimmed === pull };
+	emit(state, { type: 'pull', peer, pull: trimmed });
 }
 
 export function onPulled(state: Uses<'catchUp' | 'sync'>, { peer, ok, more }: EventOf<'pulled'>): void {
@@ -187,33 +187,34 @@ export function onPullAsked(state: SyncContext, { request, pull }: EventOf<'pull
 	const statements: AgedStatement[] = [];
 	let bytes = 0;
 	let more = false;
-	const offer = (statement: Statement | null, ageMs = 0): void => {
+	const addIfItFits = (statement: Statement | null, ageMs = 0): void => {
 		if (statement === null || more) return;
 		const { envelope, raw } = statement;
 		// Release 0.1 asks for no extensions and cannot decode one that carries a message.
 		if (envelope.kind === 'ext' && pull.extensions === undefined) return;
-		bytes += raw?.length ?? OWN_STATEMENT_BYTES + (envelope.kind === 'ext' ? envelope.body.data.length : 0);
+		const extensionBytes = envelope.kind === 'ext' ? envelope.body.data.length : 0;
+		bytes += raw === null ? OWN_STATEMENT_BYTES + extensionBytes : raw.length;
 		more = bytes > limits.pullAnswerBytes / 2 || statements.length >= limits.pullAnswerStatements;
 		if (!more) statements.push({ statement, ageMs });
 	};
 	for (const id of pull.records) {
 		const peer = state.peers.get(id);
-		if (id === state.config.self) offer(ownRecord(state), state.now - state.heartbeat.sentAt);
-		else if (peer?.record != null) offer(peer.record, Math.max(0, state.now - peer.recordAt));
+		if (id === state.config.self) addIfItFits(ownRecord(state), state.now - state.heartbeat.sentAt);
+		else if (peer?.record != null) addIfItFits(peer.record, Math.max(0, state.now - peer.recordAt));
 	}
 	const open = openChallenges(state);
-	for (const known of pull.challenges) {
-		for (const statement of missingStatements(state, known, open.get(known.key) ?? [])) offer(statement);
+	for (const listed of pull.challenges) {
+		for (const statement of missingStatements(state, listed, open.get(listed.key) ?? [])) addIfItFits(statement);
 	}
 	if (pull.holdings !== null) {
-		const theirs = new Map(pull.holdings.map((known) => [`${known.node}/${known.miner}`, known]));
+		const theirs = new Map(pull.holdings.map((listed) => [`${listed.node}/${listed.miner}`, listed]));
 		for (const [key, statement] of state.holdings.statements) {
-			const known = theirs.get(key);
-			if (known === undefined || isNewer(statement.envelope, known)) offer(statement);
+			const listed = theirs.get(key);
+			if (listed === undefined || isNewer(statement.envelope, listed)) addIfItFits(statement);
 		}
 	}
-	for (const known of pull.extensions ?? []) {
-		for (const statement of newerExtensions(state, known)) offer(statement);
+	for (const listed of pull.extensions ?? []) {
+		for (const statement of newerExtensions(state, listed)) addIfItFits(statement);
 	}
 	emit(state, { type: 'answer-pull', request, roster: pull.roster, statements, more });
 }

@@ -2,6 +2,9 @@
  * A digest summarizes what a node knows, so that two nodes can find their differences without sending the data
  * (anti-entropy.ts). It has the version of each member's heartbeat record, and hashes of everything else. A challenge,
  * which is one deadline of one miner, has four: for its announcements, results, messages and refusals.
+ *
+ * Example: a node has missed one result. Only that challenge's `results` hash differs from its peer's. So it sends the
+ * lists behind that challenge's hashes (`inventoryOf`), and the peer answers with the result that is not among them.
  */
 
 import type { Envelope } from '../../codec/mesh/envelope.ts';
@@ -13,9 +16,9 @@ import type { ChallengeKey } from '../../domain/work.ts';
 import { isConfirmed, type Partition, partitionsIn, recentPartitions } from '../deadlines/index.ts';
 import { digestExtensions } from '../extensions/index.ts';
 import { resultsOf } from '../proofs/index.ts';
-import { derived, SortedMap, type StatementOf } from '../runtime/index.ts';
+import { derived, isSameList, SortedMap, type StatementOf } from '../runtime/index.ts';
 import { refusalsOf } from '../sectors/index.ts';
-import { awaitsValidation, isAccepted, messagesFor } from '../submission/index.ts';
+import { awaitsValidation, isAccepted, type Message, messagesFor } from '../submission/index.ts';
 import { ownRecord } from './heartbeat.ts';
 import type { SyncContext, Uses } from './state.ts';
 
@@ -48,23 +51,11 @@ const holdingsHash = derived((statements: readonly StatementOf<'hold'>[]) =>
 
 /** Sorted by node id. */
 function recordVersions(state: Uses<'peers' | 'heartbeat'>): Digest['records'] {
-	const known: Digest['records'][number][] = [];
-	const add = (statement: StatementOf<'rec'> | null): void => {
-		if (statement === null) return;
-		const { from, incarnation, sequence } = statement.envelope;
-		known.push({ node: from, incarnation, sequence });
-	};
-	const own = ownRecord(state);
-	let isOwnAdded = false;
-	for (const [id, { record }] of state.peers) {
-		if (!isOwnAdded && state.config.self < id) {
-			add(own);
-			isOwnAdded = true;
-		}
-		add(record);
-	}
-	if (!isOwnAdded) add(own);
-	return known;
+	const records = [...state.peers.values().map(({ record }) => record), ownRecord(state)];
+	return records
+		.filter((record) => record !== null)
+		.map(({ envelope: { from, incarnation, sequence } }) => ({ node: from, incarnation, sequence }))
+		.sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
 /** Cached, because digests are exchanged much more often than they change. */
@@ -73,15 +64,12 @@ function digestChallenges(state: SyncContext): readonly ChallengeDigest[] {
 	const open = openChallenges(state);
 	const { cachedDigest } = sync;
 	const isSame =
-		cachedDigest?.revision === revision && isSameList(cachedDigest.challenges, open.keys(), ({ key }) => key);
+		cachedDigest?.revision === revision &&
+		isSameList(cachedDigest.challenges, open.keys(), (cached, key) => cached.key === key);
 	if (isSame) return cachedDigest.challenges;
 	const challenges = [...open].map(([key, partitions]) => digestOf(state, key, partitions));
 	sync.cachedDigest = { revision, challenges };
 	return challenges;
-}
-
-function isSameList<T, K>(a: readonly T[], b: readonly K[], keyOf: (member: T) => K): boolean {
-	return a.length === b.length && a.every((member, i) => keyOf(member) === b[i]);
 }
 
 /** A cache outside the state. */
@@ -92,20 +80,20 @@ const openCache = new WeakMap<readonly Partition[], SortedMap<ChallengeKey, read
  */
 export function openChallenges(state: Uses<'roster' | 'partitions'>): SortedMap<ChallengeKey, readonly Partition[]> {
 	const recent = recentPartitions(state);
-	const known = openCache.get(recent);
-	if (known !== undefined) return known;
+	const cached = openCache.get(recent);
+	if (cached !== undefined) return cached;
 	const keys = new Set(recent.map(({ item }) => item.key));
 	let open = [...keys].map((key) => [key, partitionsIn(state, key)] as const);
 	if (open.length > limits.openChallenges) {
-		const trusted = ([, partitions]: (typeof open)[number]): boolean =>
+		const hasConfirmed = ([, partitions]: (typeof open)[number]): boolean =>
 			partitions.some((partition) => isConfirmed(state, partition));
-		open = [...open.filter(trusted), ...open.filter((challenge) => !trusted(challenge))];
+		open = [...open.filter(hasConfirmed), ...open.filter((challenge) => !hasConfirmed(challenge))];
 	}
-	const exchanged = new SortedMap<ChallengeKey, readonly Partition[]>();
-	for (const [key, partitions] of open.slice(0, limits.openChallenges)) exchanged.set(key, partitions);
+	const byKey = new SortedMap<ChallengeKey, readonly Partition[]>();
+	for (const [key, partitions] of open.slice(0, limits.openChallenges)) byKey.set(key, partitions);
 	// A list that was cut depends on which partitions are confirmed. That can change unnoticed, so it is not cached.
-	if (open.length <= limits.openChallenges) openCache.set(recent, exchanged);
-	return exchanged;
+	if (open.length <= limits.openChallenges) openCache.set(recent, byKey);
+	return byKey;
 }
 
 function digestOf(
@@ -113,25 +101,22 @@ function digestOf(
 	key: ChallengeKey,
 	partitions: readonly Partition[],
 ): ChallengeDigest {
-	const known = inventoryOf(state, key, partitions, false);
+	const inventory = inventoryOf(state, key, partitions, false);
+	const results = inventory.results.map(({ work, hash }) => `${work}/${hash}`);
 	return {
 		key,
-		announcements: cachedHash(state, `${key}/ann`, known.announcements),
-		results: cachedHash(
-			state,
-			`${key}/res`,
-			known.results.map(({ work, hash }) => `${work}/${hash}`),
-		),
-		submissions: cachedHash(state, `${key}/sub`, known.submissions),
-		refusals: cachedHash(state, `${key}/ref`, known.refusals),
+		announcements: cachedHash(state, `${key}/ann`, inventory.announcements),
+		results: cachedHash(state, `${key}/res`, results),
+		submissions: cachedHash(state, `${key}/sub`, inventory.submissions),
+		refusals: cachedHash(state, `${key}/ref`, inventory.refusals),
 	};
 }
 
 function cachedHash(state: Uses<'sync'>, part: string, covered: readonly string[]): Hex32 {
 	const text = covered.join('\n');
 	const { hashes } = state.sync;
-	const kept = hashes.get(part);
-	if (kept?.text === text) return kept.hash;
+	const cached = hashes.get(part);
+	if (cached?.text === text) return cached.hash;
 	if (hashes.size > MAX_CACHED_HASHES) for (const old of hashes.keys()) hashes.delete(old);
 	const hash = textHash(text);
 	hashes.set(part, { text, hash });
@@ -139,29 +124,29 @@ function cachedHash(state: Uses<'sync'>, part: string, covered: readonly string[
 }
 
 /**
- * Lists what this node has for a challenge. `pending` includes statements awaiting validation, so that they are not
- * sent again.
+ * Lists what this node has for a challenge. `withUnverified` includes statements awaiting validation, so that they are
+ * not sent again.
  */
 export function inventoryOf(
 	state: Uses<'announcements' | 'refusals' | 'results' | 'messages'>,
 	key: ChallengeKey,
 	partitions: readonly Partition[],
-	pending: boolean,
+	withUnverified: boolean,
 ): ChallengePull {
+	const isListed = (message: Message): boolean =>
+		(isAccepted(message) && message.statement !== null) || (withUnverified && awaitsValidation(message));
 	return {
 		key,
 		announcements: state.announcements.statements.get(key)?.keys() ?? [],
 		results: partitions.flatMap((partition) => {
 			const { best, candidates } = resultsOf(state, partition);
 			// Every candidate is better than the current best result.
-			const hash = (pending ? candidates.keys()[0] : undefined) ?? best?.hash;
+			const hash = (withUnverified ? candidates.keys()[0] : undefined) ?? best?.hash;
 			return hash === undefined ? [] : [{ work: partition.item.id, hash: hash.slice(0, SHORT_CHARS) }];
 		}),
 		submissions: partitions
 			.flatMap((partition) => messagesFor(state, partition))
-			.filter(
-				(message) => (isAccepted(message) && message.statement !== null) || (pending && awaitsValidation(message)),
-			)
+			.filter(isListed)
 			.map(({ shortHash: short }) => short)
 			.sort()
 			.slice(0, limits.challengeSubmissions),

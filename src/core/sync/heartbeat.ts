@@ -3,6 +3,9 @@
  *
  * A record goes out when its content changes, and otherwise at an interval: about 3 s while the node has a job, and 30
  * s while it has none. A quiet member, such as a storage node of a large mesh, waits longer (membership/roll-call.ts).
+ *
+ * `publishRecord` decides when, and `buildRecord` what. The end of the file builds the record's `have` list, which
+ * tells provers that their results are stored here.
  */
 
 import { encodeMeshBitfield } from '../../codec/chain/rle-plus.ts';
@@ -51,13 +54,13 @@ export function ownRecord(state: Uses<'heartbeat'>): StatementOf<'rec'> | null {
 export function publishRecord(state: SyncContext): void {
 	const { heartbeat } = state;
 	// Publish these flags at once: peers rank a node only if it is synced, and use its epoch only if it has a head.
-	const reported = heartbeat.own?.envelope.body;
+	const lastRecord = heartbeat.own?.envelope.body;
 	const isOutdated =
-		reported !== undefined && (reported.synced !== isSynced(state) || reported.chain !== hasHead(state));
+		lastRecord !== undefined && (lastRecord.synced !== isSynced(state) || lastRecord.chain !== hasHead(state));
 	// Nobody ranks a quiet member, so it does not report that it has fallen behind.
 	if (isOutdated && (isSynced(state) || !hasQuietRoles(state, state.config.self))) state.recordChanged = true;
-	const repeat = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
-	if (!state.recordChanged && !repeat && !isRenewalDue(state)) return;
+	const isRepeatDue = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
+	if (!state.recordChanged && !isRepeatDue && !isRenewalDue(state)) return;
 	if (!isReached(state, heartbeat.sentAt + recordPauseMs(state))) return;
 	heartbeat.repeatsAt = heartbeat.repeatsAt.filter((at) => at > state.now);
 	state.recordChanged = false;
@@ -87,6 +90,7 @@ function renewalJitter({ config, identity, heartbeat }: Uses<'identity' | 'heart
 	return heartbeat.cachedJitter.draw;
 }
 
+/** The interval while this node holds a lease. It grows if so many peers hold one that the mesh would be flooded. */
 function holderRenewalMs(state: Uses<'peerLeases'>): number {
 	const holders = new Set<NodeId>();
 	for (const held of state.peerLeases.values()) for (const id of held.keys()) holders.add(id);
@@ -98,6 +102,7 @@ export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extension
 	if (!hasQuietRoles(state, state.config.self)) return false;
 	const { answersFrom, answersUntil } = state.liveness;
 	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
+	// The releases that know of quiet members are recognized by this extension, which only they publish.
 	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, ADDRESSES_KEY) !== undefined;
 	return state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
 }
@@ -187,15 +192,18 @@ function* newestChallenges(state: Uses<'partitions'>): Generator<ChallengeKey> {
 /** A cache outside the state, by a challenge's partitions. A partition never loses its result, so a count detects changes. */
 const haveCache = new WeakMap<readonly Partition[], { proven: number; have: Have | null; size: number }>();
 
-/** The partition indexes for which every known variant has a verified result here. Null if none has one. */
+/**
+ * A challenge's entry in the `have` list, and its encoded size. The entry is null if no partition has a result. If
+ * chain nodes disagree about a partition's sectors, it has several variants, and is listed only when each has a result.
+ */
 function haveOf(state: Uses<'partitions' | 'results'>, key: ChallengeKey): { have: Have | null; size: number } {
 	const all = partitionsIn(state, key);
-	const lacking = all.filter((partition) => bestResult(state, partition) === null);
-	const proven = all.length - lacking.length;
-	const known = haveCache.get(all);
-	if (known?.proven === proven) return known;
+	const unproven = all.filter((partition) => bestResult(state, partition) === null);
+	const proven = all.length - unproven.length;
+	const cached = haveCache.get(all);
+	if (cached?.proven === proven) return cached;
 	const indexes = (some: readonly Partition[]): Bitfield => Bitfield.of(some.map(({ item }) => item.partition));
-	const partitions = indexes(all).subtract(indexes(lacking));
+	const partitions = indexes(all).subtract(indexes(unproven));
 	const entry = {
 		proven,
 		have: proven === 0 ? null : { key, partitions },

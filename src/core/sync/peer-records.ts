@@ -1,10 +1,13 @@
 /**
  * Applies peers' heartbeat records. Each record replaces the previous one entirely, so the next record repairs a lost
  * one.
+ *
+ * Records arrive all the time, and most only show that their author is still alive. Running the rules for each would
+ * waste CPU, so `onRecord` wakes them only if `isUnchanged` finds a difference that matters to this node.
  */
 
 import type { Lease } from '../../codec/mesh/lease.ts';
-import { estimateKey, type NodeRecord } from '../../codec/mesh/record.ts';
+import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/mesh/record.ts';
 import { indexLeases, retryObjectedHolders } from '../leases/index.ts';
 import {
 	isClearlyAlive,
@@ -17,7 +20,7 @@ import {
 	updatePeer,
 } from '../membership/index.ts';
 import { applyObjections, onAdvertisedResults } from '../proofs/index.ts';
-import { ignore, type StatementOf, wakeAtNextTick, wakeSync } from '../runtime/index.ts';
+import { ignore, isSameList, type StatementOf, wakeAtNextTick, wakeSync } from '../runtime/index.ts';
 import { hasSigned } from '../submission/index.ts';
 import type { SyncContext, Uses } from './state.ts';
 
@@ -39,7 +42,8 @@ export function onRecord(state: SyncContext, statement: StatementOf<'rec'>, ageM
 	// An acknowledged message may allow this node to sign the next one.
 	if (body.submissions[0] !== before?.submissions[0] && hasSigned(state)) state.dirty = true;
 	retryObjectedHolders(state, applyObjections(state, from, body.objections));
-	if (onAdvertisedResults(state, before?.have ?? [], body.have) && peer.connected) state.sync.wanted.set(from, null);
+	const hasResultWeLack = onAdvertisedResults(state, before?.have ?? [], body.have);
+	if (hasResultWeLack && peer.connected) state.sync.wanted.set(from, null);
 	// The removal of a member or a key must not wait for the periodic sync.
 	if (peer.connected && body.rosterHash !== before?.rosterHash && isOtherRoster(state, body.rosterHash)) {
 		state.sync.wanted.set(from, null);
@@ -51,54 +55,44 @@ export function onRecord(state: SyncContext, statement: StatementOf<'rec'>, ageM
 function isUnchanged(
 	state: Uses<'roster' | 'liveness' | 'senders' | 'jobs'>,
 	peer: Peer,
-	a: NodeRecord,
-	b: NodeRecord,
+	before: NodeRecord,
+	after: NodeRecord,
 ): boolean {
-	const same =
-		a.slots === b.slots &&
-		a.idle === b.idle &&
-		a.health === b.health &&
-		a.chain === b.chain &&
-		a.synced === b.synced &&
-		a.keys === b.keys &&
-		a.rosterHash === b.rosterHash &&
-		b.objections.length + b.suspects.length === 0;
-	return (
-		same &&
-		isEqual(
-			a.estimates,
-			b.estimates,
-			(x, y) => estimateKey(x) === estimateKey(y) && x.p95Ms === y.p95Ms && x.p99Ms === y.p99Ms,
-		) &&
-		isEqual(a.ended, b.ended, (x, y) => x.work === y.work && x.reason === y.reason) &&
-		// Only a prover waits for its results to be acknowledged.
-		(!selfHasRole(state, 'prover') || isSameHave(a.have, b.have)) &&
-		(!hasSigned(state) || isEqual(a.submissions, b.submissions, (x, y) => x === y)) &&
-		areRenewed(state, peer, a.leases, b.leases)
-	);
+	const hasSameStatus =
+		before.slots === after.slots &&
+		before.idle === after.idle &&
+		before.health === after.health &&
+		before.chain === after.chain &&
+		before.synced === after.synced &&
+		before.keys === after.keys &&
+		before.rosterHash === after.rosterHash &&
+		after.objections.length + after.suspects.length === 0;
+	if (!hasSameStatus || !isSameList(before.estimates, after.estimates, isSameEstimate)) return false;
+	if (!isSameList(before.ended, after.ended, (x, y) => x.work === y.work && x.reason === y.reason)) return false;
+	// `have` acknowledges results, and `submissions` acknowledges messages. Only their authors wait for that.
+	if (selfHasRole(state, 'prover') && !isSameHave(before.have, after.have)) return false;
+	if (hasSigned(state) && !isSameList(before.submissions, after.submissions, (x, y) => x === y)) return false;
+	return areRenewed(state, peer, before.leases, after.leases);
+}
+
+function isSameEstimate(a: ProofEstimate, b: ProofEstimate): boolean {
+	return estimateKey(a) === estimateKey(b) && a.p95Ms === b.p95Ms && a.p99Ms === b.p99Ms;
 }
 
 /** True if a live peer merely renewed its leases. Nodes without the prover role ignore lease changes. */
 function areRenewed(
 	state: Uses<'roster' | 'liveness' | 'jobs'>,
 	peer: Peer,
-	a: readonly Lease[],
-	b: readonly Lease[],
+	before: readonly Lease[],
+	after: readonly Lease[],
 ): boolean {
-	if (a.length + b.length === 0 || !selfHasRole(state, 'prover')) return true;
-	const areSame = isEqual(
-		a,
-		b,
-		(x, y) =>
-			x.work === y.work && x.term === y.term && x.phase === y.phase && x.backup === y.backup && !state.jobs.has(x.work),
-	);
-	return areSame && isClearlyAlive(state, peer);
-}
-
-function isEqual<T>(a: readonly T[], b: readonly T[], same: (x: T, y: T) => boolean): boolean {
-	return a === b || (a.length === b.length && a.every((x, i) => same(x, b[i] as T)));
+	if (before.length + after.length === 0 || !selfHasRole(state, 'prover')) return true;
+	// If this node works on the same partition, even the peer's progress matters, because it decides who yields.
+	const isRenewal = (x: Lease, y: Lease): boolean =>
+		x.work === y.work && x.term === y.term && x.phase === y.phase && x.backup === y.backup && !state.jobs.has(x.work);
+	return isSameList(before, after, isRenewal) && isClearlyAlive(state, peer);
 }
 
 export function isSameHave(a: NodeRecord['have'], b: NodeRecord['have']): boolean {
-	return isEqual(a, b, (x, y) => x === y || (x.key === y.key && x.partitions.equals(y.partitions)));
+	return isSameList(a, b, (x, y) => x === y || (x.key === y.key && x.partitions.equals(y.partitions)));
 }

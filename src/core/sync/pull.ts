@@ -1,10 +1,16 @@
-/** Builds a pull request from a peer's digest, and selects the statements that answer one. */
+/**
+ * The second half of a sync between two nodes (anti-entropy.ts). A peer's digest shows where its data differs from
+ * ours, but mostly not who lacks what. So for each part that differs, `buildPull` lists what this node already has. The
+ * peer then calls `missingStatements`, and sends whatever is not on those lists.
+ *
+ * Example: the hash of a deadline's results differs. This node lists its results for partitions 0 and 1, and the peer
+ * answers with the one for partition 2.
+ */
 
-import type { Envelope, Statement } from '../../codec/mesh/envelope.ts';
+import type { Statement } from '../../codec/mesh/envelope.ts';
 import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../codec/mesh/sync.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ChallengeKey } from '../../domain/work.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { pullExtensions } from '../extensions/index.ts';
 import { isNewer, isOtherRoster } from '../membership/index.ts';
@@ -28,25 +34,9 @@ const EXTENSION_BYTES = 17;
 /** Requests whatever the peer may have that this node lacks. */
 export function buildPull(state: SyncContext, theirs: Digest): Pull {
 	const ours = summarizeData(state);
-	const records = theirs.records.filter((their) => {
-		const known = versionOf(state, their.node);
-		return known === undefined || (known !== null && isNewer(their, known));
-	});
-	let mine: Map<ChallengeKey, ChallengeDigest> | undefined;
-	const differing = theirs.challenges.filter((their, i) => {
-		// Both lists are sorted by key and usually have the same keys, so entries are compared by position. From the first
-		// position at which the keys differ, ours are looked up in `mine` instead.
-		const same = ours.challenges[i];
-		mine ??= same?.key === their.key ? undefined : new Map(ours.challenges.map((known) => [known.key, known]));
-		const known = mine === undefined ? same : mine.get(their.key);
-		return (
-			known === undefined ||
-			known.announcements !== their.announcements ||
-			known.refusals !== their.refusals ||
-			// A node that cannot verify never stores results or messages.
-			(state.config.keys !== null && (known.results !== their.results || known.submissions !== their.submissions))
-		);
-	});
+	const records = theirs.records.filter((version) => lacksRecord(state, version));
+	const ourChallenges = new Map(ours.challenges.map((challenge) => [challenge.key, challenge]));
+	const differing = theirs.challenges.filter((their) => differs(state, ourChallenges.get(their.key), their));
 	const open = differing.length === 0 ? null : openChallenges(state);
 	return {
 		roster: isOtherRoster(state, theirs.rosterHash),
@@ -57,29 +47,37 @@ export function buildPull(state: SyncContext, theirs: Digest): Pull {
 	};
 }
 
-/** The member's latest known record. Undefined if there is none, null for a non-member. */
-function versionOf(state: Uses<'roster' | 'peers' | 'heartbeat'>, node: NodeId): Envelope | null | undefined {
-	if (!state.roster.byId.has(node)) return null;
-	const record = node === state.config.self ? ownRecord(state) : state.peers.get(node)?.record;
-	return record?.envelope;
+/** True if the peer has a newer heartbeat record of a member than this node has. */
+function lacksRecord(state: Uses<'roster' | 'peers' | 'heartbeat'>, theirs: Digest['records'][number]): boolean {
+	if (!state.roster.byId.has(theirs.node)) return false;
+	const ours = theirs.node === state.config.self ? ownRecord(state) : state.peers.get(theirs.node)?.record;
+	return ours == null || isNewer(theirs, ours.envelope);
+}
+
+function differs(state: Runtime, ours: ChallengeDigest | undefined, theirs: ChallengeDigest): boolean {
+	if (ours === undefined) return true;
+	if (ours.announcements !== theirs.announcements || ours.refusals !== theirs.refusals) return true;
+	// A node without verifying keys never stores results or messages.
+	if (state.config.keys === null) return false;
+	return ours.results !== theirs.results || ours.submissions !== theirs.submissions;
 }
 
 /** Trims a pull to `limits.pullBytes`, starting at a different challenge each time. Later pulls fetch the rest. */
 export function truncatePull(state: Runtime, peer: NodeId, pull: Pull): Pull {
 	const { challenges } = pull;
-	let room =
+	let bytesLeft =
 		limits.pullBytes - FRAME_BYTES - pull.records.length * NODE_BYTES - (pull.holdings?.length ?? 0) * VERSION_BYTES;
 	const start = jitter(state.config.self, peer, Math.floor(state.now / limits.tickMs), challenges.length);
 	const kept = rotate(challenges, start).filter(({ announcements, results, submissions, refusals }) => {
 		const hashes = announcements.length + submissions.length + refusals.length;
-		room -= FRAME_BYTES + hashes * HASH_BYTES + results.length * RESULT_BYTES;
-		return room >= 0;
+		bytesLeft -= FRAME_BYTES + hashes * HASH_BYTES + results.length * RESULT_BYTES;
+		return bytesLeft >= 0;
 	});
 	const extensions = (pull.extensions ?? []).filter(({ known }) => {
-		room -= known.reduce((sum, { key }) => sum + key.length + EXTENSION_BYTES, FRAME_BYTES);
-		return room >= 0;
+		bytesLeft -= known.reduce((sum, { key }) => sum + key.length + EXTENSION_BYTES, FRAME_BYTES);
+		return bytesLeft >= 0;
 	});
-	if (room >= 0) return pull;
+	if (bytesLeft >= 0) return pull;
 	return { ...pull, challenges: kept.sort((a, b) => (a.key < b.key ? -1 : 1)), extensions };
 }
 

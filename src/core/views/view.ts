@@ -135,34 +135,36 @@ function itemView(
 		open: item.open,
 		close: item.close,
 		epochsLeft: item.close - currentEpoch(state.clock, state.now),
-		holders: contenders(state, partition).map(({ node, lease }): HolderView => {
-			const peer = state.peers.get(node);
-			const { term, backup, phase, permille } = lease;
-			const silentMs = peer === undefined ? 0 : state.now - peer.recordAt;
-			const since = state.peerLeases.get(item.id)?.get(node)?.heldAt ?? state.jobs.get(item.id)?.startedAt ?? state.now;
-			const elapsedMs = state.now - since;
-			const replaces = isReserveLease(node, lease) ? null : lease.replaces && nameOf(state, lease.replaces);
-			return { node, name: nameOf(state, node), term, backup, phase, permille, silentMs, elapsedMs, replaces };
-		}),
+		holders: holderViews(state, partition),
 		why: waitReason(state, partition, load),
 		posted: partition.posted,
 		missed: isMissed(state, partition),
 		cancelled: item.kind !== 'post' && isRejected(state, partition),
 		gathered: state.jobs.get(item.id)?.gathered.size ?? 0,
-		result:
-			best === null
-				? null
-				: {
-						hash: best.hash,
-						skipped: best.result.skipped.size,
-						prover: best.statement.envelope.from,
-						proveMs: best.result.proveMs,
-						copies: replicasOf(state, partition).length,
-						heldUntil: hold?.until ?? null,
-						heldFor: hold?.reason ?? null,
-					},
+		result: best && {
+			hash: best.hash,
+			skipped: best.result.skipped.size,
+			prover: best.statement.envelope.from,
+			proveMs: best.result.proveMs,
+			copies: replicasOf(state, partition).length,
+			heldUntil: hold?.until ?? null,
+			heldFor: hold?.reason ?? null,
+		},
 		submission: item.kind !== 'post' ? null : submissionView(state, partition, inProgress),
 	};
+}
+
+function holderViews(state: ViewsContext, partition: Partition): readonly HolderView[] {
+	const { id } = partition.item;
+	return contenders(state, partition).map(({ node, lease }) => {
+		const peer = state.peers.get(node);
+		const { term, backup, phase, permille } = lease;
+		const silentMs = peer === undefined ? 0 : state.now - peer.recordAt;
+		const since = state.peerLeases.get(id)?.get(node)?.heldAt ?? state.jobs.get(id)?.startedAt ?? state.now;
+		const elapsedMs = state.now - since;
+		const replaces = isReserveLease(node, lease) ? null : lease.replaces && nameOf(state, lease.replaces);
+		return { node, name: nameOf(state, node), term, backup, phase, permille, silentMs, elapsedMs, replaces };
+	});
 }
 
 /** Null once a message is on its way, and for a shadow proof, which is never sent. */
@@ -176,8 +178,8 @@ export function liveHoldOf(state: ViewsContext, partition: Partition): Hold | nu
 
 /** Mirrors the checks of the claim rule without acting on them. */
 function waitReason(state: ViewsContext, partition: Partition, load: Load): WaitReason {
-	const general = whyNotClaim(state, partition, load);
-	if (general !== null) return general;
+	const blocker = whyNotClaim(state, partition, load);
+	if (blocker !== null) return blocker;
 	const leases = liveLeases(state, partition);
 	const splitOff = leases.length > 0 && leases.every(({ node }) => state.peers.get(node)?.splitOff === true);
 	if (leases.length > 0) return splitOff ? 'mass-loss' : 'leased';
@@ -226,9 +228,7 @@ function submissionView(
 
 /** The submitter records a reason only for partitions that it has examined, so derive one for the rest. */
 function whyUnsent(state: Uses<'roster' | 'chain' | 'results' | 'submissions'>, partition: Partition): string {
-	const {
-		item: { miner },
-	} = partition;
+	const { miner } = partition.item;
 	const results = resultsOf(state, partition);
 	const submission = progressOf(state, partition);
 	if (!selfHasRole(state, 'submitter', miner)) return 'no-submitter-role';
@@ -244,7 +244,8 @@ function phaseOf(message: Message, epoch: number): Pick<SubmissionView, 'phase' 
 	if (message.proofCheck !== 'passed' || message.signatureCheck !== 'passed')
 		return { phase: 'waiting', reason: 'being-checked' };
 	// A successful push since the last view counts too.
-	const isPooled = message.inMpool || (message.seenInMpool && !message.outbid && (message.pushAgainEpoch ?? 0) > epoch);
+	const wasJustPushed = message.seenInMpool && !message.outbid && (message.pushAgainEpoch ?? 0) > epoch;
+	const isPooled = message.inMpool || wasJustPushed;
 	return isPooled ? { phase: 'pending', reason: 'in-pool' } : { phase: 'signed', reason: 'not-in-pool' };
 }
 

@@ -4,6 +4,9 @@
  *
  * Example: with two slots and one job, the room is 1. With two jobs it is 0, and a third may queue. Then it is -1, and a
  * further partition must displace a job.
+ *
+ * Slot filters make this harder, because a slot may accept only some miners or proof types. The slots that accept a
+ * partition are its eligible slots, and then the room is counted among those.
  */
 
 import type { NodeId } from '../../../domain/ids.ts';
@@ -25,16 +28,16 @@ import { isQueued, ordinaryJobs } from '../jobs.ts';
 import type { Job, LeasesContext, Uses } from '../state.ts';
 
 /**
- * True if `partition` may displace `other`. Confirmed partitions come first, then the earlier close. Unconfirmed
- * partitions of different announcers never displace each other. A job that improves a result has the same priority as
- * any other, because it leaves the queue once unproven partitions need the time.
+ * True if `partition` may displace `other`. Normally the earlier close wins. But a partition that only one of several
+ * chain nodes has announced is unconfirmed, and may not exist. It displaces only others of the same announcer. A
+ * second, better proof has the same priority as a first one, because it leaves the queue once first proofs need the
+ * time.
  */
 export function hasPriority(state: Uses<'roster'>, partition: Partition, other: Partition): boolean {
 	const confirmed = isConfirmed(state, partition);
 	if (confirmed !== isConfirmed(state, other)) return confirmed;
-	return (
-		(confirmed || soleAnnouncer(partition) === soleAnnouncer(other)) && orderingClose(partition) < orderingClose(other)
-	);
+	if (!confirmed && soleAnnouncer(partition) !== soleAnnouncer(other)) return false;
+	return orderingClose(partition) < orderingClose(other);
 }
 
 /**
@@ -73,11 +76,11 @@ export function hasIdleSlot(state: Uses<'roster' | 'partitions' | 'slots' | 'job
  */
 export function activeJobs(state: LeasesContext, partition: Partition): readonly Job[] {
 	const jobs = ordinaryJobs(state);
-	const most = ownCapacity(state) + 1;
-	if (jobs.length < most) return jobs;
+	const jobLimit = ownCapacity(state) + 1;
+	if (jobs.length < jobLimit) return jobs;
 	const stuck = jobs
 		.filter(({ phase, startedAt }) => phase === 'gather' && isReached(state, startedAt + limits.gatherShareMs))
-		.slice(0, most);
+		.slice(0, jobLimit);
 	if (stuck.length === 0 || !avoidsStuckHolders(state, partition, stuck)) return jobs;
 	return jobs.filter((job) => !stuck.includes(job));
 }
@@ -90,12 +93,12 @@ function avoidsStuckHolders(
 ): boolean {
 	const needed = manifestOf(state, partition);
 	if (needed === null) return false;
-	const slow = stuck.flatMap(({ shares }) =>
+	const awaitedHolders = stuck.flatMap(({ shares }) =>
 		shares.entries().flatMap(([id, { pending }]) => (pending.size > 0 ? id : [])),
 	);
-	return [...new Set(slow)].every((id) => {
-		const held = holdingsOf(state, id, partition.item.miner);
-		return held === null || held.intersect(needed).size === 0;
+	return [...new Set(awaitedHolders)].every((id) => {
+		const holdings = holdingsOf(state, id, partition.item.miner);
+		return holdings === null || holdings.intersect(needed).size === 0;
 	});
 }
 
@@ -110,14 +113,14 @@ export function competingJobs(state: LeasesContext, wanted: Partition): readonly
 
 /** The number of eligible slots that no other job needs. Negative if a job is already queued for any slot. */
 export function roomFor(state: LeasesContext, partition: Partition): number {
-	const all = ownCapacity(state) - activeJobs(state, partition).length;
-	if (state.config.slotFilters.length === 0) return all;
+	const nodeRoom = ownCapacity(state) - activeJobs(state, partition).length;
+	if (state.config.slotFilters.length === 0) return nodeRoom;
 	const eligible = eligibleSlots(state, partition);
 	const rivals = competingJobs(state, partition);
 	// Slots occupied by jobs that could have run elsewhere.
 	const taken = eligible.filter((name) => state.slots.busy.has(name) && !rivals.some(({ slot }) => slot === name));
-	const room = eligible.length - rivals.length - taken.length;
-	return room > 0 ? room : Math.min(room, all);
+	const eligibleRoom = eligible.length - rivals.length - taken.length;
+	return eligibleRoom > 0 ? eligibleRoom : Math.min(eligibleRoom, nodeRoom);
 }
 
 /** Why the slot filters leave no slot for the partition. Null if they leave one, or if no slot is in service. */
@@ -146,11 +149,8 @@ export function canProve(state: LeasesContext, id: NodeId, partition: Partition)
 	const { miner, proofType } = partition.item;
 	if (!hasRole(state, id, 'prover', miner)) return false;
 	if (id === state.config.self) {
-		return (
-			state.slots.names.length > 0 &&
-			state.config.proofTypes.includes(proofType) &&
-			whyNoSlot(state, partition) === null
-		);
+		const hasSlotForType = state.slots.names.length > 0 && state.config.proofTypes.includes(proofType);
+		return hasSlotForType && whyNoSlot(state, partition) === null;
 	}
 	const body = state.peers.get(id)?.record?.envelope.body;
 	return body !== undefined && body.slots > 0 && body.synced && supportsProofType(body, proofType);

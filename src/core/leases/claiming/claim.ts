@@ -199,8 +199,8 @@ export function acquireLease(
 	put(state, keys.claim(item.id), writeNumbers([claim.term]));
 	createJob(state, partition, { term: claim.term, backup, replaces, reserve: reserve?.slot ?? null });
 	markRecordChanged(state);
-	const name = backup ? 'hedge' : replaces === null ? 'claim' : 'takeover';
-	logDecision(state, name, reserve?.reason ?? reasonOf(state, partition, backup, replaces), {
+	const name = replaces === null ? 'claim' : 'takeover';
+	logDecision(state, backup ? 'hedge' : name, reserve?.reason ?? reasonOf(state, partition, backup, replaces), {
 		work: item.id,
 		...(replaces === null ? {} : { peer: replaces }),
 		facts: { term: claim.term, partition: item.partition, deadline: item.deadline },
@@ -208,7 +208,7 @@ export function acquireLease(
 }
 
 function reasonOf(state: LeasesContext, partition: Partition, backup: boolean, replaces: NodeId | null): string {
-	if (backup) return pastNoReturn(state, partition, 0) ? 'past-no-return' : 'slow';
+	if (backup) return pastNoReturn(state, partition) ? 'past-no-return' : 'slow';
 	if (replaces === null) return isReopened(state, partition) ? 'reopened' : 'first-in-rank';
 	if (state.peers.get(replaces)?.dead) return 'holder-dead';
 	return liveLeases(state, partition).length > 0 ? 'holder-busy' : 'holder-released';

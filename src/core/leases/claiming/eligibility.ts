@@ -11,10 +11,10 @@ import { bestResult, isReopened, isResultExpected, isVerifying } from '../../pro
 import { isReached } from '../../runtime/index.ts';
 import { closesBeforeAnyProof, eligibleSlots, measuredMs, pastNoReturn, publishedTimes } from '../../slots/index.ts';
 import { liveMessageOf } from '../../submission/index.ts';
-import { hasNothingToProve, isOffered } from '../gathering/gather-sources.ts';
+import { hasHolderToAsk, hasNothingToProve } from '../gathering/gather-sources.ts';
 import { whySkip } from '../gathering/missing-sectors.ts';
 import { hasReleased, servesMiner } from '../peers/peer-leases.ts';
-import { isTight } from '../planning/better-proofs.ts';
+import { delaysUnproven } from '../planning/better-proofs.ts';
 import type { Load } from '../planning/load.ts';
 import { wouldBeSent } from '../planning/timely-slots.ts';
 import { yieldsToRequests } from '../requests/requests.ts';
@@ -50,12 +50,14 @@ function whyNotProve(state: LeasesContext, partition: Partition, load: Load): Wa
 	if (partition.posted) return 'already-posted';
 	// A partition with a result is proven again only if skipped sectors have become readable, no message carries the old
 	// proof yet, and the unproven partitions can spare the time.
-	const isImproved =
-		isReopened(state, partition) && liveMessageOf(state, partition) === undefined && !isTight(state, partition, load);
-	if (bestResult(state, partition) !== null && !isImproved) return 'result-known';
+	const mayImprove =
+		isReopened(state, partition) &&
+		liveMessageOf(state, partition) === undefined &&
+		!delaysUnproven(state, partition, load);
+	if (bestResult(state, partition) !== null && !mayImprove) return 'result-known';
 	// A peer's result may be about to count. Wait for it only while there would still be time to prove after all.
-	if ((isVerifying(state, partition) || isResultExpected(state, partition)) && !pastNoReturn(state, partition, 0))
-		return 'result-unverified';
+	const isResultComing = isVerifying(state, partition) || isResultExpected(state, partition);
+	if (isResultComing && !pastNoReturn(state, partition)) return 'result-unverified';
 	const blocker = whyNotDue(state, partition) ?? whyNodeNotReady(state);
 	if (blocker !== null) return blocker;
 	if (manifestOf(state, partition) === null) return 'no-manifest';
@@ -93,9 +95,11 @@ function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean
 function whyNotGather(state: LeasesContext, partition: Partition, load: Load): WaitReason | null {
 	if (hasNothingToProve(state, partition)) return 'nothing-left-to-prove';
 	const { missing } = claimOf(state, partition);
-	if (missing === null || isOffered(state, partition, missing)) return null;
-	// If there is a result, a new proof must skip fewer sectors than it does. Without one, this condition is false.
-	if (missing.size >= (bestResult(state, partition)?.result.skipped.size ?? missing.size + 1)) return 'incomplete';
-	const reason = whySkip(state, partition, missing, load);
-	return reason === null || (reason === 'prover-idle' && !hasIdleSlot(state)) ? 'incomplete' : null;
+	if (missing === null || hasHolderToAsk(state, partition, missing)) return null;
+	// A new proof must skip fewer sectors than the existing one.
+	const best = bestResult(state, partition);
+	if (best !== null && missing.size >= best.result.skipped.size) return 'incomplete';
+	const skipReason = whySkip(state, partition, missing, load);
+	const maySkip = skipReason === 'prover-idle' ? hasIdleSlot(state) : skipReason !== null;
+	return maySkip ? null : 'incomplete';
 }

@@ -34,7 +34,7 @@ export function noteCrash(state: Uses<'partitions' | 'results' | 'claims'>, part
 	const { item } = partition;
 	const claim = claimOf(state, partition);
 	claim.crashes = [...claim.crashes, slot].slice(-limits.crashesKept);
-	put(state, keys.crashes(item.id), writeCrashes(claim));
+	put(state, keys.crashes(item.id), writeCrashes(claim.crashes));
 	reportCrashes(state, partition);
 }
 
@@ -60,23 +60,17 @@ export function isQuarantined(state: LeasesContext, partition: Partition, load: 
 	const mayTry = (id: NodeId): boolean =>
 		isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition);
 	const isLeftToPeers = state.peers.keys().some(mayTry) && !needsEverySlot(state, partition, load);
-	return (isLeftToPeers || !hasIdleSlot(state)) && !pastNoReturn(state, partition, 0);
-}
-
-export interface Crashes {
-	readonly crashes: readonly string[];
+	return (isLeftToPeers || !hasIdleSlot(state)) && !pastNoReturn(state, partition);
 }
 
 /** Releases up to 0.8 need the flag. Without it set, they would move the partition to rust-fil-proofs. */
-function writeCrashes({ crashes }: Crashes): Uint8Array {
+function writeCrashes(crashes: readonly string[]): Uint8Array {
 	return encodeCbor([true, crashes]);
 }
 
 /** Throws `bad-cbor` if the value is damaged. */
-export function readCrashes(value: Uint8Array): Crashes {
+export function readCrashes(value: Uint8Array): readonly string[] {
 	const [, slots] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored crashes'), 2, 'stored crashes');
-	const crashes = cborList(slots, limits.crashesKept, 'stored crashes').map((slot) =>
-		cborText(slot, SLOT_NAME_CHARS, 'stored slot'),
-	);
-	return { crashes };
+	const names = cborList(slots, limits.crashesKept, 'stored crashes');
+	return names.map((slot) => cborText(slot, SLOT_NAME_CHARS, 'stored slot'));
 }

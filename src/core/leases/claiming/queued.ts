@@ -20,21 +20,22 @@ const PERMILLE = 1_000;
  * The peer to take the partition from, or null. Its lease must be the only one, and wait behind a running proof. The
  * gain must pay for a second gather. A node that has failed at the partition leaves it alone.
  */
-export function queuedAt(
+export function peerToRelieve(
 	state: LeasesContext,
 	partition: Partition,
 	load: Load,
 	leases: readonly LiveLease[],
 ): NodeId | null {
-	const [held] = leases;
-	if (held?.lease.phase !== 'ready' || leases.length > 1) return null;
+	const [peerLease] = leases;
+	if (peerLease?.lease.phase !== 'ready' || leases.length > 1) return null;
 	const { failures, incomplete } = claimOf(state, partition);
-	const record = state.peers.get(held.node)?.record?.envelope.body;
+	const record = state.peers.get(peerLease.node)?.record?.envelope.body;
 	const running = record?.leases.filter(({ phase }) => phase === 'prove') ?? [];
 	const slot = pickSlot(state, partition, load);
 	if (failures + incomplete > 0 || running.length === 0 || slot === undefined) return null;
 	const ownMs = slotProofMs(state, partition, slot);
 	const [peerMs = ownMs] = publishedTimes(record?.estimates ?? [], partition.item.proofType);
-	const waitMs = (peerMs * (PERMILLE - Math.max(...running.map(({ permille }) => permille)))) / PERMILLE;
-	return ownMs + limits.gatherShareMs < waitMs + peerMs ? held.node : null;
+	const furthestPermille = Math.max(...running.map(({ permille }) => permille));
+	const waitMs = (peerMs * (PERMILLE - furthestPermille)) / PERMILLE;
+	return ownMs + limits.gatherShareMs < waitMs + peerMs ? peerLease.node : null;
 }

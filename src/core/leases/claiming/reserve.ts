@@ -2,6 +2,9 @@
  * Gives a reserve slot the partitions that the mesh's other slots cannot finish in time. The heartbeat does not count
  * reserve slots, so no peer waits for one.
  *
+ * Once a second, `scheduleReserves` predicts which partitions will be late, and lets an idle reserve slot take one. A
+ * slot is timed once the duration of its proofs has been measured.
+ *
  * Invariant: a timed reserve slot takes a partition only if it would end in time, and before the other slots would.
  *
  * Example: the GPU needs 10 minutes per proof, and the CPU in reserve 25. Four partitions have 36 minutes. The GPU would
@@ -64,8 +67,9 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 }
 
 /**
- * Plans twice (mesh-slots.ts). The `late` partitions miss the safety margin even if the unreliable slots recover, and
- * are taken first. The `maybeLate` ones miss it if those slots do not recover, and wait for `pastPatience`.
+ * Ordinary slots that fail or hang may recover, so this plans twice (mesh-slots.ts). The `late` partitions miss the
+ * safety margin even if they do, and are taken first. The `maybeLate` ones miss it only otherwise, so they wait for
+ * that recovery while they can. `shortAt` is since when the slots have been short.
  */
 function takeLatePartition(state: LeasesContext, idle: readonly string[], load: Load): boolean {
 	const partitions = uncoveredPartitions(state, load.partitions);
@@ -75,16 +79,17 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 	if (shortAt === null) return false;
 	const late = latePartitions(state, partitions, 'hopeful');
 	for (const slot of idle) {
-		const certain = choose(state, slot, late, load);
-		const partition = certain ?? choose(state, slot, pastPatience(state, slot, maybeLate, shortAt), load);
-		if (partition === undefined || !isReached(state, shortAt + waitMs(state, partition))) continue;
+		const surelyLate = choosePartition(state, slot, late, load);
+		const partition = surelyLate ?? choosePartition(state, slot, unableToWait(state, slot, maybeLate, shortAt), load);
+		if (partition === undefined || !isReached(state, shortAt + turnDelayMs(state, partition))) continue;
 		const { id } = partition.item;
+		// A node has one job per partition, so a job in an ordinary slot must end first.
 		const job = state.jobs.get(id);
 		if (job?.slot != null && isSlotStalled(state, job.slot)) releaseJob(state, id, 'failed', HUNG);
 		else if (job !== undefined) releaseJob(state, id, 'withdrawn', 'moved-to-reserve');
-		acquireLease(state, partition, true, null, { slot, reason: certain ? 'slots-short' : 'slots-in-doubt' });
+		acquireLease(state, partition, true, null, { slot, reason: surelyLate ? 'slots-short' : 'slots-in-doubt' });
 		state.reserve.taken.set(slot, id);
-		const reason = certain ? 'the other slots are out of service or overloaded' : 'the other slots fail or hang';
+		const reason = surelyLate ? 'the other slots are out of service or overloaded' : 'the other slots fail or hang';
 		raisePartitionAlarm(state, 'reserve-in-use', slot, { work: id, reason });
 		return true;
 	}
@@ -93,24 +98,24 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 
 /**
  * The partitions that should wait no longer for a failing or hung slot to recover. The wait lasts a few proof times
- * from `sinceMs`. It ends sooner if the reserve slots must start now to finish in time.
+ * from `lateSince`. It ends sooner if the reserve slots must start now to finish in time.
  */
-function pastPatience(
+function unableToWait(
 	state: LeasesContext,
 	slot: string,
 	late: readonly PartitionEnd[],
-	sinceMs: number,
+	lateSince: number,
 ): readonly PartitionEnd[] {
 	const leadMs = RESERVE_LEAD_EPOCHS * longEpochMs(state.clock);
-	return late.filter(({ partition }, before) => {
+	return late.filter(({ partition }, position) => {
 		const { proofType } = partition.item;
-		if (isReached(state, sinceMs + RESERVE_PATIENCE_PROOFS * nodeProofMs(state, partition))) return true;
+		if (isReached(state, lateSince + RESERVE_PATIENCE_PROOFS * nodeProofMs(state, partition))) return true;
 		const proofMs = measuredMs(state, proofType, slot);
 		// An untimed slot has no known time to spare.
 		if (proofMs === undefined) return true;
 		const leftMs = timeLeftMs(state, partition);
 		// The proofs that each reserve slot must make in a row to get to this partition, but no more than still fit.
-		const rounds = Math.min(Math.ceil((before + 1) / state.slots.reserves.length), Math.floor(leftMs / proofMs));
+		const rounds = Math.min(Math.ceil((position + 1) / state.slots.reserves.length), Math.floor(leftMs / proofMs));
 		return leftMs <= Math.max(1, rounds) * proofMs + leadMs;
 	});
 }
@@ -119,28 +124,34 @@ function pastPatience(
  * Picks a late partition for the reserve slot. The slot must finish it in time, and sooner than the ordinary slots
  * would. An untimed slot counts as fast enough. The earliest close wins, and then the last position in the queue.
  */
-function choose(state: LeasesContext, slot: string, late: readonly PartitionEnd[], load: Load): Partition | undefined {
-	const possible = late.filter(({ partition, endMs }) => {
+function choosePartition(
+	state: LeasesContext,
+	slot: string,
+	late: readonly PartitionEnd[],
+	load: Load,
+): Partition | undefined {
+	const candidates = late.filter(({ partition, endMs }) => {
 		if (!eligibleReserves(state, partition).includes(slot)) return false;
 		// With no other slot at all, an even chance is worth the attempt.
-		const { proofType } = partition.item;
-		const proofMs =
-			(endMs === Infinity ? evenChanceMs(state, proofType, slot) : measuredMs(state, proofType, slot)) ?? 0;
+		const estimateMs = endMs === Infinity ? evenChanceMs : measuredMs;
+		const proofMs = estimateMs(state, partition.item.proofType, slot) ?? 0;
 		if (!mayReplaceJob(state, partition, slot)) return false;
 		return proofMs < endMs && isInTime(state, partition, proofMs) && mayTakeInReserve(state, partition, load);
 	});
-	return possible.findLast(({ partition }) => partition.item.close === possible[0]?.partition.item.close)?.partition;
+	const firstClose = candidates[0]?.partition.item.close;
+	return candidates.findLast(({ partition }) => partition.item.close === firstClose)?.partition;
 }
 
 /** A reserve slot that is untimed, or whose own latest proof failed, takes a job only from a slot that has stopped working. */
 function mayReplaceJob(state: LeasesContext, partition: Partition, reserve: string): boolean {
-	const slot = state.jobs.get(partition.item.id)?.slot;
-	if (slot === undefined || (isTimed(state, partition, reserve) && !hasFailedLast(state, reserve))) return true;
-	return slot !== null && (hasFailedRetry(state, slot) || isSlotStalled(state, slot));
+	const job = state.jobs.get(partition.item.id);
+	const isReserveReliable = isTimed(state, partition, reserve) && !hasFailedLast(state, reserve);
+	if (job === undefined || isReserveReliable) return true;
+	return job.slot !== null && (hasFailedRetry(state, job.slot) || isSlotStalled(state, job.slot));
 }
 
 /** Provers start in rank order, so that the reserve slots of two nodes do not both cover one missing proof. */
-function waitMs(state: LeasesContext, { item }: Partition): number {
+function turnDelayMs(state: LeasesContext, { item }: Partition): number {
 	const rank = ranking(state, item.id, 'prover', item.miner).indexOf(state.config.self);
 	const stepsMs = Math.min(rank, limits.rankSteps) * scaleByHealth(state, limits.rankStepMs);
 	return limits.reserveWaitEpochs * longEpochMs(state.clock) + stepsMs;

@@ -23,21 +23,23 @@ const STEP_JITTER = 5;
 
 /** How long after the partition became available this node may claim it. Null if it has no room. */
 export function claimDelayMs(state: LeasesContext, partition: Partition): number | null {
-	const other = jobToDisplace(state, partition);
-	const displaces = other !== undefined;
-	const competitors = countCompetitors(state, partition, displaces);
+	const displaced = jobToDisplace(state, partition);
+	const displaces = displaced !== undefined;
+	const peers = countCompetitors(state, partition, displaces);
 	const room = roomFor(state, partition) + (displaces ? 1 : 0);
-	// Other busy provers may also have a backup to drop, and only one of them needs to.
-	const displacers = other?.why === 'due-work-first' ? competitors.withBackup : 0;
-	if (room > 0) return stepsMs(state, partition, competitors.ahead + displacers);
+	// If this node makes room by dropping a backup, other provers may have one to drop too. Only one of them needs to.
+	const dropsBackup = displaced?.why === 'due-work-first';
+	if (room > 0) return stepsMs(state, partition, peers.freeAhead + (dropsBackup ? peers.withBackupAhead : 0));
+
 	// No slot is free here. The node may still queue one partition, after every free prover has had its turn. It may
 	// queue more only if a peer has abandoned the partition, no prover is free, and the roster grants this node more
 	// slots than it has in service.
-	const quotaLeft = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
-	const isAbandoned = claimOf(state, partition).lastHolder !== null && competitors.free === 0 && quotaLeft >= 0;
-	if (ownCapacity(state) === 0 || (room < 0 && !isAbandoned)) return null;
+	const unusedGrants = (state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state);
+	const isAbandoned = claimOf(state, partition).lastHolder !== null && peers.free === 0;
+	const mayQueue = room === 0 || (isAbandoned && room + unusedGrants >= 0);
+	if (ownCapacity(state) === 0 || !mayQueue) return null;
 	// Stagger equally busy provers by rank, or they would all gather the same partition.
-	return stepsMs(state, partition, competitors.free + competitors.asBusy + 1);
+	return stepsMs(state, partition, peers.free + peers.busyAhead + 1);
 }
 
 /** The numbers of peers that could claim a partition. */
@@ -45,15 +47,15 @@ interface Competitors {
 	/** They have a free slot. */
 	free: number;
 	/** They have a free slot, and rank before this node. */
-	ahead: number;
+	freeAhead: number;
 	/** They rank before this node and could queue the partition, by displacing a job if this node would. */
-	asBusy: number;
+	busyAhead: number;
 	/** They rank before this node, and could free a slot by dropping a backup. */
-	withBackup: number;
+	withBackupAhead: number;
 }
 
 function countCompetitors(state: LeasesContext, partition: Partition, displaces: boolean): Competitors {
-	const counts = { free: 0, ahead: 0, asBusy: 0, withBackup: 0 };
+	const counts = { free: 0, freeAhead: 0, busyAhead: 0, withBackupAhead: 0 };
 	let isBeforeSelf = true;
 	for (const id of ranking(state, partition.item.id, 'prover', partition.item.miner)) {
 		if (id === state.config.self) {
@@ -64,19 +66,17 @@ function countCompetitors(state: LeasesContext, partition: Partition, displaces:
 		const slots = freeSlots(state, id);
 		if (slots > 0) counts.free++;
 		if (!isBeforeSelf) continue;
-		if (slots > 0) counts.ahead++;
-		if (slots === 0 || (displaces && slots < 0)) counts.asBusy++;
-		if (slots <= 0 && state.peers.get(id)?.record?.envelope.body.leases.some(({ backup }) => backup))
-			counts.withBackup++;
+		if (slots > 0) counts.freeAhead++;
+		if (slots === 0 || (displaces && slots < 0)) counts.busyAhead++;
+		const leases = state.peers.get(id)?.record?.envelope.body.leases ?? [];
+		if (slots <= 0 && leases.some(({ backup }) => backup)) counts.withBackupAhead++;
 	}
 	return counts;
 }
 
-function stepsMs(state: Uses<'liveness' | 'claims'>, partition: Partition, rank: number): number {
-	const step = scaleByHealth(state, limits.rankStepMs);
-	const more =
-		rank > limits.rankSteps
-			? jitter(state.config.self, partition.item.id, claimOf(state, partition).term, STEP_JITTER * step)
-			: 0;
-	return Math.min(rank, limits.rankSteps) * step + more;
+function stepsMs(state: Uses<'liveness' | 'claims'>, partition: Partition, steps: number): number {
+	const stepMs = scaleByHealth(state, limits.rankStepMs);
+	if (steps <= limits.rankSteps) return steps * stepMs;
+	const jitterMs = jitter(state.config.self, partition.item.id, claimOf(state, partition).term, STEP_JITTER * stepMs);
+	return limits.rankSteps * stepMs + jitterMs;
 }

@@ -10,6 +10,9 @@
  *
  * At every stage, a new job gets `limits.gatherShareMs` for streams that keep delivering. It would otherwise have
  * nothing to prove.
+ *
+ * A stream is one request to a storage node for vanilla proofs, and a `Share` is its progress. gather.ts gets each
+ * job's stage from `queuedJobs`, and then asks `assessStreams` which sectors may still arrive.
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -45,7 +48,7 @@ export function queuedJobs(state: LeasesContext, load: Load): readonly QueuedJob
 		.filter(({ job }) => isQueued(job))
 		.map(({ job, partition }) => ({ job, partition, ...ownLateness(state, job, partition, load) }));
 	return queue.map(({ job, partition }, i) => {
-		const affected = queue.slice(i).filter((other) => other.job === job || delays(state, partition, other.partition));
+		const affected = queue.slice(i).filter((other) => other.job === job || holdsUp(state, partition, other.partition));
 		const late = affected.some((other) => other.late);
 		const veryLate = affected.some((other) => other.veryLate);
 		const lastChance = veryLate && mustStart(state, partition, nodeProofMs(state, partition), limits.lastEpochs);
@@ -57,7 +60,7 @@ export function queuedJobs(state: LeasesContext, load: Load): readonly QueuedJob
  * True if the two partitions compete for a slot. An ordinary job never hurries for a backlog or an unconfirmed
  * partition (`tierOf`).
  */
-function delays(state: LeasesContext, partition: Partition, other: Partition): boolean {
+function holdsUp(state: LeasesContext, partition: Partition, other: Partition): boolean {
 	if (tierOf(state, partition) < tierOf(state, other)) return false;
 	const eligible = eligibleSlots(state, other);
 	return eligibleSlots(state, partition).some((name) => eligible.includes(name));
@@ -66,11 +69,11 @@ function delays(state: LeasesContext, partition: Partition, other: Partition): b
 function ownLateness(state: LeasesContext, job: Job, partition: Partition, load: Load): Omit<Lateness, 'lastChance'> {
 	const late = isLatestStart(state, partition, load);
 	// Once this gather has had its normal time, also count the other partitions that need the slots.
-	const provingMs = isOvertime(state, job) ? neededMs(state, partition, load) : nodeProofMs(state, partition);
+	const provingMs = hasHadNormalTime(state, job) ? neededMs(state, partition, load) : nodeProofMs(state, partition);
 	return { late, veryLate: late && mustStart(state, partition, provingMs, limits.marginEpochs / 2) };
 }
 
-function isOvertime(state: Runtime, job: Job): boolean {
+function hasHadNormalTime(state: Runtime, job: Job): boolean {
 	return isReached(state, job.startedAt + limits.gatherShareMs);
 }
 
@@ -86,7 +89,7 @@ export function assessStreams(state: LeasesContext, queued: QueuedJob): Streams 
 		// This holder has failed before, so nothing is expected of it until it delivers.
 		if (share.kind === 'repeat' && !share.started) continue;
 		// The job's age counts as well, because a stream that keeps breaking and restarting always looks new.
-		if (!isSlow(state, share) && (hasTime || !isOvertime(state, job))) inFlight = inFlight.union(share.pending);
+		if (!isSlow(state, share) && (hasTime || !hasHadNormalTime(state, job))) inFlight = inFlight.union(share.pending);
 		if (abandoned.has(peer)) continue;
 		expected = expected.union(share.pending);
 		if (share.kind === 'listed') promised = promised.union(share.pending);
@@ -94,6 +97,7 @@ export function assessStreams(state: LeasesContext, queued: QueuedJob): Streams 
 	return { inFlight, expected, promised, abandoned };
 }
 
+/** True if the job's stage lets it wait for the stream, provided that the stream has not stalled. */
 function hasTimeFor(state: LeasesContext, { partition, lateness }: QueuedJob, share: Share): boolean {
 	if (!lateness.veryLate) return true;
 	if (lateness.lastChance) return false;
@@ -101,6 +105,7 @@ function hasTimeFor(state: LeasesContext, { partition, lateness }: QueuedJob, sh
 	return isJustAsked || isNearlyDone(state, partition, share);
 }
 
+/** A slow stream keeps running, but its sectors are also requested from other holders. */
 function isSlow(state: Runtime, { askedAt, progressAt }: Share): boolean {
 	return isReached(state, Math.min(progressAt + limits.gatherStallMs, askedAt + limits.gatherShareMs));
 }
@@ -111,8 +116,8 @@ function isSlow(state: Runtime, { askedAt, progressAt }: Share): boolean {
  */
 function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
 	const halfMarginMs = Math.floor((limits.marginEpochs * longEpochMs(state.clock)) / 2);
-	const queuedMs = Math.max(limits.gatherStallMs, Math.min(limits.gatherSilenceMs, halfMarginMs));
-	return isReached(state, progressAt + (started ? limits.gatherStallMs : queuedMs));
+	const firstSectorMs = Math.max(limits.gatherStallMs, Math.min(limits.gatherSilenceMs, halfMarginMs));
+	return isReached(state, progressAt + (started ? limits.gatherStallMs : firstSectorMs));
 }
 
 /**
@@ -120,9 +125,9 @@ function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
  * sectors.
  */
 function isNearlyDone(state: LeasesContext, partition: Partition, { pending, askedAt, received }: Share): boolean {
-	const mostMs = Math.floor(nodeProofMs(state, partition) / 2);
-	// The stream still needs its age times pending / received. That is within `mostMs` until its age exceeds `paceMs`. A
-	// stream that is older than `mostMs` gets no more time either.
-	const paceMs = Math.floor((received * mostMs) / Math.max(1, pending.size));
-	return !isReached(state, askedAt + Math.min(mostMs, paceMs) + 1);
+	const maxWaitMs = Math.floor(nodeProofMs(state, partition) / 2);
+	// At its rate so far, the stream still needs age * pending / received. That is within `maxWaitMs` up to an age of
+	// `maxAgeMs`. A stream that is already older than `maxWaitMs` gets no more time either.
+	const maxAgeMs = Math.floor((received * maxWaitMs) / Math.max(1, pending.size));
+	return !isReached(state, askedAt + Math.min(maxWaitMs, maxAgeMs) + 1);
 }

@@ -1,5 +1,8 @@
 /**
- * Chooses which of a partition's sources to ask for each sector. `sourcesOf` says who the sources are.
+ * A prover needs a vanilla proof of each sector, and this file chooses which storage member to ask for it. Each member
+ * publishes a list of its sectors, its holdings. gather.ts first calls `assignSectors`, which follows those lists. For
+ * the sectors that are left, `searchSectors` asks everyone else. The functions at the end decide when a member that has
+ * failed gets another try.
  *
  * Invariant: every reachable storage member is asked before a sector is skipped, because holdings can be outdated.
  *
@@ -49,7 +52,7 @@ interface IdleHolder extends Source {
 	readonly holds: Bitfield;
 	readonly attempts: FailedAttempts | undefined;
 	/** It may be asked now without exceeding `limits.gatherPeers` streams. */
-	readonly inTurn: boolean;
+	readonly mayOpenStream: boolean;
 }
 
 /**
@@ -60,33 +63,31 @@ interface IdleHolder extends Source {
 export function assignSectors(
 	state: LeasesContext,
 	{ job, partition, sources, lateness }: Gather,
-	open: Bitfield,
+	wanted: Bitfield,
 ): { readonly shares: readonly GatherShare[]; readonly unassigned: Bitfield } {
-	const holders = idleHolders(state, job, sources, open);
+	const holders = idleHolders(state, job, sources, wanted);
 	// An earlier job already retried these holders, so one definite failure is enough this time.
-	const isRetried = claimOf(state, partition).incomplete > 0 && !lateness.late;
-	const triesOf = ({ attempts }: IdleHolder): number => (isRetried && !attempts?.inconclusive ? 1 : limits.gatherTries);
-	const numbers = new SortedMap<NodeId, SectorNumber[]>();
-	const loadOf = ({ id, found }: IdleHolder): number => (found === 'local' ? -1 : (numbers.get(id)?.length ?? 0));
+	const wasTriedBefore = claimOf(state, partition).incomplete > 0 && !lateness.late;
+	const allowedTries = ({ attempts }: IdleHolder): number =>
+		wasTriedBefore && !attempts?.inconclusive ? 1 : limits.gatherTries;
+	const assigned = new SortedMap<NodeId, SectorNumber[]>();
+	const loadOf = ({ id, found }: IdleHolder): number => (found === 'local' ? -1 : (assigned.get(id)?.length ?? 0));
 	const unassigned: number[] = [];
-	for (const sector of open) {
+	for (const sector of wanted) {
 		const candidates = holders.filter(
-			(holder) => holder.holds.has(sector) && failuresOf(holder, sector) < triesOf(holder),
+			(holder) => holder.holds.has(sector) && failuresOf(holder, sector) < allowedTries(holder),
 		);
 		if (candidates.length === 0) unassigned.push(sector);
-		const [best] = candidates
-			.filter((holder) => mayAskNow(state, holder, sector))
-			.sort(
-				(a, b) =>
-					failuresOf(a, sector) - failuresOf(b, sector) ||
-					Number(a.found === 'gossip') - Number(b.found === 'gossip') ||
-					loadOf(a) - loadOf(b),
-			);
-		if (best !== undefined) numbers.obtain(best.id, () => []).push(sector as SectorNumber);
+		const byPreference = (a: IdleHolder, b: IdleHolder): number =>
+			failuresOf(a, sector) - failuresOf(b, sector) ||
+			Number(a.found === 'gossip') - Number(b.found === 'gossip') ||
+			loadOf(a) - loadOf(b);
+		const [best] = candidates.filter((holder) => mayAskNow(state, holder, sector)).sort(byPreference);
+		if (best !== undefined) assigned.obtain(best.id, () => []).push(sector as SectorNumber);
 	}
 	const shares = holders
-		.filter(({ id }) => numbers.has(id))
-		.map(({ id, found }) => ({ peer: id, found, sectors: Bitfield.of(numbers.get(id) ?? []) }));
+		.filter(({ id }) => assigned.has(id))
+		.map(({ id, found }) => ({ peer: id, found, sectors: Bitfield.of(assigned.get(id) ?? []) }));
 	return { shares, unassigned: Bitfield.of(unassigned) };
 }
 
@@ -95,8 +96,8 @@ function failuresOf({ attempts }: IdleHolder, sector: number): number {
 	return attempts.twice.has(sector) ? 2 : 1;
 }
 
-function mayAskNow(state: Runtime, { inTurn, attempts }: IdleHolder, sector: number): boolean {
-	return inTurn && (attempts === undefined || !attempts.once.has(sector) || isReached(state, attempts.retryAt));
+function mayAskNow(state: Runtime, { mayOpenStream, attempts }: IdleHolder, sector: number): boolean {
+	return mayOpenStream && (attempts === undefined || !attempts.once.has(sector) || isReached(state, attempts.retryAt));
 }
 
 /** The reachable sources that list any of the sectors and have no pending ones. */
@@ -104,12 +105,12 @@ function idleHolders(
 	state: Uses<'roster' | 'peers'>,
 	job: Job,
 	sources: readonly Source[],
-	open: Bitfield,
+	wanted: Bitfield,
 ): readonly IdleHolder[] {
 	const holders = sources
 		.map((source) => ({
 			...source,
-			holds: source.listed?.intersect(open) ?? Bitfield.empty,
+			holds: source.listed?.intersect(wanted) ?? Bitfield.empty,
 			attempts: job.attempts.get(source.id),
 		}))
 		.filter(({ id, holds }) => holds.size > 0 && pendingAt(job, id).size === 0 && isReachable(state, id));
@@ -118,9 +119,9 @@ function idleHolders(
 		if (attempts === undefined || !holds.isSubsetOf(attempts.once)) return true;
 		return isReached(state, attempts.retryAt) && !holds.isSubsetOf(attempts.twice);
 	});
-	const streams = job.shares.values().filter(({ pending }) => pending.size > 0).length;
-	const first = new Set(ready.slice(0, Math.max(0, limits.gatherPeers - streams)));
-	return holders.map((holder) => ({ ...holder, inTurn: first.has(holder) }));
+	const openStreams = job.shares.values().filter(({ pending }) => pending.size > 0).length;
+	const admitted = new Set(ready.slice(0, Math.max(0, limits.gatherPeers - openStreams)));
+	return holders.map((holder) => ({ ...holder, mayOpenStream: admitted.has(holder) }));
 }
 
 /**
@@ -136,26 +137,27 @@ export function searchSectors(
 ): { readonly shares: readonly GatherShare[]; readonly isWaiting: boolean } {
 	if (sectors.size === 0) return { shares: [], isWaiting: false };
 	const idle: { readonly source: Source; readonly unasked: Bitfield }[] = [];
-	let queued = Bitfield.empty;
+	let leftToBusy = Bitfield.empty;
 	let isWaiting = false;
 	for (const source of sources) {
 		if (!canAsk(state, source, partition.item.miner)) continue;
 		const attempts = job.attempts.get(source.id);
-		// An inconclusive failure is retried once if there is time.
+		// A broken stream, or an answer of "cannot tell yet", is inconclusive. It is retried once if there is time.
 		const isRetry = attempts?.inconclusive === true && !lateness.veryLate;
 		const pending = pendingAt(job, source.id);
-		const unasked = sectors.subtract((isRetry ? attempts.twice : attempts?.once) ?? Bitfield.empty).subtract(pending);
+		const outOfTries = isRetry ? attempts.twice : attempts?.once;
+		const unasked = sectors.subtract(outOfTries ?? Bitfield.empty).subtract(pending);
 		if (unasked.size === 0 || (pending.size > 0 && abandoned.has(source.id))) continue;
 		isWaiting = true;
 		// A busy member that lists a sector gets the request when its stream ends. Nobody else needs to be asked yet.
-		if (pending.size > 0) queued = queued.union(source.listed?.intersect(unasked) ?? Bitfield.empty);
+		if (pending.size > 0) leftToBusy = leftToBusy.union(source.listed?.intersect(unasked) ?? Bitfield.empty);
 		else if (!isRetry || isReached(state, attempts.retryAt)) idle.push({ source, unasked });
 	}
-	const first = lateness.late
+	const preferred = lateness.late
 		? []
 		: idle.filter(({ source }) => isFoundOnlyInDht(source) && isReachable(state, source.id));
-	const shares = (first.length > 0 ? first : idle)
-		.map(({ source: { id, found }, unasked }) => ({ peer: id, found, sectors: unasked.subtract(queued) }))
+	const shares = (preferred.length > 0 ? preferred : idle)
+		.map(({ source: { id, found }, unasked }) => ({ peer: id, found, sectors: unasked.subtract(leftToBusy) }))
 		.filter((share) => share.sectors.size > 0);
 	return { shares, isWaiting };
 }
@@ -173,8 +175,8 @@ export function reachableHolders(state: LeasesContext, { item }: Partition, sect
 		.map(({ id }) => id);
 }
 
-/** True if a holder of the sectors may be asked now. */
-export function isOffered(state: LeasesContext, partition: Partition, missing: Bitfield): boolean {
+/** After a failed gather, each holder gets a pause. True if a reachable holder of the sectors is not in one. */
+export function hasHolderToAsk(state: LeasesContext, partition: Partition, missing: Bitfield): boolean {
 	const { exhausted } = claimOf(state, partition);
 	return reachableHolders(state, partition, missing).some((id) => isReached(state, exhausted.get(id) ?? 0));
 }
@@ -182,7 +184,7 @@ export function isOffered(state: LeasesContext, partition: Partition, missing: B
 /** True if the last gather got no sector, and no holder may be asked again yet. */
 export function hasNothingToProve(state: LeasesContext, partition: Partition): boolean {
 	const { missing, nothingGathered } = claimOf(state, partition);
-	return nothingGathered && missing !== null && !isOffered(state, partition, missing);
+	return nothingGathered && missing !== null && !hasHolderToAsk(state, partition, missing);
 }
 
 /** Forgets a holder's failures after it has reconnected. */

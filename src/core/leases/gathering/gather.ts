@@ -27,17 +27,17 @@ import { finishGather, startStreams } from './gather-streams.ts';
 import { awaitedObjections, skipOrRelease } from './skip-sectors.ts';
 
 export function advanceQueuedJobs(state: LeasesContext, load: Load): void {
-	// The free slots that more urgent jobs keep during their last call.
-	const held = new Set<string>();
+	// Before a job skips sectors, it asks their holders once more. Meanwhile it keeps a free slot from less urgent jobs.
+	const keptSlots = new Set<string>();
 	for (const queued of queuedJobs(state, load)) {
 		const { job, partition } = queued;
 		if (!state.jobs.has(job.work)) continue;
-		if (job.phase === 'gather') planGather(state, queued, load, held);
-		if (job.phase === 'ready') assignSlot(state, job, partition, load, held);
+		if (job.phase === 'gather') planGather(state, queued, load, keptSlots);
+		if (job.phase === 'ready') assignSlot(state, job, partition, load, keptSlots);
 	}
 }
 
-function planGather(state: LeasesContext, queued: QueuedJob, load: Load, held: Set<string>): void {
+function planGather(state: LeasesContext, queued: QueuedJob, load: Load, keptSlots: Set<string>): void {
 	const { job, partition } = queued;
 	const needed = manifestOf(state, partition);
 	if (needed === null) return;
@@ -46,10 +46,12 @@ function planGather(state: LeasesContext, queued: QueuedJob, load: Load, held: S
 		finishGather(state, job, Bitfield.empty);
 		return;
 	}
+	// The miner software has sent the vanilla proofs with its request, so no storage node is asked.
 	if (suppliersOf(partition).length > 0) {
 		gatherSupplied(state, job, partition, missing);
 		return;
 	}
+	// A job that improves an earlier proof begins with the skipped sectors that are said to be readable again.
 	const objected = awaitedObjections(state, job, partition);
 	const awaited = objected.size > 0 ? objected : missing;
 	const streams = assessStreams(state, queued);
@@ -58,7 +60,7 @@ function planGather(state: LeasesContext, queued: QueuedJob, load: Load, held: S
 
 	const gather = { ...queued, sources: sourcesOf(state, partition.item.miner, needed) };
 	const unobtainable = requestSectors(state, gather, wanted, streams);
-	if (awaited.isSubsetOf(unobtainable)) skipOrRelease(state, gather, awaited, load, held);
+	if (awaited.isSubsetOf(unobtainable)) skipOrRelease(state, gather, awaited, load, keptSlots);
 	if (state.jobs.get(job.work)?.phase === 'gather') keepAsking(state, gather, unobtainable);
 }
 

@@ -1,6 +1,10 @@
 /**
- * A partition whose sectors cannot all be gathered. One prover keeps asking for them. If they stay missing, an idle
- * prover proves the rest early, and the submitters hold that proof (docs/development/adr/0021).
+ * Decides when a partition is proven without the sectors that no storage node delivers (`whySkip`). They may return,
+ * so one prover keeps asking until the latest start: the last moment at which the proof still ends before the safety
+ * margin. The other provers leave the partition to it (`waitForRetryMs`).
+ *
+ * Meanwhile an idle prover may make an early proof, which skips those sectors. The submitters hold it back, and send it
+ * only if no better one follows (docs/development/adr/0021).
  *
  * Invariant: an early proof costs the missing sectors no time, because it ends by the latest start of the full proof.
  *
@@ -24,7 +28,7 @@ import { isLatestStart, type Load } from '../planning/load.ts';
 import { isBeingProven } from '../planning/unproven.ts';
 import { pickSlot } from '../proving/assign-slots.ts';
 import { claimOf, type LeasesContext, type Uses } from '../state.ts';
-import { isOffered } from './gather-sources.ts';
+import { hasHolderToAsk } from './gather-sources.ts';
 
 /**
  * Sectors must be missing for the longer of these two before an idle prover proves the rest. A storage node restarts
@@ -39,28 +43,28 @@ export type SkipReason = 'refused-by-all-holders' | 'given-up' | 'still-arriving
 /** Rank steps that the other provers add to the retry pause, for the claim to reach them. */
 const RETRY_STEPS = 2;
 
-/** Why the partition may be proven without the missing sectors now, or null. Other jobs keep the slots in `held`. */
+/** Why the partition may be proven without the missing sectors now, or null. `keptSlots` are taken by other jobs. */
 export function whySkip(
 	state: LeasesContext,
 	partition: Partition,
 	missing: Bitfield,
 	load: Load,
 	late: boolean = isLatestStart(state, partition, load),
-	held?: ReadonlySet<string>,
+	keptSlots?: ReadonlySet<string>,
 ): SkipReason | null {
-	const unbacked = missing.subtract(backedSkips(state, partition, missing));
-	if (unbacked.size === 0) return 'refused-by-all-holders';
-	if (givenUp(state, partition, unbacked).size === unbacked.size) return 'given-up';
+	const unrefused = missing.subtract(backedSkips(state, partition, missing));
+	if (unrefused.size === 0) return 'refused-by-all-holders';
+	if (givenUp(state, partition, unrefused).size === unrefused.size) return 'given-up';
 	if (late) return 'latest-start-time';
 	if (partition.item.kind !== 'post') return null;
 	// The submitters wait only briefly for arriving sectors, so this proof cannot wait for an idle slot.
 	if (awaitsOnlyArrivals(state, partition, missing) && isPatienceOver(state, partition)) return 'still-arriving';
-	const slot = pickSlot(state, partition, load, held);
+	const slot = pickSlot(state, partition, load, keptSlots);
 	const proofMs = slot === undefined ? nodeProofMs(state, partition) : slotProofMs(state, partition, slot);
-	// From here on, a proof would end after the latest start. Without a result, the job waits until that start, so that
-	// the slot stays free for a full proof. With a held result it starts now, to finish before that one is sent.
-	if (isLatestStart(state, partition, load, undefined, proofMs))
-		return bestResult(state, partition) === null ? null : 'latest-start-time';
+	// Now an early proof would still occupy the slot at the latest start. If the partition has no proof, the job waits
+	// and keeps the slot free for a full one. If it has a held proof, the job starts now, to end before that is sent.
+	const isTooLateForEarlyProof = isLatestStart(state, partition, load, longEpochMs(state.clock), proofMs);
+	if (isTooLateForEarlyProof) return bestResult(state, partition) === null ? null : 'latest-start-time';
 	return isPatienceOver(state, partition) ? 'prover-idle' : null;
 }
 
@@ -73,7 +77,7 @@ function isPatienceOver(state: Uses<'claims'>, partition: Partition): boolean {
 /** True if this node would claim the partition only to prove it early. */
 export function isEarlyClaim(state: LeasesContext, partition: Partition, load: Load): boolean {
 	const { missing } = claimOf(state, partition);
-	if (missing === null || isOffered(state, partition, missing)) return false;
+	if (missing === null || hasHolderToAsk(state, partition, missing)) return false;
 	return whySkip(state, partition, missing, load) === 'prover-idle';
 }
 
@@ -116,7 +120,7 @@ export function observeShortfall(state: LeasesContext, partition: Partition): vo
 export function waitForRetryMs(state: LeasesContext, partition: Partition): number {
 	const peer = waitingPeer(state, partition);
 	const record = peer === null ? undefined : state.peers.get(peer)?.record?.envelope.body;
-	if (record === undefined || pastNoReturn(state, partition, 0)) return 0;
+	if (record === undefined || pastNoReturn(state, partition)) return 0;
 	// Gathers do not count, because they may be about to fail in the same way.
 	const isBusy = record.leases.filter(({ phase }) => phase !== 'gather').length >= record.slots;
 	if (isBusy && hasIdleSlot(state)) return 0;

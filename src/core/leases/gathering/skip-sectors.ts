@@ -1,6 +1,10 @@
 /**
  * Decides what a job does about sectors that no holder delivers. It skips them if `whySkip` allows that and the proof
  * is worth making. Otherwise it releases its lease, so that other partitions can use the prover until the next try.
+ *
+ * Example: a storage node with 500 of a partition's sectors is offline. While there is time, the job ends as
+ * `incomplete`, and a new one asks again after a pause. When time runs out, the job waits for a slot, asks once more,
+ * and then proves the other sectors.
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -33,37 +37,40 @@ export function awaitedObjections(state: Uses<'results' | 'objections'>, job: Jo
 	return skipped.intersect(job.gathered).size > 0 ? Bitfield.empty : objectedSectors(state, partition);
 }
 
-/** Call it when none of the sectors that the job awaits can be obtained. It adds to `held` a slot that the job keeps. */
+/** Call it when none of the sectors that the job awaits can be obtained. It may add a free slot to `keptSlots`. */
 export function skipOrRelease(
 	state: LeasesContext,
 	gather: Gather,
 	missing: Bitfield,
 	load: Load,
-	held: Set<string>,
+	keptSlots: Set<string>,
 ): void {
 	const { job, partition, lateness } = gather;
-	const isFresh = !isReached(state, job.startedAt + GATHER_HOLDER_MS);
-	if (isFresh && withoutReachableHolder(state, partition, missing).size > 0) return;
-	const best = bestResult(state, partition)?.result.skipped;
-	if (best !== undefined && awaitedObjections(state, job, partition).size > 0) {
-		releaseIncomplete(state, job, partition, best, 'objection-unfounded');
+	const mayStillConnect = !isReached(state, job.startedAt + GATHER_HOLDER_MS);
+	if (mayStillConnect && withoutReachableHolder(state, partition, missing).size > 0) return;
+	const bestSkips = bestResult(state, partition)?.result.skipped;
+	if (bestSkips !== undefined && awaitedObjections(state, job, partition).size > 0) {
+		// None of the sectors that were said to be readable again has arrived, so a new proof would be no better.
+		releaseIncomplete(state, job, partition, bestSkips, 'objection-unfounded');
 		return;
 	}
 	if (partition.item.kind === 'request') {
+		// A proof for the miner software never skips. The software is told which sectors are unreadable instead.
 		releaseUnobtainable(state, job, partition, missing, load);
 		return;
 	}
 
 	noteMissing(state, job, partition, missing);
-	const reason = whySkip(state, partition, missing, load, lateness.late, held);
+	const reason = whySkip(state, partition, missing, load, lateness.late, keptSlots);
+	// An early proof skips before it has to, so it may only use a slot that no other job needs.
 	const early = reason === 'prover-idle';
-	const slot = areSlotsReserved(state, job, partition, load) ? undefined : pickSlot(state, partition, load, held);
-	const isIdle = slot !== undefined && countDueJobs(state) <= ownCapacity(state);
-	if (reason === null || (early && !isIdle)) {
+	const slot = areSlotsReserved(state, job, partition, load) ? undefined : pickSlot(state, partition, load, keptSlots);
+	const isSlotUnneeded = slot !== undefined && countDueJobs(state) <= ownCapacity(state);
+	if (reason === null || (early && !isSlotUnneeded)) {
 		releaseIncomplete(state, job, partition, missing, 'holders-exhausted');
 		return;
 	}
-	const obstacle = whyNotProveRest(state, job, missing, best);
+	const obstacle = whyNotProveRest(state, job, missing, bestSkips);
 	if (obstacle !== null) {
 		if (obstacle === 'nothing-left-to-prove') noteNothingGathered(state, partition, missing);
 		releaseIncomplete(state, job, partition, missing, obstacle);
@@ -75,7 +82,7 @@ export function skipOrRelease(
 		job.lastCallAt = null;
 		preempt(state, partition, load);
 	} else if (makeLastCall(state, gather, missing)) {
-		held.add(slot);
+		keptSlots.add(slot);
 	} else {
 		logDecision(state, 'skip', reason, { work: partition.item.id, facts: { sectors: missing.size } });
 		job.early = early;
@@ -83,16 +90,16 @@ export function skipOrRelease(
 	}
 }
 
-/** `best` holds the sectors that the best known result skips. */
+/** `bestSkips` holds the sectors that the best known result skips. */
 function whyNotProveRest(
 	state: Uses<'identity'>,
 	job: Job,
 	missing: Bitfield,
-	best: Bitfield | undefined,
+	bestSkips: Bitfield | undefined,
 ): 'key-cloned' | 'nothing-left-to-prove' | 'not-better' | null {
 	if (state.identity.cloned) return 'key-cloned';
 	if (job.gathered.size === 0) return 'nothing-left-to-prove';
-	return best !== undefined && missing.size >= best.size ? 'not-better' : null;
+	return bestSkips !== undefined && missing.size >= bestSkips.size ? 'not-better' : null;
 }
 
 function noteNothingGathered(state: LeasesContext, partition: Partition, { size }: Bitfield): void {

@@ -35,7 +35,7 @@ export function allLeasesStalled(
 	load: Load,
 	leases: readonly LiveLease[],
 ): boolean {
-	if (!pastNoReturn(state, partition, 0) || countCopies(state, partition, load, leases) > 0) return false;
+	if (!pastNoReturn(state, partition) || countCopies(state, partition, load, leases) > 0) return false;
 	return !leases.some((held) => isReserveOnTime(state, partition, held));
 }
 

@@ -1,8 +1,11 @@
 /**
- * Decides when a peer's lease has expired, and when a live lease counts as slow. An expired lease is taken over. A slow
- * one gets a backup, and may still finish first.
+ * Judges the peers' leases, by which they announce that they work on a partition. A lease can fail in two ways:
  *
- * Invariant: a lease becomes slow by this node's clock and this node's T, whatever its holder reports.
+ *     expired   its holder is dead or silent          `liveLeases` leaves it out, and another prover takes over
+ *     slow      its holder lives, but takes too long  another prover starts a backup, and either may finish first
+ *
+ * Invariant: a lease becomes slow by this node's clock and by T, this node's time for one proof, whatever its holder
+ * reports. The reported progress (`isOnPace`) only shows which partitions need a backup less than others.
  *
  * Example: T is 10 minutes. A lease is slow after 15 minutes of proving, 25 in another phase, or 40 in all.
  */
@@ -30,10 +33,10 @@ export function liveLeases(
 	state: Uses<'roster' | 'peers' | 'liveness' | 'slots' | 'durations' | 'peerLeases'>,
 	partition: Partition,
 ): readonly LiveLease[] {
-	const held = state.peerLeases.get(partition.item.id);
-	if (held === undefined) return [];
+	const byNode = state.peerLeases.get(partition.item.id);
+	if (byNode === undefined) return [];
 	const live: LiveLease[] = [];
-	for (const [node, lease] of held) {
+	for (const [node, lease] of byNode) {
 		const peer = state.peers.get(node);
 		if (peer === undefined || !hasRole(state, node, 'prover', partition.item.miner)) continue;
 		if (isUnexpired(state, partition, peer)) live.push({ ...lease, node });
@@ -50,15 +53,17 @@ function isUnexpired(
 	partition: Partition,
 	peer: Peer,
 ): boolean {
-	if (peer.splitOff) return !pastNoReturn(state, partition, 0);
+	if (peer.splitOff) return !pastNoReturn(state, partition);
 	// Silence does not expire a lease while a probe is in flight.
 	return !peer.dead && (peer.probing || !isSilentFor(state, peer, leaseTimeoutMs(state, peer) + 1));
 }
 
 /** A reserve slot's lease is always slow, so that any idle slot hedges it. */
-export function isSlow(state: LeasesContext, partition: Partition, held: LiveLease): boolean {
+export function isSlow(state: LeasesContext, partition: Partition, peerLease: LiveLease): boolean {
 	return (
-		isReserveLease(held.node, held.lease) || exceedsEstimate(state, partition, held) || isStuckInQueue(state, held)
+		isReserveLease(peerLease.node, peerLease.lease) ||
+		exceedsEstimate(state, partition, peerLease) ||
+		isStuckInQueue(state, peerLease)
 	);
 }
 
@@ -66,23 +71,23 @@ export function isSlow(state: LeasesContext, partition: Partition, held: LiveLea
 function isStuckInQueue(state: LeasesContext, { node, lease }: LiveLease): boolean {
 	const record = state.peers.get(node)?.record?.envelope.body;
 	if (lease.phase !== 'ready' || record === undefined) return false;
-	const slow = record.leases.filter((other) => {
+	const slowProofs = record.leases.filter((other) => {
 		if (other.phase !== 'prove' || isReserveLease(node, other)) return false;
 		const partition = state.partitions.get(other.work);
-		const held = state.peerLeases.get(other.work)?.get(node);
-		return partition !== undefined && held !== undefined && exceedsEstimate(state, partition, held);
+		const peerLease = state.peerLeases.get(other.work)?.get(node);
+		return partition !== undefined && peerLease !== undefined && exceedsEstimate(state, partition, peerLease);
 	});
-	return slow.length >= Math.max(1, record.slots);
+	return slowProofs.length >= Math.max(1, record.slots);
 }
 
 /** True for a reserve slot's lease that is new, or whose rate of progress ends the proof in time. */
 export function isReserveOnTime(
 	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,
-	held: LiveLease,
+	peerLease: LiveLease,
 ): boolean {
-	if (!isReserveLease(held.node, held.lease)) return false;
-	return !exceedsEstimate(state, partition, held) || isOnPace(state, partition, held.lease);
+	if (!isReserveLease(peerLease.node, peerLease.lease)) return false;
+	return !exceedsEstimate(state, partition, peerLease) || isOnPace(state, partition, peerLease.lease);
 }
 
 /** True if a peer's proof may be slow, but will end in time at its present rate. Other partitions need a backup more. */
@@ -90,8 +95,10 @@ export function hasProofOnPace(state: LeasesContext, partition: Partition): bool
 	return liveLeases(state, partition).some(({ lease }) => lease.phase === 'prove' && isOnPace(state, partition, lease));
 }
 
+/** True if the proof will end in time at its average rate so far. */
 export function isOnPace(state: Runtime, partition: Partition, { permille, workSeconds }: Lease): boolean {
-	return permille > 0 && isInTime(state, partition, Math.ceil((workSeconds * 1_000 * (1_000 - permille)) / permille));
+	const remainingMs = Math.ceil((workSeconds * 1_000 * (1_000 - permille)) / permille);
+	return permille > 0 && isInTime(state, partition, remainingMs);
 }
 
 /** True if a proof that has run for `elapsedMs` is slow. It sets no timer. */
@@ -99,15 +106,15 @@ export function isSlowProof(elapsedMs: number, proofMs: number): boolean {
 	return elapsedMs > Math.max(limits.hedgeLeastMs, (proofMs * SLOW_TENTHS) / 10);
 }
 
+/** True if the whole lease, or its current phase, has taken too long. Each gets at least `limits.hedgeLeastMs`. */
 function exceedsEstimate(
 	state: Uses<'peers' | 'slots' | 'durations'>,
 	partition: Partition,
 	{ lease, heldAt, phaseAt }: PeerLease,
 ): boolean {
 	const proofMs = slowestProofMs(state, partition);
-	const exceeds = (since: number, tenths: number): boolean =>
-		isReached(state, since + Math.floor((proofMs * tenths) / 10) + 1);
-	if (isReached(state, heldAt + limits.hedgeLeastMs) && exceeds(heldAt, HELD_TENTHS)) return true;
-	if (!isReached(state, phaseAt + limits.hedgeLeastMs)) return false;
-	return exceeds(phaseAt, lease.phase === 'prove' ? SLOW_TENTHS : WAITING_TENTHS);
+	const isOverdue = (since: number, tenths: number): boolean =>
+		isReached(state, since + limits.hedgeLeastMs) && isReached(state, since + Math.floor((proofMs * tenths) / 10) + 1);
+	const phaseTenths = lease.phase === 'prove' ? SLOW_TENTHS : WAITING_TENTHS;
+	return isOverdue(heldAt, HELD_TENTHS) || isOverdue(phaseAt, phaseTenths);
 }

@@ -1,5 +1,7 @@
 /**
- * Indexes the leases in the peers' records, and infers what each peer is able and willing to take.
+ * A peer's heartbeat record lists its leases: the partitions that it works on. `indexLeases` files them by partition,
+ * with the times at which this node first saw them. The functions at the end tell the claim rules whether a peer is
+ * likely to take a partition, and so is worth waiting for.
  *
  * Invariant: the time for which a peer has held a partition only grows. A peer that releases it after 5 minutes and
  * claims it again starts at 5 minutes, so its lease still becomes slow (expiry.ts).
@@ -19,30 +21,32 @@ export const TAKERS_MS = 120_000;
 
 /** Replaces a peer's leases with those in its new record. Call it before that record is stored. */
 export function indexLeases(state: LeasesContext, id: NodeId, statement: StatementOf<'rec'>): void {
-	const leases = state.peerLeases;
-	const before = state.peers.get(id)?.record;
+	const byWork = state.peerLeases;
+	const previousRecord = state.peers.get(id)?.record;
 	const allowed = withinQuota(state, id, statement.envelope.body.leases);
-	for (const { work } of before?.envelope.body.leases ?? []) {
+	// A lease that is missing from the new record has been released.
+	for (const { work } of previousRecord?.envelope.body.leases ?? []) {
 		if (allowed.some((lease) => lease.work === work)) continue;
-		const held = leases.get(work);
-		const ended = held?.get(id);
-		if (held === undefined || ended === undefined) continue;
-		held.delete(id);
+		const byPeer = byWork.get(work);
+		const ended = byPeer?.get(id);
+		if (byPeer === undefined || ended === undefined) continue;
+		byPeer.delete(id);
 		notePeerRelease(state, id, ended);
 		noteChange(state);
-		if (held.size === 0) leases.delete(work);
+		if (byPeer.size === 0) byWork.delete(work);
 	}
-	for (const lease of allowed) {
-		const held = leases.obtain(lease.work, () => new SortedMap<NodeId, PeerLease>());
-		const old = held.get(id);
-		const samePhase = old?.lease.term === lease.term && old.lease.phase === lease.phase;
-		if (old === undefined || (lease.phase === 'ready' && !samePhase)) noteChange(state);
-		held.set(id, {
-			lease,
-			heldAt: old?.heldAt ?? state.now - (state.claims.get(lease.work)?.heldMs.get(id) ?? 0),
-			phaseAt: samePhase ? (old?.phaseAt ?? state.now) : state.now,
-		});
-	}
+	for (const lease of allowed) indexLease(state, id, lease);
+}
+
+function indexLease(state: LeasesContext, id: NodeId, lease: Lease): void {
+	const byPeer = state.peerLeases.obtain(lease.work, () => new SortedMap<NodeId, PeerLease>());
+	const previous = byPeer.get(id);
+	const isSamePhase = previous?.lease.term === lease.term && previous.lease.phase === lease.phase;
+	// A lease that begins to wait for a slot matters too, because an idle prover may take it over (queued.ts).
+	if (previous === undefined || (lease.phase === 'ready' && !isSamePhase)) noteChange(state);
+	const earlierLeasesMs = state.claims.get(lease.work)?.heldMs.get(id) ?? 0;
+	const heldAt = previous?.heldAt ?? state.now - earlierLeasesMs;
+	byPeer.set(id, { lease, heldAt, phaseAt: isSamePhase ? previous.phaseAt : state.now });
 }
 
 function notePeerRelease(
@@ -52,12 +56,11 @@ function notePeerRelease(
 ): void {
 	const partition = state.partitions.get(lease.work);
 	if (partition === undefined) return;
-	const { item } = partition;
 	const claim = claimOf(state, partition);
 	claim.heldMs.set(id, state.now - heldAt);
-	historyOf(state, id).miners.set(item.miner, true);
-	const isLong = lease.phase === 'prove' && isReached(state, phaseAt + slowestProofMs(state, partition));
-	if (isLong && !claim.slowProvers.includes(id)) claim.slowProvers = [...claim.slowProvers, id];
+	historyOf(state, id).miners.set(partition.item.miner, true);
+	const wasSlowProof = lease.phase === 'prove' && isReached(state, phaseAt + slowestProofMs(state, partition));
+	if (wasSlowProof && !claim.slowProvers.includes(id)) claim.slowProvers = [...claim.slowProvers, id];
 }
 
 /** Only provers react to lease changes. Other nodes run the rules only if a timer has expired anyway. */
@@ -72,13 +75,14 @@ function noteChange(state: Uses<'roster'>): void {
  */
 function withinQuota(state: Uses<'roster'>, id: NodeId, leases: readonly Lease[]): readonly Lease[] {
 	const slots = state.roster.byId.get(id)?.slots ?? 0;
-	const most = slots + 1 + Math.min(slots, leases.filter((lease) => isReserveLease(id, lease)).length);
-	if (leases.length <= most) return leases;
-	const rank = (lease: Lease): number => LEASE_PHASES.indexOf(lease.phase);
-	const furthest = [...leases].sort((a, b) => rank(b) - rank(a) || (a.work < b.work ? -1 : 1));
-	const gathered = furthest.filter(({ phase }) => phase !== 'gather');
-	const gathering = furthest.filter(({ phase }) => phase === 'gather');
-	return [...gathered.slice(0, most), ...gathering.slice(0, most)];
+	const reserveLeases = leases.filter((lease) => isReserveLease(id, lease)).length;
+	const quota = slots + 1 + Math.min(slots, reserveLeases);
+	if (leases.length <= quota) return leases;
+	const phaseIndex = (lease: Lease): number => LEASE_PHASES.indexOf(lease.phase);
+	const advancedFirst = [...leases].sort((a, b) => phaseIndex(b) - phaseIndex(a) || (a.work < b.work ? -1 : 1));
+	const gathered = advancedFirst.filter(({ phase }) => phase !== 'gather');
+	const gathering = advancedFirst.filter(({ phase }) => phase === 'gather');
+	return [...gathered.slice(0, quota), ...gathering.slice(0, quota)];
 }
 
 /** After a roster change, discards the leases and history of removed members. */
@@ -113,12 +117,12 @@ export function hasReleased(state: Uses<'peers' | 'claims'>, id: NodeId, partiti
 
 /** The peer's slots minus its leases; -1 if it also has a partition queued. */
 export function freeSlots(state: Uses<'roster' | 'peers' | 'partitions'>, id: NodeId): number {
-	const body = state.peers.get(id)?.record?.envelope.body;
-	if (body === undefined) return 0;
-	const most = Math.min(body.slots, state.roster.byId.get(id)?.slots ?? 0, limits.slots);
+	const record = state.peers.get(id)?.record?.envelope.body;
+	if (record === undefined) return 0;
+	const slots = Math.min(record.slots, state.roster.byId.get(id)?.slots ?? 0, limits.slots);
 	// Dry runs do not count, because they yield to real partitions. Reserve slots are not among the peer's slots.
-	const due = body.leases.filter(
+	const occupying = record.leases.filter(
 		(lease) => state.partitions.get(lease.work)?.item.kind !== 'dry' && !isReserveLease(id, lease),
 	);
-	return Math.max(-1, most - due.length);
+	return Math.max(-1, slots - occupying.length);
 }

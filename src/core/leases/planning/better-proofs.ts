@@ -33,7 +33,8 @@ export function fitsAfterBetterProofs(state: LeasesContext, partition: Partition
 }
 
 /** True if a better proof of `reopened` would make a partition late that waits for this node. */
-export function isTight(state: LeasesContext, reopened: Partition, load: Load): boolean {
+export function delaysUnproven(state: LeasesContext, reopened: Partition, load: Load): boolean {
+	// Only partitions that matter at least as much count (`tierOf`). So the answer can be cached by tier.
 	const tier = Number(reopened.postponed !== null);
 	load.tight[tier] ??= load.partitions.some(
 		(other) =>
@@ -47,7 +48,7 @@ function waitsForThisNode(state: LeasesContext, partition: Partition): boolean {
 	return (
 		needsProof(state, partition) &&
 		!isBeingProven(state, partition) &&
-		liveLeases(state, partition).every((held) => isSlow(state, partition, held)) &&
+		liveLeases(state, partition).every((peerLease) => isSlow(state, partition, peerLease)) &&
 		!hasNothingToProve(state, partition) &&
 		state.slots.names.some((name) => slotAccepts(state, name, partition))
 	);
@@ -59,6 +60,6 @@ export function releaseImprovements(state: LeasesContext, load: Load): void {
 		const partition = state.partitions.get(job.work);
 		if (partition === undefined || bestResult(state, partition) === null) continue;
 		if (closesBeforeAnyProof(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
-		else if (isTight(state, partition, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
+		else if (delaysUnproven(state, partition, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
 	}
 }

@@ -1,5 +1,7 @@
 /**
- * Asks `fitProofs` when the slots of mesh-slots.ts will have made their proofs.
+ * Predicts when each unproven partition will have its proof, and so which ones will be late. A reserve slot takes those,
+ * for example. `fitProofs` (slots/fit.ts) does the scheduling. This file describes the partitions and the mesh's slots
+ * to it, including the proofs that are already running. All times are in milliseconds from now.
  *
  * Example: a slot needs 10 minutes per proof, and is 4 minutes into the first of three. They end after 6, 16 and 26
  * minutes. If the safety margin begins in 20, the third is late.
@@ -36,22 +38,24 @@ export function endTimes(
 	slots: readonly MeshSlot[],
 ): readonly PartitionEnd[] {
 	const epochMs = shortEpochMs(state.clock);
-	const attempts = Map.groupBy(slots, ({ running }) => running?.partition);
+	const slotsByPartition = Map.groupBy(slots, ({ running }) => running?.partition);
 	const demands = partitions.map((partition) => {
 		const leftMs = timeLeftMs(state, partition);
-		const runningMs = Math.min(...(attempts.get(partition) ?? []).map(busyMs));
-		// Another slot may overtake a running proof that is late. That second attempt stops when the first one ends.
-		const proofs = runningMs <= leftMs ? 0 : 1;
-		const closeMs = Math.min(runningMs, leftMs + limits.marginEpochs * epochMs);
-		return { partition, runningMs, proofs, startMs: 0, closeMs };
+		// Infinity if no slot is proving the partition.
+		const runningEndMs = Math.min(...(slotsByPartition.get(partition) ?? []).map(busyMs));
+		// A partition whose running proof ends in time needs no further one. If that proof is late, another slot may
+		// overtake it. That second attempt stops when the first one ends.
+		const proofs = runningEndMs <= leftMs ? 0 : 1;
+		const closeMs = Math.min(runningEndMs, leftMs + limits.marginEpochs * epochMs);
+		return { partition, runningEndMs, proofs, startMs: 0, closeMs };
 	});
 	const supply = slots.map((slot) => ({
 		busyMs: busyMs(slot),
 		proofMs: ({ partition }: (typeof demands)[number]) => (slot.accepts(partition) ? slot.proofMs(partition) : null),
 	}));
-	return [...fitProofs(demands, supply, epochMs)].map(([{ partition, proofs, runningMs }, fit]) => ({
+	return [...fitProofs(demands, supply, epochMs)].map(([{ partition, proofs, runningEndMs }, fit]) => ({
 		partition,
-		endMs: proofs === 0 ? runningMs : Math.min(runningMs, fit.endMs ?? Infinity),
+		endMs: proofs === 0 ? runningEndMs : Math.min(runningEndMs, fit.endMs ?? Infinity),
 	}));
 }
 

@@ -1,5 +1,7 @@
 /**
- * Finds a partition's latest start: the moment at which a prover stops waiting for its sectors.
+ * Finds a partition's latest start: the moment at which a prover must stop waiting for missing sectors. It depends on
+ * the load, which is all the unproven partitions that need the same slots. `neededMs` gives the time for those, and
+ * `isLatestStart` compares it with the time until the safety margin, which begins at epoch 152 in the example.
  *
  * Invariant: if the slots work from the latest start on, every unproven partition ends before its safety margin.
  *
@@ -17,8 +19,9 @@ import { closingBy, createTally, poolMs, poolsOf, type SlotPool, type Tally } fr
 /** The load during one run of the rules. It is computed lazily, because most runs do not need it. */
 export interface Load {
 	readonly partitions: readonly Partition[];
+	/** The partitions, grouped by the slots that accept them (pools.ts). Null until it is needed. */
 	tally: Tally | null;
-	/** Cache of `isTight`, by tier. */
+	/** Cache of `delaysUnproven`, by tier. */
 	readonly tight: boolean[];
 	/** The number of partitions that wait for a better proof. */
 	reopened?: number;
@@ -48,8 +51,8 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load,
 		const extra = Math.min(extraProofs, Math.max(1, pool.slots.length));
 		ms = Math.max(ms, poolMs(state, pool, partition, 1 + extra));
 		for (const [close, proofs] of pool.dueBy) {
-			const laterMs = Math.max(0, close - partition.item.close) * epochMs;
-			ms = Math.max(ms, poolMs(state, pool, partition, proofs + extra) - laterMs);
+			const closesLaterByMs = Math.max(0, close - partition.item.close) * epochMs;
+			ms = Math.max(ms, poolMs(state, pool, partition, proofs + extra) - closesLaterByMs);
 		}
 	}
 	return ms;
@@ -96,9 +99,11 @@ export function needsEverySlot(state: LeasesContext, partition: Partition, load:
 export function ownRounds(state: LeasesContext, partition: Partition, load: Load, leftMs: number): number {
 	const rounds = poolsFor(state, partition, load).map((pool) => {
 		const waiting = closingBy(pool, partition.item.close);
-		const peers = pool.slots.filter(({ holder }) => holder !== state.config.self);
-		const taken = peers.reduce((sum, { proofMs }) => sum + Math.floor(leftMs / Math.max(1, proofMs(partition))), 0);
-		return Math.ceil((waiting.length - Math.max(0, taken)) / Math.max(1, pool.slots.length - peers.length));
+		const peerSlots = pool.slots.filter(({ holder }) => holder !== state.config.self);
+		const ownSlots = Math.max(1, pool.slots.length - peerSlots.length);
+		let peerProofs = 0;
+		for (const { proofMs } of peerSlots) peerProofs += Math.floor(leftMs / Math.max(1, proofMs(partition)));
+		return Math.ceil((waiting.length - Math.max(0, peerProofs)) / ownSlots);
 	});
 	return Math.max(1, ...rounds);
 }

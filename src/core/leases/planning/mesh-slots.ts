@@ -75,6 +75,7 @@ function localSlots(state: LeasesContext, outlook: Outlook): readonly MeshSlot[]
 	const isUnreliable = (slot: string): boolean =>
 		hasFailedLast(state, slot) ||
 		names.some((other) => mainSlotOf(state, other) === mainSlotOf(state, slot) && isSlotStalled(state, other));
+	// The roster may grant this node fewer slots than it has. The busy ones are then kept.
 	return names
 		.filter((slot) => (outlook === 'hopeful' ? !hasFailedRetry(state, slot) : !isUnreliable(slot)))
 		.sort((a, b) => Number(busy.has(b)) - Number(busy.has(a)))
@@ -87,7 +88,7 @@ function localSlot(state: LeasesContext, name: string): MeshSlot {
 		holder: state.config.self,
 		accepts: (partition) => slotAccepts(state, name, partition),
 		proofMs: (partition) => slotProofMs(state, partition, name),
-		running: runningIn(state, name)[0],
+		running: runningIn(state, name),
 	};
 }
 
@@ -107,14 +108,18 @@ function peerSlots(state: LeasesContext, id: NodeId, peer: Peer, outlook: Outloo
 	const slots = Array.from({ length: count }, (_, index): MeshSlot => {
 		const proofMs = (partition: Partition): number => {
 			const times = publishedTimes(record.estimates, partition.item.proofType);
-			// The negative index gives the last slots the slowest models. With times of 4 and 10 minutes, three slots get
-			// none, 4 and 10. A slot without a time then gets the fastest.
-			const ms = outlook === 'wary' ? times.at(-1) : times.slice(0, count).at(index - count);
-			return ms ?? times[0] ?? slowestProofMs(state, partition);
+			const ms = outlook === 'wary' ? times.at(-1) : hopefulMs(times, count, index);
+			return ms ?? slowestProofMs(state, partition);
 		};
 		return { holder: id, accepts, proofMs, running: running[index] };
 	});
 	return outlook === 'wary' && isPeerUnreliable(state, record, slots) ? [] : slots;
+}
+
+/** `times` has one entry per device model, fastest first. With 4 and 10 minutes, three slots get 4, 4 and 10. */
+function hopefulMs(times: readonly number[], slotCount: number, slotIndex: number): number | undefined {
+	const extraFastSlots = Math.max(0, slotCount - times.length);
+	return times[Math.max(0, slotIndex - extraFastSlots)];
 }
 
 /** A record does not say which device runs which lease, so one slow or failed proof counts against all its slots. */

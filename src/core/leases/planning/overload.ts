@@ -4,13 +4,16 @@
  *
  * Example: the one slot has time for 7 proofs. Miner A has 10 partitions that close at 160, and B has one that closes at
  * 162. A's are ordered as if they closed at 163, so that B loses nothing.
+ *
+ * A pool is a set of slots with the partitions that depend on them (pools.ts). Housekeeping calls `checkOverload`,
+ * which looks in each pool for overruns: closes by which more is due than fits.
  */
 
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { compareCloses, type Partition, postpone, recentPartitions, tierOf } from '../../deadlines/index.ts';
 import { bestResult } from '../../proofs/index.ts';
-import { clearAlarm, isWithin, msUntil, raiseAlarm, shortEpochMs } from '../../runtime/index.ts';
+import { clearAlarm, isWithin, largestGroup, msUntil, raiseAlarm, shortEpochMs } from '../../runtime/index.ts';
 import type { LeasesContext } from '../state.ts';
 import { provingMs } from './late-partitions.ts';
 import type { MeshSlot } from './mesh-slots.ts';
@@ -38,7 +41,8 @@ export function checkOverload(state: LeasesContext): boolean {
 	const before = partitions.map(({ postponed }) => postponed);
 	for (const partition of partitions) postpone(partition, null);
 	const pools = allPools(state, partitions);
-	if (pools.filter((pool) => reportOverruns(state, pool)).length === 0) clearAlarm(state, 'infeasible', 'capacity');
+	const overloaded = pools.filter((pool) => reportOverruns(state, pool));
+	if (overloaded.length === 0) clearAlarm(state, 'infeasible', 'capacity');
 	let backlog = findBacklog(state, pools);
 	// Each round postpones one more miner, whose partitions then no longer count against the others (`tierOf`).
 	while (backlog !== undefined) {
@@ -53,7 +57,7 @@ function reportOverruns(state: LeasesContext, pool: SlotPool): boolean {
 	// Running proofs need less than a full proof time, and more slots would not help a partition that lacks sectors.
 	const incomplete = incompleteWorks(state);
 	const waiting = pool.partitions.filter((other) => !isBeingProven(state, other) && !incomplete.has(other.item.id));
-	const overruns = overrunsOf(state, pool, waiting, (like, due) => poolMs(state, pool, like, due.length));
+	const overruns = overrunsOf(state, pool, waiting, (sample, due) => poolMs(state, pool, sample, due.length));
 	for (const { close, items, neededMs } of overruns) {
 		const leftMs = msUntil(state.clock, close - limits.marginEpochs, state.now, shortEpochMs(state.clock)) ?? 0;
 		raiseAlarm(state, 'infeasible', 'capacity', { close, items, slots: pool.slots.length, neededMs, leftMs });
@@ -61,18 +65,18 @@ function reportOverruns(state: LeasesContext, pool: SlotPool): boolean {
 	return overruns.length > 0;
 }
 
-/** `timeFor` gives the time for the partitions that are due by a close, if all were of the same type as `like`. */
+/** `timeFor` gives the time for the partitions that are due by a close, if all were of the same type as `sample`. */
 function overrunsOf(
 	state: LeasesContext,
 	pool: SlotPool,
 	waiting: readonly Partition[],
-	timeFor: (like: Partition, due: readonly Partition[]) => number,
+	timeFor: (sample: Partition, due: readonly Partition[]) => number,
 ): readonly Overrun[] {
 	return [...Map.groupBy(pool.partitions, ({ item }) => item.close)].flatMap(([close, closing]) => {
 		const due = waiting.filter(({ item }) => item.close <= close);
 		if (due.length === 0) return [];
 		const byType = new Map(closing.map((partition) => [partition.item.proofType, partition]));
-		const neededMs = Math.max(...byType.values().map((like) => timeFor(like, due)));
+		const neededMs = Math.max(...byType.values().map((sample) => timeFor(sample, due)));
 		const isLate = isWithin(state, close - limits.marginEpochs, neededMs - 1, shortEpochMs(state.clock));
 		return isLate === true ? { close, items: due.length, neededMs } : [];
 	});
@@ -82,11 +86,11 @@ function overrunsOf(
  * The time that the pool still needs for the partitions that are due. A running proof counts only with its
  * remaining time. Counted whole, it would make a load that just fits look like a backlog, and the postponed miner would miss.
  */
-function remainingMs(state: LeasesContext, { slots }: SlotPool, like: Partition, due: readonly Partition[]): number {
+function remainingMs(state: LeasesContext, { slots }: SlotPool, sample: Partition, due: readonly Partition[]): number {
 	const waiting = new Set(due);
 	const busy: MeshSlot[] = [];
 	for (const slot of slots) if (slot.running !== undefined && waiting.delete(slot.running.partition)) busy.push(slot);
-	return provingMs(state, slots, like, waiting.size, busy);
+	return provingMs(state, slots, sample, waiting.size, busy);
 }
 
 /**
@@ -96,27 +100,29 @@ function remainingMs(state: LeasesContext, { slots }: SlotPool, like: Partition,
 function findBacklog(state: LeasesContext, pools: readonly SlotPool[]): Backlog | undefined {
 	for (const pool of pools) {
 		const waiting = pool.partitions;
+		// Pools with postponed or unconfirmed partitions are passed over. The other partitions also have pools without them.
 		if (waiting.some((partition) => tierOf(state, partition) > 0)) continue;
 		// A miner whose proofs can all run at once delays the others by one proof at most.
-		const isLarge = ({ length }: readonly Partition[]): boolean => length > Math.max(1, pool.slots.length);
-		if (!isLarge(largestMiner(waiting))) continue;
-		const overruns = overrunsOf(state, pool, waiting, (like, due) => remainingMs(state, pool, like, due));
+		const exceedsSlots = ({ length }: readonly Partition[]): boolean => length > Math.max(1, pool.slots.length);
+		if (!exceedsSlots(ofBusiestMiner(waiting))) continue;
+		const overruns = overrunsOf(state, pool, waiting, (sample, due) => remainingMs(state, pool, sample, due));
 		for (const overrun of overruns) {
-			const excess = largestMiner(closingBy(pool, overrun.close));
-			const [first] = excess;
-			if (first === undefined || !isLarge(excess) || hadEnoughTime(state, pool, overrun, first)) continue;
+			const backlog = ofBusiestMiner(closingBy(pool, overrun.close));
+			const [first] = backlog;
+			if (first === undefined || !exceedsSlots(backlog) || hadEnoughTime(state, pool, overrun, first)) continue;
 			const { miner, close } = first.item;
-			const late = waiting.filter(({ item }) => item.miner !== miner && overruns.some((at) => at.close === item.close));
-			return { miner, epochs: late.reduce((most, { item }) => Math.max(most, item.close + 1 - close), 0) };
+			const othersLate = waiting.filter(
+				({ item }) => item.miner !== miner && overruns.some((at) => at.close === item.close),
+			);
+			return { miner, epochs: othersLate.reduce((most, { item }) => Math.max(most, item.close + 1 - close), 0) };
 		}
 	}
 	return undefined;
 }
 
 /** The partitions of the miner that has the most, by close. */
-function largestMiner(partitions: readonly Partition[]): readonly Partition[] {
-	const groups = [...Map.groupBy(partitions, ({ item }) => item.miner).values()];
-	return groups.reduce((most, some) => (some.length > most.length ? some : most), []).sort(compareCloses);
+function ofBusiestMiner(partitions: readonly Partition[]): readonly Partition[] {
+	return largestGroup(partitions, ({ item }) => item.miner).sort(compareCloses);
 }
 
 /**
@@ -127,9 +133,9 @@ function hadEnoughTime(state: LeasesContext, pool: SlotPool, { close, items }: O
 	const epochMs = shortEpochMs(state.clock);
 	const leftMs = msUntil(state.clock, close - limits.marginEpochs, state.now, epochMs) ?? 0;
 	const windowMs = state.now - first.firstSeenAt + leftMs;
-	const since = close - limits.marginEpochs - Math.ceil(windowMs / epochMs);
-	const proven = recentPartitions(state).filter(
-		(other) => (bestResult(state, other)?.storedEpoch ?? -Infinity) >= since,
+	const firstSeenEpoch = close - limits.marginEpochs - Math.ceil(windowMs / epochMs);
+	const provenSince = recentPartitions(state).filter(
+		(other) => (bestResult(state, other)?.storedEpoch ?? -Infinity) >= firstSeenEpoch,
 	);
-	return poolMs(state, pool, first, items + proven.length) <= windowMs;
+	return poolMs(state, pool, first, items + provenSince.length) <= windowMs;
 }

@@ -1,5 +1,10 @@
 /**
- * Groups the unproven partitions by the slots that accept them, so that slots for other miners do not hide a shortage.
+ * Slots can be limited to some miners or proof types. Comparing all work with all slots would then hide a shortage,
+ * because the idle slots may be of no use to the miner that is late. So load.ts and overload.ts check each pool: a set
+ * of slots, with the partitions that can run nowhere else.
+ *
+ * `createTally` first puts partitions that suit the same slots into one group. A group then has one pool for its own
+ * slots, and one for each other group with which it shares a slot.
  *
  * Example: miner A may use the slots 1 and 2, and miner B the slots 2 and 3. A then has two pools. Its partitions must
  * fit into 1 and 2, and those of both miners into all three.
@@ -84,17 +89,17 @@ function groupOf(state: LeasesContext, { ordinary, reserves, groups, byKind }: T
 	const { miner, proofType } = partition.item;
 	// Partitions of one miner and proof type normally suit the same slots, so the slots are asked once for each kind. A
 	// slot that reads only local storage can tell them apart, so with filters the eligible slots are part of the kind.
-	const differs = state.config.slotFilters.length > 0 ? eligibleSlots(state, partition).join() : '';
+	const localSlots = state.config.slotFilters.length > 0 ? eligibleSlots(state, partition).join() : '';
 	const tier = tierOf(state, partition);
-	const kind = `${miner}/${proofType}/${tier}/${differs}`;
-	const known = byKind.get(kind);
-	if (known !== undefined) return known;
+	const kind = `${miner}/${proofType}/${tier}/${localSlots}`;
+	const cached = byKind.get(kind);
+	if (cached !== undefined) return cached;
 	const accepts = (slot: MeshSlot): boolean => slot.accepts(partition);
 	// Reserve slots set the latest start only where no other slot is left.
 	const slots = new Set((ordinary.some(accepts) ? ordinary : reserves).filter(accepts));
 	// One digit for each slot: "110" stands for the first two of three. Kinds that no slot accepts stay separate.
-	const membership = [...ordinary, ...reserves].map((slot) => Number(slots.has(slot))).join('');
-	const key = slots.size > 0 ? `${tier}/${membership}` : kind;
+	const slotMask = [...ordinary, ...reserves].map((slot) => Number(slots.has(slot))).join('');
+	const key = slots.size > 0 ? `${tier}/${slotMask}` : kind;
 	const group = groups.obtain(key, () => ({ tier, slots, partitions: [] }));
 	byKind.set(kind, group);
 	return group;
@@ -107,8 +112,11 @@ function poolsOfGroup({ groups }: Tally, group: Group): readonly SlotPool[] {
 	const sharing = rivals.filter((other) => other === group || !other.slots.isDisjointFrom(group.slots));
 	group.pools = sharing.map((other) => {
 		const slots = group.slots.union(other.slots);
-		const confined = rivals.filter((some) => some === group || (some.slots.size > 0 && some.slots.isSubsetOf(slots)));
-		const partitions = confined.flatMap((some) => some.partitions).sort((a, b) => a.item.close - b.item.close);
+		const confined = rivals.filter(
+			(rival) => rival === group || (rival.slots.size > 0 && rival.slots.isSubsetOf(slots)),
+		);
+		const partitions = confined.flatMap((rival) => rival.partitions).sort((a, b) => a.item.close - b.item.close);
+		// Later entries overwrite earlier ones, so each close keeps the position of its last partition.
 		const dueBy = new Map(partitions.map(({ item }, index) => [item.close, index + 1]));
 		return { slots: [...slots], partitions, dueBy, times: new Map() };
 	});

@@ -14,12 +14,17 @@ export interface RunningProof {
 }
 
 /** The proof in a local slot, if there is one. */
-export function runningIn(state: Uses<'jobs' | 'partitions'>, slot: string): readonly RunningProof[] {
+export function runningIn(state: Uses<'jobs' | 'partitions'>, slot: string): RunningProof | undefined {
 	const job = state.jobs.values().find((one) => one.slot === slot && one.phase === 'prove');
 	const partition = job && state.partitions.get(job.work);
-	return job && partition ? [{ partition, elapsedMs: state.now - (job.proveAt ?? job.progressAt) }] : [];
+	if (job === undefined || partition === undefined) return undefined;
+	return { partition, elapsedMs: state.now - (job.proveAt ?? job.progressAt) };
 }
 
+/**
+ * The proofs in a peer's ordinary slots. Each has run as long as we have seen it, or as the peer reports if that is
+ * longer.
+ */
 export function runningOn(state: Uses<'peers' | 'partitions' | 'peerLeases'>, peer: NodeId): readonly RunningProof[] {
 	return (state.peers.get(peer)?.record?.envelope.body.leases ?? []).flatMap((lease) => {
 		const partition = state.partitions.get(lease.work);
@@ -32,11 +37,12 @@ export function runningOn(state: Uses<'peers' | 'partitions' | 'peerLeases'>, pe
 
 /** True if the slot's proof is slow, unless it still progresses at a rate that ends it in time. */
 export function isSlotStalled(state: LeasesContext, slot: string): boolean {
-	return runningIn(state, slot).some(({ partition, elapsedMs }) => {
-		const { id } = partition.item;
-		const proofMs = slotProofMs(state, partition, slot);
-		if (!isSlowProof(elapsedMs, proofMs)) return false;
-		const silentMs = state.now - (state.jobs.get(id)?.progressAt ?? state.now);
-		return silentMs > proofMs || !isOnPace(state, partition, ownLease(state, id));
-	});
+	const running = runningIn(state, slot);
+	if (running === undefined) return false;
+	const { partition, elapsedMs } = running;
+	const { id } = partition.item;
+	const proofMs = slotProofMs(state, partition, slot);
+	if (!isSlowProof(elapsedMs, proofMs)) return false;
+	const silentMs = state.now - (state.jobs.get(id)?.progressAt ?? state.now);
+	return silentMs > proofMs || !isOnPace(state, partition, ownLease(state, id));
 }

@@ -2,6 +2,11 @@
  * Finds the proofs that do not exist yet, but that healthy slots will finish in time. Monitoring does not page the
  * operator for them, and standby mode counts on them. A wrong answer would hide a real danger, so an uncertain proof is
  * left out.
+ *
+ * A proof counts only if all of these hold:
+ * 1. The queue is moving: a proof with the same or an earlier close is running.
+ * 2. The proof ends in time even without the unreliable slots, which the `wary` outlook leaves out.
+ * 3. The partition does not wait for missing sectors.
  */
 
 import type { WorkId } from '../../../domain/ids.ts';

@@ -1,8 +1,11 @@
 /**
  * Decides which slots are fast enough for a partition. Claims, the choice of a slot and preemption all ask here.
  *
- * Example: at epoch 139, a slot needs 16 epochs. It may make a first proof, which must end by 157. It is too slow for a
- * better one, because the held proof is sent at 154.
+ * A partition's first proof must end in time to land. If that proof skips sectors, the submitters hold it back for a
+ * while, and a better one may follow. That one has less time: it must end before the held proof is sent.
+ *
+ * Example: a deadline closes at epoch 160. At 139, a slot needs 16 epochs. It may make a first proof, which must end by
+ * 157. It is too slow for a better one, because the held proof is sent at 154.
  */
 
 import { closesWithin, type Partition } from '../../deadlines/index.ts';

@@ -1,4 +1,12 @@
-/** Says which partitions still need time in a slot. */
+/**
+ * Says which partitions still need time in a slot.
+ *
+ * The planning rules count these to predict whether the slots suffice. Each function narrows the one before:
+ *
+ *     needsProof             the partition is due, and has no result yet
+ *     needsSlot              its proof has not been computed yet either
+ *     uncoveredPartitions    no reserve slot takes care of it
+ */
 
 import type { WorkId } from '../../../domain/ids.ts';
 import { isClosed, isConfirmed, manifestOf, type Partition, urgency, whyNotDue } from '../../deadlines/index.ts';
@@ -10,17 +18,11 @@ import type { LeasesContext, Uses } from '../state.ts';
 
 /** Excludes partitions that nobody will prove now, so that they do not rush the others. */
 export function needsProof(state: LeasesContext, partition: Partition): boolean {
-	const open =
-		partition.item.kind !== 'dry' &&
-		bestResult(state, partition) === null &&
-		!partition.posted &&
-		!isClosed(state, partition);
-	return (
-		open &&
-		!yieldsToRequests(state, partition) &&
-		whyNotDue(state, partition) === null &&
-		(isConfirmed(state, partition) || manifestOf(state, partition) !== null)
-	);
+	if (partition.item.kind === 'dry' || bestResult(state, partition) !== null || partition.posted) return false;
+	if (isClosed(state, partition) || yieldsToRequests(state, partition)) return false;
+	if (whyNotDue(state, partition) !== null) return false;
+	// A single chain node may announce a partition that does not exist. It counts once its list of sectors has arrived.
+	return isConfirmed(state, partition) || manifestOf(state, partition) !== null;
 }
 
 /** The partitions that some prover last released for lack of sectors. More slots would not help them. */
@@ -31,18 +33,17 @@ export function incompleteWorks(state: Uses<'peers' | 'released'>): ReadonlySet<
 
 /** True if some prover waits for no more sectors of the partition. */
 export function isGathered(state: LeasesContext, partition: Partition): boolean {
-	const leases = [state.jobs.get(partition.item.id) ?? [], liveLeases(state, partition).map(({ lease }) => lease)];
-	return leases.flat().some(({ phase }) => phase !== 'gather');
+	const ownJob = state.jobs.get(partition.item.id);
+	const hasPeerGathered = liveLeases(state, partition).some(({ lease }) => lease.phase !== 'gather');
+	return hasPeerGathered || (ownJob !== undefined && ownJob.phase !== 'gather');
 }
 
 /** True if this node is proving the partition, or a peer is and is not slow, or its reserve slot is on time. */
 export function isBeingProven(state: LeasesContext, partition: Partition): boolean {
 	const job = state.jobs.get(partition.item.id);
 	if (job !== undefined && !isQueued(job)) return true;
-	return liveLeases(state, partition).some(
-		(held) =>
-			held.lease.phase === 'prove' && (!isSlow(state, partition, held) || isReserveOnTime(state, partition, held)),
-	);
+	const proving = liveLeases(state, partition).filter(({ lease }) => lease.phase === 'prove');
+	return proving.some((lease) => !isSlow(state, partition, lease) || isReserveOnTime(state, partition, lease));
 }
 
 export function needsSlot(state: LeasesContext, partition: Partition): boolean {

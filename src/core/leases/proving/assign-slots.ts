@@ -1,9 +1,18 @@
-/** Assigns slots to jobs whose vanilla proofs are gathered. */
+/**
+ * Starts the proof of a job that has gathered its vanilla proofs. gather.ts calls `assignSlot` for each such job, the
+ * most urgent first. It picks a free slot, or tries to free one (preemption.ts).
+ *
+ * The slot itself chooses the engine and detects hangs, but does not know the other work. So the `prove` effect also
+ * tells it how much time there is (api/effects.ts).
+ *
+ * Example: one slot is free, and a job for the next deadline is ready. A job for the open deadline is still gathering,
+ * and would be late if it had to wait for a whole proof. So the slot stays free for it.
+ */
 
 import { limits } from '../../../domain/limits.ts';
 import { type Partition, timeLeftMs } from '../../deadlines/index.ts';
 import { bestResult } from '../../proofs/index.ts';
-import { emit, logDecision, shortEpochMs } from '../../runtime/index.ts';
+import { emit, logDecision, longEpochMs, shortEpochMs } from '../../runtime/index.ts';
 import {
 	eligibleSlots,
 	generality,
@@ -21,16 +30,16 @@ import { timelySlots } from '../planning/timely-slots.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from '../state.ts';
 import { preempt } from './preemption.ts';
 
-/** Starts the job's proof if a slot is free. More urgent jobs keep the free slots in `held`. */
+/** Starts the job's proof if a slot is free. More urgent jobs keep the free slots in `keptSlots`. */
 export function assignSlot(
 	state: LeasesContext,
 	job: Job,
 	partition: Partition,
 	load: Load,
-	held: ReadonlySet<string>,
+	keptSlots: ReadonlySet<string>,
 ): void {
 	if (areSlotsReserved(state, job, partition, load)) return;
-	const slot = pickSlot(state, partition, load, held);
+	const slot = pickSlot(state, partition, load, keptSlots);
 	if (slot === undefined) {
 		preempt(state, partition, load);
 		return;
@@ -84,15 +93,12 @@ export function areSlotsReserved(state: LeasesContext, { reserve }: Job, partiti
 	const [slot] = free;
 	if (slot === undefined || reserve !== null) return false;
 	const proofMs = slotProofMs(state, partition, slot);
-	const waiting = jobsByUrgency(state).filter(
-		({ job, partition: other }) =>
-			job.phase === 'gather' &&
-			!job.backup &&
-			bestResult(state, other) === null &&
-			hasPriority(state, other, partition) &&
-			eligibleSlots(state, other).some((name) => free.includes(name)) &&
-			isLatestStart(state, other, load, undefined, proofMs),
-	);
+	const waiting = jobsByUrgency(state).filter(({ job, partition: other }) => {
+		const gathersFirstProof = job.phase === 'gather' && !job.backup && bestResult(state, other) === null;
+		if (!gathersFirstProof || !hasPriority(state, other, partition)) return false;
+		const needsSameSlot = eligibleSlots(state, other).some((name) => free.includes(name));
+		return needsSameSlot && isLatestStart(state, other, load, longEpochMs(state.clock), proofMs);
+	});
 	return waiting.length >= free.length;
 }
 
@@ -104,24 +110,24 @@ export function pickSlot(
 	state: LeasesContext,
 	partition: Partition,
 	load: Load,
-	held?: ReadonlySet<string>,
+	keptSlots?: ReadonlySet<string>,
 ): string | undefined {
 	const reserve = state.jobs.get(partition.item.id)?.reserve ?? null;
 	if (reserve !== null) return state.slots.busy.has(reserve) ? undefined : reserve;
-	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
-	const failures = (name: string): number => failed.filter((slot) => slot === name).length;
+	const failedSlots = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
+	const failuresIn = (name: string): number => failedSlots.filter((slot) => slot === name).length;
 	const proofMs = (name: string): number =>
 		measuredMs(state, partition.item.proofType, name) ?? Number.MAX_SAFE_INTEGER;
 	const eligible = [...timelySlots(state, partition)].sort(
 		(a, b) =>
-			failures(a) - failures(b) ||
+			failuresIn(a) - failuresIn(b) ||
 			Number(isFailing(state, a)) - Number(isFailing(state, b)) ||
 			generality(state, a) - generality(state, b) ||
 			proofMs(a) - proofMs(b),
 	);
-	const best = eligible.find((name) => !state.slots.busy.has(name) && !held?.has(name));
-	const hasUntriedSlot = eligible.some((name) => failures(name) === 0);
-	if (best === undefined || failures(best) === 0 || !hasUntriedSlot) return best;
+	const best = eligible.find((name) => !state.slots.busy.has(name) && !keptSlots?.has(name));
+	const hasUntriedSlot = eligible.some((name) => failuresIn(name) === 0);
+	if (best === undefined || failuresIn(best) === 0 || !hasUntriedSlot) return best;
 	return needsEverySlot(state, partition, load) ? best : undefined;
 }
 

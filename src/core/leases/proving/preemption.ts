@@ -2,6 +2,10 @@
  * Gives up less important jobs for more urgent partitions. A queued job gives way readily, because its vanilla proofs
  * are kept. A running proof loses its work, so it is cancelled only for a partition that cannot wait.
  *
+ * This happens at two moments. Before a claim, `releaseExpendable` and `jobToDisplace` make room among this node's
+ * jobs. When a job is ready to prove and finds no free slot, `preempt` cancels a running proof. The point of no return
+ * is the last safe moment to start a proof.
+ *
  * Example: the one slot is proving for the next deadline when a partition passes its point of no return. A proof that
  * is 30% done is cancelled. One that is 80% done may finish, if the partition still ends in time after it.
  */
@@ -20,7 +24,7 @@ import { isLatestStart, type Load } from '../planning/load.ts';
 import { timelySlots, wouldBeSent } from '../planning/timely-slots.ts';
 import type { Job, LeasesContext, Uses } from '../state.ts';
 
-/** One T, in the unit of `pastNoReturn`. */
+/** `pastNoReturn` shifts its moment in tenths of a proof's time. */
 const ONE_PROOF_TENTHS = 10;
 
 interface Displacement {
@@ -33,9 +37,9 @@ interface Displacement {
  * priority, a job queued for a busy slot while the partition's slot is idle, or a redundant backup.
  */
 export function jobToDisplace(state: LeasesContext, partition: Partition): Displacement | undefined {
-	const placed = activeJobs(state, partition);
-	if (partition.item.kind === 'dry' || placed.length < ownCapacity(state)) return undefined;
-	const queued = placed.length > ownCapacity(state) ? queuedJobToDisplace(state, partition, placed) : undefined;
+	const jobs = activeJobs(state, partition);
+	if (partition.item.kind === 'dry' || jobs.length < ownCapacity(state)) return undefined;
+	const queued = jobs.length > ownCapacity(state) ? queuedJobToDisplace(state, partition, jobs) : undefined;
 	if (queued !== undefined) return queued;
 	// Keep a backup as long as possible, because it saves its partition if the primary fails.
 	if (!pastNoReturn(state, partition, -ONE_PROOF_TENTHS)) return undefined;
@@ -50,8 +54,8 @@ function queuedJobToDisplace(
 ): Displacement | undefined {
 	const newestFirst = jobs.filter(isQueued).sort((a, b) => b.startedAt - a.startedAt);
 	const queued = partitionsOf(state, newestFirst);
-	const later = queued.filter((other) => hasPriority(state, partition, other));
-	if (later.length > 0) return { work: leastUrgent(state, later), why: 'earlier-close-first' };
+	const lessUrgent = queued.filter((other) => hasPriority(state, partition, other));
+	if (lessUrgent.length > 0) return { work: leastUrgent(state, lessUrgent), why: 'earlier-close-first' };
 	const blocked = roomFor(state, partition) > 0 ? queued.filter((other) => roomFor(state, other) < 0) : [];
 	return blocked.length > 0 ? { work: leastUrgent(state, blocked), why: 'idle-slot-first' } : undefined;
 }
@@ -84,22 +88,25 @@ export function releaseExpendable(state: LeasesContext, partition: Partition): v
 	if (expendable !== undefined) releaseJob(state, expendable.work, 'withdrawn', 'due-work-first');
 }
 
-/** Cancels the early proof with the least progress that keeps the partition from a slot. Returns true if there was one. */
+/**
+ * An early proof skips missing sectors before it has to, and may have to be made again anyway. Cancels the least
+ * advanced one that keeps the partition from a slot. Returns true if there was one.
+ */
 function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load): boolean {
 	if (state.jobs.get(partition.item.id)?.early === true) return false;
 	const early: Job[] = [];
 	for (const slot of timelySlots(state, partition)) {
-		const busy = state.slots.busy.get(slot);
-		if (busy === undefined) continue;
-		const job = state.jobs.get(busy);
-		const other = state.partitions.get(busy);
+		const work = state.slots.busy.get(slot);
+		if (work === undefined) continue;
+		const job = state.jobs.get(work);
+		const other = state.partitions.get(work);
 		// A cancelled proof is about to free this slot.
 		if (job?.slot !== slot) return false;
 		if (job.early && other !== undefined && !isLatestStart(state, other, load)) early.push(job);
 	}
-	const [least] = early.sort((a, b) => a.permille - b.permille);
-	if (least !== undefined) releaseJob(state, least.work, 'withdrawn', 'complete-first');
-	return least !== undefined;
+	const [leastAdvanced] = early.sort((a, b) => a.permille - b.permille);
+	if (leastAdvanced !== undefined) releaseJob(state, leastAdvanced.work, 'withdrawn', 'complete-first');
+	return leastAdvanced !== undefined;
 }
 
 /**
@@ -110,23 +117,25 @@ export function preempt(state: LeasesContext, partition: Partition, load: Load):
 	if (state.jobs.get(partition.item.id)?.reserve != null) return;
 	if (partition.item.kind === 'dry' || cancelEarlyProof(state, partition, load)) return;
 	if (canWaitForSlot(state, partition, load)) return;
-	const later: Job[] = [];
+	const cancellable: Job[] = [];
 	for (const slot of timelySlots(state, partition)) {
 		const job = state.jobs.get(state.slots.busy.get(slot) ?? partition.item.id);
 		// This slot is free or about to be.
 		if (job?.slot !== slot) return;
 		const other = state.partitions.get(job.work);
 		if (other === undefined || !hasPriority(state, partition, other)) continue;
-		// A first proof may go ahead of one that can start again later. A better proof may do so only if it would still be
-		// sent, and if the cancelled partition still fits after it.
-		const mayCancel =
-			bestResult(state, partition) === null
-				? mayProveFirst(state, partition, other) && !shouldFinishFirst(state, partition, other, job.proveAt, slot)
-				: wouldBeSent(state, partition, slotProofMs(state, partition, slot)) &&
-					fitsAfterBetterProofs(state, other, load);
-		if (mayCancel) later.push(job);
+		if (bestResult(state, partition) === null) {
+			// A first proof may go ahead of one that can start again later.
+			if (!mayProveFirst(state, partition, other)) continue;
+			if (shouldFinishFirst(state, partition, other, job.proveAt, slot)) continue;
+		} else {
+			// A second, better proof must end in time to be sent, and the cancelled partition must still fit after it.
+			if (!wouldBeSent(state, partition, slotProofMs(state, partition, slot))) continue;
+			if (!fitsAfterBetterProofs(state, other, load)) continue;
+		}
+		cancellable.push(job);
 	}
-	const [youngest] = later.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
+	const [youngest] = cancellable.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
 	if (youngest !== undefined) releaseJob(state, youngest.work, 'withdrawn', 'earlier-close-first');
 }
 
@@ -145,7 +154,7 @@ function canWaitForSlot(state: LeasesContext, partition: Partition, load: Load):
  * it is in a backlog or unconfirmed (`tierOf`).
  */
 function mayProveFirst(state: LeasesContext, partition: Partition, other: Partition): boolean {
-	return tierOf(state, partition) < tierOf(state, other) || !pastNoReturn(state, other, 0);
+	return tierOf(state, partition) < tierOf(state, other) || !pastNoReturn(state, other);
 }
 
 /** True if the proof of `other` is at least half done and waiting for it does not make the partition late. */

@@ -1,4 +1,14 @@
-/** Follows a running proof to its end. A finished proof is verified locally before it is published. */
+/**
+ * Follows a running proof to its end. A finished proof is verified locally before it is published.
+ *
+ * In the usual case, the runner's events arrive in this order:
+ *
+ *     onProveProgress       the job's progress goes into this node's heartbeat
+ *     onProved              the slot is free again, and the proof goes to the verifier
+ *     onOwnProofVerified    the job ends, and its result is published
+ *
+ * A job ends sooner if its prover fails (`onProveFailed`), or if a peer's result arrives first (`onBestResult`).
+ */
 
 import { resultHash } from '../../../codec/mesh/work-id.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -119,6 +129,7 @@ export function onBestResult(state: LeasesContext, partition: Partition, { resul
 	forgetShortfall(claimOf(state, partition));
 	const job = state.jobs.get(partition.item.id);
 	if (job === undefined) return;
+	// A job that still gathers may yet get a skipped sector, unless all its holders have confirmed that it is unreadable.
 	const mayBeBetter =
 		job.phase === 'gather' ? hasUnbackedSkip(state, partition, result.skipped) : job.skipped.size < result.skipped.size;
 	if (!mayBeBetter) releaseJob(state, job.work, 'lost', 'result-known');
@@ -143,7 +154,10 @@ export function onProveFailed(state: LeasesContext, event: EventOf<'prove-failed
 	if (job?.phase === 'prove' && job.slot === slot) releaseJob(state, work, 'failed', code, device);
 }
 
-/** Releases the proofs that an untimed slot may not finish, so that an idle timed slot can take them. */
+/**
+ * An untimed slot is one whose speed has not been measured, so it may be far too slow. Releases the proofs that such a
+ * slot may not finish, so that an idle timed slot can take them.
+ */
 export function moveToTimedSlots(state: LeasesContext, load: Load): void {
 	for (const [id, job] of state.jobs) {
 		const partition = state.partitions.get(id);
@@ -166,9 +180,9 @@ function shouldMoveToTimedSlot(
 	load: Load,
 ): boolean {
 	if (slot === null || permille >= PERMILLE / 2 || isTimed(state, partition, slot)) return false;
-	const idle = eligibleSlots(state, partition).some(
+	const hasIdleTimedSlot = eligibleSlots(state, partition).some(
 		(name) => !state.slots.busy.has(name) && isTimed(state, partition, name),
 	);
-	if (!idle || pastNoReturn(state, partition, IN_TIME_TENTHS)) return false;
+	if (!hasIdleTimedSlot || pastNoReturn(state, partition, IN_TIME_TENTHS)) return false;
 	return allLeasesStalled(state, partition, load, liveLeases(state, partition));
 }

@@ -1,7 +1,8 @@
 /**
- * The progress and the outcome of a request. Its job never skips a sector: Lotus and Damocles discard such a proof, so
- * the prover only reports the unreadable sectors. The caller makes those faulty, so a report needs the same evidence as
- * a skip. Both the prover and the requester check it.
+ * Decides what the miner software is told when it has requested a proof, and some sectors cannot be read. The mesh must
+ * not skip them, because Lotus and Damocles discard such a proof. It names the sectors instead, and the software makes
+ * them faulty. So naming a sector needs the same evidence as skipping it (`isReportable`). Both the prover and the
+ * requester check that.
  *
  * A prover publishes a report for each request that it cannot gather. An empty report says that it is stalled and still
  * trying. A report with sectors says that they are unreadable. The requester, which is the member that the miner
@@ -40,13 +41,13 @@ export function releaseUnobtainable(
 	// A sector that no member lists may still exist: a node whose mount is empty lists nothing. Such a node answers that
 	// it cannot tell, and the sector is then reported only when the wait is over.
 	const unlisted = unlistedSectors(state, partition, missing);
-	const isUnsure = job.attempts
-		.values()
-		.some(({ inconclusive, once }) => inconclusive && once.intersect(unlisted).size > 0);
+	const attempts = job.attempts.values();
+	const isUnsure = attempts.some(({ inconclusive, once }) => inconclusive && once.intersect(unlisted).size > 0);
 	const isAnswered = !isUnsure && missing.isSubsetOf(job.rejected);
 	releaseRequest(state, partition, isAnswered || isWaitOver(state, partition, load) ? missing : null);
 }
 
+/** Those of the sectors that no storage member lists in its holdings. */
 function unlistedSectors(state: LeasesContext, { item: { miner } }: Partition, sectors: Bitfield): Bitfield {
 	return membersWith(state, 'storage', miner).reduce((rest, id) => {
 		const held = holdingsOf(state, id, miner)?.intersect(rest);

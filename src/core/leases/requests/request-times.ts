@@ -23,24 +23,23 @@ export interface Pace {
 
 /** Leaves out the requests that no slot accepts, because a prover may only be restarting. */
 export function requestsEndMs(state: LeasesContext, works: readonly WorkId[], paces: readonly Pace[]): number {
-	const wanted = new Set(works.flatMap((work) => state.partitions.get(work) ?? []).map(statementOf));
+	const wanted = new Set(works.flatMap((work) => state.partitions.get(work) ?? []).map(proofInputsOf));
 	// A partition that waits for its sectors takes no slot.
 	const incomplete = incompleteWorks(state);
 	const queue = unprovenPartitions(state, recentPartitions(state)).filter(
-		(partition) => wanted.has(statementOf(partition)) || !incomplete.has(partition.item.id),
+		(partition) => wanted.has(proofInputsOf(partition)) || !incomplete.has(partition.item.id),
 	);
 	// In standby mode the mesh's own proof also answers the request, so the two count once.
-	const distinct = [...Map.groupBy(queue, statementOf).values()].flatMap(
-		(same) => same.find(({ item }) => paces.some(({ work }) => work === item.id)) ?? same.slice(0, 1),
-	);
-	const ends = endTimes(state, distinct, pacedSlots(state, paces)).filter(({ partition }) =>
-		wanted.has(statementOf(partition)),
-	);
-	return Math.max(0, ...ends.map(({ endMs }) => endMs).filter(Number.isFinite));
+	const isRunning = ({ item }: Partition): boolean => paces.some(({ work }) => work === item.id);
+	const duplicates = [...Map.groupBy(queue, proofInputsOf).values()];
+	const distinct = duplicates.flatMap((group) => group.find(isRunning) ?? group.slice(0, 1));
+	const ends = endTimes(state, distinct, pacedSlots(state, paces));
+	const requestEnds = ends.filter(({ partition }) => wanted.has(proofInputsOf(partition)));
+	return Math.max(0, ...requestEnds.map(({ endMs }) => endMs).filter(Number.isFinite));
 }
 
 /** Identifies what is proven. One proof serves all partitions with the same value. */
-function statementOf({ item }: Partition): string {
+function proofInputsOf({ item }: Partition): string {
 	return `${item.miner}/${item.randomness}/${item.sectorRoot}`;
 }
 
@@ -50,13 +49,15 @@ function pacedSlots(state: LeasesContext, paces: readonly Pace[]): readonly Mesh
 	for (const { holder, work, permille, paceMs } of paces) {
 		const partition = state.partitions.get(work);
 		if (paceMs === undefined || partition === undefined) continue;
-		const usual = slots.values().find((slot) => slot.holder === holder && slot.running?.partition === partition);
-		if (usual !== undefined) slots.delete(usual);
+		const plannedSlot = slots.values().find((slot) => slot.holder === holder && slot.running?.partition === partition);
+		if (plannedSlot !== undefined) slots.delete(plannedSlot);
 		slots.add({
 			holder,
-			accepts: (other) => usual?.accepts(other) ?? true,
+			accepts: (other) => plannedSlot?.accepts(other) ?? true,
 			proofMs: (other) =>
-				usual === undefined || other.item.proofType === partition.item.proofType ? paceMs : usual.proofMs(other),
+				plannedSlot === undefined || other.item.proofType === partition.item.proofType
+					? paceMs
+					: plannedSlot.proofMs(other),
 			running: { partition, elapsedMs: Math.floor((paceMs * permille) / 1_000) },
 		});
 	}

@@ -1,6 +1,14 @@
-/** Where the job of a request differs from that of a deadline: its priority, and vanilla proofs from the requester. */
+/**
+ * A request is a proof that a member asks the mesh for, usually on behalf of the miner software. Provers treat it like
+ * a deadline's partition, with two differences that this file handles:
+ *
+ * 1. It goes before the proofs of miners in shadow mode, which are never sent.
+ * 2. The requester may already have the vanilla proofs. It is then a supplier, and the prover fetches them from it
+ * instead of from the storage nodes.
+ */
 
 import type { Bitfield } from '../../../domain/bitfield.ts';
+import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { EventOf } from '../../api.ts';
 import { type Partition, requestsIn, setWatchedMiners, suppliersOf } from '../../deadlines/index.ts';
@@ -24,6 +32,7 @@ export function yieldsToRequests(state: Uses<'roster' | 'partitions' | 'shadowMi
 	const requests = requestsIn(state.partitions);
 	if (requests.length === 0 || item.kind !== 'post') return false;
 	if (sendsFor(state, item.miner) && !state.shadowMiners.includes(item.miner)) return false;
+	// A request's announcers are the members that still wait for it. The same randomness means the same deadline.
 	return requests.some((request) => request.announcers.size > 0 || request.item.randomness === item.randomness);
 }
 
@@ -44,13 +53,15 @@ export function gatherSupplied(state: LeasesContext, job: Job, partition: Partit
 	if (job.shares.size > 0) return;
 	const invalid = job.rejected.intersect(missing);
 	const reachable = suppliersOf(partition).filter((id) => isReachable(state, id));
-	const peer = reachable.find((id) => job.attempts.get(id)?.twice.intersect(missing).size !== missing.size);
+	const hasTryLeft = (id: NodeId): boolean => job.attempts.get(id)?.twice.intersect(missing).size !== missing.size;
+	const peer = reachable.find(hasTryLeft);
 	if (invalid.size > 0) releaseRequest(state, partition, invalid);
 	else if (peer === undefined) releaseRequest(state, partition, null);
 	else if (isReached(state, job.attempts.get(peer)?.retryAt ?? state.now))
 		startStreams(state, job, partition, [{ peer, found: 'request', sectors: missing }], 'listed');
 }
 
+/** Ends a job that lacks sectors, until the next try. `unreadable` is null if no sector can be blamed yet. */
 export function releaseRequest(state: LeasesContext, partition: Partition, unreadable: Bitfield | null): void {
 	const claim = claimOf(state, partition);
 	claim.unreadable = unreadable;

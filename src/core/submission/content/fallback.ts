@@ -21,7 +21,7 @@ import type { ChainView, EventOf, RequestedProof } from '../../api.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { selfHasRole, senderOf } from '../../membership/index.ts';
 import { bestResult } from '../../proofs/index.ts';
-import { emit, longEpochMs } from '../../runtime/index.ts';
+import { emit, isSameList, longEpochMs } from '../../runtime/index.ts';
 import { paysMarket } from '../fees/funds.ts';
 import { estimatedGas, expectedGas, recoveringIn } from '../fees/gas.ts';
 import { isNonceUsed, liveMessageOf } from '../messages.ts';
@@ -41,15 +41,17 @@ export function proofToSend(state: SubmissionContext, view: ChainView, partition
 	const isNearClose = isUrgent(view.epoch, partition.item.close);
 	// A healthy sector that the fallback skips has become readable, and a new fallback is on its way.
 	if (!isNearClose && !fallback.skipped.isSubsetOf(skipped)) return best;
-	// The model errs upwards, so only the full node's estimate rules the best result out.
+	// Our own prediction of the gas errs upwards (gas.ts). So the full proof is not given up until the full node has
+	// estimated its gas, or an attempt to send it has failed.
 	if (best !== null && rejections === 0 && estimatedGas(state, partition, best.skipped) === undefined) return best;
 	if (!paysForVerification(state, view, partition, 1n)) return fallback;
 	return best ?? (isNearClose ? fallback : null);
 }
 
 /**
- * The expected gas limit of the proof that a hold must not make unpayable. That is the verified proof while it is
- * payable and recovers more sectors than it skips, and otherwise the cheapest proof of the readable sectors.
+ * A proof with skips may be held back for a better one, but not until rising prices make it unpayable (holds.ts). This
+ * is the gas that must stay payable. It is that of the full proof, if that can be paid now and recovers more sectors
+ * than it skips. Otherwise it is that of the fallback.
  */
 export function gasAtStake(
 	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
@@ -72,9 +74,9 @@ export function requestFallbacks(state: SubmissionContext): void {
 		if (!isSender || !maySend(view) || !view.challenges.some(({ recovering }) => recovering?.size)) return [];
 		return recentOf(state, view).flatMap((partition) => wantedFallback(state, view, partition) ?? []);
 	});
-	const isSame = ({ work, skipped }: RequestedProof, index: number): boolean =>
-		state.fallbackRequests[index]?.work.id === work.id && state.fallbackRequests[index].skipped.equals(skipped);
-	if (proofs.length === state.fallbackRequests.length && proofs.every(isSame)) return;
+	const isSame = (a: RequestedProof, b: RequestedProof): boolean =>
+		a.work.id === b.work.id && a.skipped.equals(b.skipped);
+	if (isSameList(state.fallbackRequests, proofs, isSame)) return;
 	state.fallbackRequests = proofs;
 	emit(state, { type: 'request-proofs', proofs });
 }
@@ -115,6 +117,7 @@ function fallbackSkips(state: Uses<'manifests' | 'results'>, view: ChainView, pa
 	return isCheaper && provesAny ? skipped : null;
 }
 
+/** True if the budget pays for the full proof at `room` times the market price. */
 function paysForVerification(state: SubmissionContext, view: ChainView, partition: Partition, room: bigint): boolean {
 	const nonce = liveMessageOf(state, partition)?.nonce ?? nextNonce(state, view, 0);
 	const gasLimit = expectedGas(state, view, partition, bestSkips(state, partition));

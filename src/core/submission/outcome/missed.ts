@@ -32,27 +32,28 @@ export function detectMissed(state: Uses<'partitions' | 'submissions' | 'message
 		if (view.epoch < item.close && localView !== 'unknown')
 			setWatched(state, partition, localView === 'agrees' && !posted);
 		if (!progressOf(state, partition).watched || view.epoch < item.close + limits.confirmationEpochs) continue;
-		const known = messagesFor(state, partition);
-		if (known.some((message) => includedAt(message) !== null)) {
+		const messages = messagesFor(state, partition);
+		if (messages.some((message) => includedAt(message) !== null)) {
 			setWatched(state, partition, false);
 			clearAlarm(state, 'deadline-missed', id);
 			continue;
 		}
 		// Each call starts its query, so both are made before either answer is awaited.
-		const isSearching = awaitsLookup(state, view, partition, known);
+		const isSearching = awaitsLookup(state, view, partition, messages);
 		const isLookingBack = awaitsLookBack(state, view, partition);
 		if (isSearching || isLookingBack) continue;
-		raisePartitionAlarm(state, 'deadline-missed', id, { close: item.close, reason: whyMissed(item.close, known) });
+		raisePartitionAlarm(state, 'deadline-missed', id, { close: item.close, reason: whyMissed(item.close, messages) });
 	}
 }
 
-function whyMissed(close: number, known: readonly Message[]): string {
-	const fate = known.every(isInvalid)
+function whyMissed(close: number, messages: readonly Message[]): string {
+	const fate = messages.every(isInvalid)
 		? 'This node knows of no message for it'
 		: "The mesh's message did not land, or failed";
 	return `No proof was on chain when the deadline closed at epoch ${close}. ${fate}.`;
 }
 
+/** A watched partition was last seen as due and unproven. That is stored, so that a restart does not hide a miss. */
 function setWatched(state: Uses<'submissions'>, partition: Partition, watched: boolean): void {
 	if (progressOf(state, partition).watched === watched) return;
 	progressOf(state, partition).watched = watched;
@@ -64,9 +65,9 @@ function setWatched(state: Uses<'submissions'>, partition: Partition, watched: b
  * Searches once more for each message, because no view shows a partition posted in the last tipset before the close.
  * Returns true while waiting. Failing searches delay the alarm by at most the grace period.
  */
-function awaitsLookup(state: Runtime, view: ChainView, partition: Partition, known: readonly Message[]): boolean {
+function awaitsLookup(state: Runtime, view: ChainView, partition: Partition, messages: readonly Message[]): boolean {
 	const finalEpoch = partition.item.close + limits.confirmationEpochs;
-	const unsure = known.filter((message) => !isInvalid(message) && message.lookedUpEpoch < finalEpoch);
+	const unsure = messages.filter((message) => !isInvalid(message) && message.lookedUpEpoch < finalEpoch);
 	const isLate = view.epoch >= partition.item.close + limits.announcementGraceEpochs;
 	const awaited = unsure.some(({ searching, searchedEpoch }) => !isLate || searching || searchedEpoch < finalEpoch);
 	for (const message of unsure) if (!message.searching) searchMessage(state, message, partition, view.epoch);
@@ -106,9 +107,6 @@ export function onLookedBack(
 /** A live message may have landed in the last tipset before the close, which takes a few epochs to confirm. */
 export function isMissed(state: Uses<'roster' | 'submissions' | 'messages'>, partition: Partition): boolean {
 	const timeout = liveMessageOf(state, partition) === undefined ? 0 : limits.confirmationEpochs;
-	return (
-		progressOf(state, partition).watched &&
-		!partition.posted &&
-		currentEpoch(state.clock, state.now) >= partition.item.close + timeout
-	);
+	const isUnproven = progressOf(state, partition).watched && !partition.posted;
+	return isUnproven && currentEpoch(state.clock, state.now) >= partition.item.close + timeout;
 }

@@ -110,11 +110,8 @@ function onConflictingSubmission(
 	body: Submission,
 	statement: MessageStatement,
 ): void {
-	if (
-		message.proofCheck === 'passed' ||
-		message.refuted.has(body.work) ||
-		findMismatch(state, partition, body) !== null
-	) {
+	const isDecided = message.proofCheck === 'passed' || message.refuted.has(body.work);
+	if (isDecided || findMismatch(state, partition, body) !== null) {
 		ignore(state, 'submission-known-otherwise');
 		return;
 	}

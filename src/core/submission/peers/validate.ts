@@ -55,12 +55,12 @@ export function validateMessages(state: SubmissionContext): void {
 	if (state.config.keys === null) return;
 	let proofChecks = 0;
 	let signatureChecks = 0;
-	const byAuthor = new Map<NodeId, number>();
+	const checksByAuthor = new Map<NodeId, number>();
 	for (const message of messages) {
 		if (message.proofCheck === 'running') proofChecks++;
 		if (message.signatureCheck !== 'running') continue;
 		signatureChecks++;
-		byAuthor.set(authorOf(state, message), (byAuthor.get(authorOf(state, message)) ?? 0) + 1);
+		checksByAuthor.set(authorOf(state, message), (checksByAuthor.get(authorOf(state, message)) ?? 0) + 1);
 	}
 	for (const known of messages) {
 		const { cid } = known.submission;
@@ -68,12 +68,12 @@ export function validateMessages(state: SubmissionContext): void {
 		if (!awaitsValidation(message)) continue;
 		if (!isReached(state, message.retryAt)) continue;
 		const author = authorOf(state, message);
-		const ofAuthor = byAuthor.get(author) ?? 0;
+		const ofAuthor = checksByAuthor.get(author) ?? 0;
 		const hasRoom = signatureChecks < MESSAGE_CHECKS && ofAuthor < MESSAGE_CHECKS_PER_AUTHOR;
 		if (message.signatureCheck === 'unchecked' && hasRoom) {
 			message.signatureCheck = 'running';
 			signatureChecks++;
-			byAuthor.set(author, ofAuthor + 1);
+			checksByAuthor.set(author, ofAuthor + 1);
 			emit(state, { type: 'check-message', cid, signed: message.submission.signed });
 		}
 		// Verify the proof only after the signature.
@@ -162,6 +162,7 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	if (!isAccepted(message)) return;
 	const { submission } = message;
 	const recovery = state.recoveries.get(submission.work);
+	// A recovery is published as an extension statement, which is stored and synced like any other extension.
 	if (recovery !== undefined) {
 		if (message.statement !== null) return;
 		const extension = recoveryExtension(recovery.item, submission);
@@ -169,6 +170,7 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 		message.statement = extensionsOf(state, state.config.self).get(extension.key) ?? null;
 		return;
 	}
+	// No member has published this proof's message: it was signed here, or found in the mpool.
 	if (message.statement === null) {
 		const partition = state.partitions.get(submission.work);
 		if (partition === undefined || !selfHasRole(state, 'submitter', partition.item.miner)) return;
@@ -183,17 +185,21 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	noteStored(state, message);
 	const { from } = message.statement.envelope;
 	acknowledge(state, from);
-	if (from !== state.config.self) {
-		const partition = state.partitions.get(submission.work);
-		if (partition !== undefined && ranksBeforeSelf(state, partition, from)) {
-			senderAt(state, message.sender).lastPeerMessage = { item: partition.item, epoch: viewEpoch(state, partition) };
-		}
-		logDecision(state, 'adopt', 'submission-holds', {
-			work: submission.work,
-			peer: from,
-			facts: { nonce: message.nonce },
-		});
+	if (from !== state.config.self) notePeerMessage(state, message, from);
+}
+
+/** While a better-ranked submitter keeps signing, this node's own turn moves back (readiness.ts). */
+function notePeerMessage(state: SubmissionContext, message: Message, from: NodeId): void {
+	const { submission } = message;
+	const partition = state.partitions.get(submission.work);
+	if (partition !== undefined && ranksBeforeSelf(state, partition, from)) {
+		senderAt(state, message.sender).lastPeerMessage = { item: partition.item, epoch: viewEpoch(state, partition) };
 	}
+	logDecision(state, 'adopt', 'submission-holds', {
+		work: submission.work,
+		peer: from,
+		facts: { nonce: message.nonce },
+	});
 }
 
 /** True if the proof failed for the partition that the message is attributed to. */
@@ -202,7 +208,9 @@ export function isRefuted({ refuted, submission }: Message): boolean {
 }
 
 /**
- * Switches to another attribution if the current one is refuted or has no manifest. Returns the message to validate.
+ * A message's signed bytes do not contain its work id, so peers can attribute it to different partitions
+ * (peer-messages.ts). If its proof has failed for the current one, or that one's sectors are unknown, this tries the
+ * next. Returns the message to validate.
  */
 function reattribute(state: SubmissionContext, message: Message): Message {
 	if (message.proofCheck === 'passed' || message.alternatives.size === 0) return message;

@@ -2,6 +2,10 @@
  * Holds back the messages of a miner whose own software may still submit. In standby mode the mesh leaves that software
  * time to send its proofs, and sends only what is still missing.
  *
+ * The software sends several partitions in one message, a batch. The chain refuses the whole batch if one of them is
+ * already proven, so a message of the mesh can void it. `standbyTurn` therefore decides whether the mesh goes `first`,
+ * at the `usual` time or `last`, and `standbyEpoch` converts that to an epoch.
+ *
  * Invariant: in watch and shadow mode, and while the mode is unknown, nothing is signed or pushed.
  *
  * Example: a miner is in standby mode with the default of 20 epochs, and its deadline is open from epoch 100 to 160.
@@ -77,7 +81,7 @@ export function standbyEpoch(state: StandbyContext, partition: Partition, view: 
 	const usualEpoch = standbySendEpoch(item, beforeCloseEpochs, 'usual');
 	// A message at the usual time voids the batch too. The turn must not then jump into the past, because monitoring
 	// counts from it, and would page for a proof that has only just been sent.
-	if (turn === 'first' && !maySkip(view, item) && isEpochReached(state, usualEpoch)) return usualEpoch;
+	if (turn === 'first' && !softwareMaySkip(view, item) && isEpochReached(state, usualEpoch)) return usualEpoch;
 	if (turn !== 'last') return epoch;
 	// A stopped program may be restarted and land its whole batch, so we still wait. If it is not back at the safety
 	// margin, it can hardly start and prove in time. The remaining epochs are then worth more for landing our messages.
@@ -91,7 +95,7 @@ export function standbyEpoch(state: StandbyContext, partition: Partition, view: 
 export function sendsFirst(state: StandbyContext, view: ChainView | undefined, close: number): boolean {
 	if (view?.mode?.mode !== 'standby') return false;
 	return partitionsOf(state, view.miner)
-		.filter(({ item }) => item.kind === 'post' && item.close === close && maySkip(view, item))
+		.filter(({ item }) => item.kind === 'post' && item.close === close && softwareMaySkip(view, item))
 		.filter((partition) => bestResult(state, partition) !== null)
 		.some((partition) => standbyTurn(state, partition, view) === 'first');
 }
@@ -122,11 +126,11 @@ function standbyTurn(state: StandbyContext, partition: Partition, view: ChainVie
 	// proof suggests that. Only the mesh's messages have a statement, which matters if both use one sender.
 	const isVoided =
 		!view.pendingPosts?.has(item.partition) && batch.some((other) => liveMessageOf(state, other)?.statement);
-	return isVoided || maySkip(view, item) ? 'first' : 'usual';
+	return isVoided || softwareMaySkip(view, item) ? 'first' : 'usual';
 }
 
 /** The software reads the sectors once, so any fault since the challenge may have made it skip some. */
-function maySkip({ software }: ChainView, { challenge }: Partition['item']): boolean {
+function softwareMaySkip({ software }: ChainView, { challenge }: Partition['item']): boolean {
 	return (software?.soundSince ?? -Infinity) >= challenge;
 }
 

@@ -42,19 +42,19 @@ interface SectorRequest {
 /** Starts requests, most urgent partition first, with one in flight per partition. */
 export function checkSkips(state: SubmissionContext, partitions: readonly Partition[]): void {
 	if (!selfHasRole(state, 'submitter') || state.identity.stopping) return;
-	let open = 0;
+	let inFlight = 0;
 	const toCheck: Partition[] = [];
 	for (const partition of partitions) {
-		if (progressOf(state, partition).skipChecks.open !== null) open++;
+		if (progressOf(state, partition).skipChecks.open !== null) inFlight++;
 		else if ((bestResult(state, partition)?.result.skipped.size ?? 0) > 0 && isOwnTurn(state, partition))
 			toCheck.push(partition);
 	}
 	toCheck.sort((a, b) => a.item.close - b.item.close || (a.item.id < b.item.id ? -1 : 1));
 	for (const partition of toCheck) {
-		if (open >= limits.questions) return;
+		if (inFlight >= limits.questions) return;
 		const request = nextRequest(state, partition);
 		if (request === null) continue;
-		open++;
+		inFlight++;
 		progressOf(state, partition).skipChecks.open = request;
 		const { peer, sectors } = request;
 		logDecision(state, 'ask', 'unbacked-skip', { work: partition.item.id, peer, facts: { sectors: sectors.size } });
@@ -84,18 +84,18 @@ function nextRequest(state: SubmissionContext, partition: Partition): SectorRequ
 	const { attempts } = progressOf(state, partition).skipChecks;
 	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
 	const unbacked = skipped.subtract(backedSkips(state, partition, skipped));
-	let again: SectorRequest | null = null;
+	let retry: SectorRequest | null = null;
 	for (const peer of holdersOf(state, miner, unbacked)) {
-		const before = attempts.get(peer);
+		const failed = attempts.get(peer);
 		if (peer === state.config.self || !isReachable(state, peer)) continue;
-		if (before !== undefined && !isReached(state, before.retryAt)) continue;
+		if (failed !== undefined && !isReached(state, failed.retryAt)) continue;
 		const held = (holdingsOf(state, peer, miner) ?? Bitfield.empty).intersect(unbacked);
-		const left = held.subtract(before?.twice ?? Bitfield.empty).subtract(objectedSectorsAt(state, partition, peer));
-		const fresh = left.subtract(before?.once ?? Bitfield.empty);
-		if (fresh.size > 0) return { peer, sectors: firstBatch(fresh) };
-		if (left.size > 0) again ??= { peer, sectors: firstBatch(left) };
+		const askable = held.subtract(failed?.twice ?? Bitfield.empty).subtract(objectedSectorsAt(state, partition, peer));
+		const neverAsked = askable.subtract(failed?.once ?? Bitfield.empty);
+		if (neverAsked.size > 0) return { peer, sectors: firstBatch(neverAsked) };
+		if (askable.size > 0) retry ??= { peer, sectors: firstBatch(askable) };
 	}
-	return again;
+	return retry;
 }
 
 function firstBatch(sectors: Bitfield): Bitfield {
@@ -110,15 +110,12 @@ export function onHolderAnswered(
 	const partition = state.partitions.get(id);
 	const request = partition && progressOf(state, partition).skipChecks.open;
 	if (partition === undefined || request?.peer !== peer) return [];
-	progressOf(state, partition).skipChecks.open = null;
+	const { skipChecks } = progressOf(state, partition);
+	skipChecks.open = null;
 	state.dirty = true;
-	noteFailedAttempt(
-		state,
-		progressOf(state, partition).skipChecks.attempts,
-		peer,
-		asked ? request.sectors.subtract(ok) : Bitfield.empty,
-		false,
-	);
+	// If a local problem prevented the request, no sector counts as tried. The next request still waits.
+	const undelivered = asked ? request.sectors.subtract(ok) : Bitfield.empty;
+	noteFailedAttempt(state, skipChecks.attempts, peer, undelivered, false);
 	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
 	const delivered = ok.intersect(skipped);
 	return delivered.size > 0 ? raiseObjections(state, partition, delivered, peer, 'holder-delivered') : [];

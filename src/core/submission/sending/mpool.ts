@@ -177,10 +177,6 @@ function findOpenPartition(
 	deadline: number,
 	index: number,
 ): Partition | null {
-	for (const partition of recentOf(state, view)) {
-		const { item, localView } = partition;
-		const fits = item.deadline === deadline && item.partition === index;
-		if (fits && localView === 'agrees' && view.epoch < item.close) return partition;
-	}
-	return null;
+	const open = recentOf(state, view).filter(({ item, localView }) => localView === 'agrees' && view.epoch < item.close);
+	return open.find(({ item }) => item.deadline === deadline && item.partition === index) ?? null;
 }
