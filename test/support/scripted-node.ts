@@ -34,6 +34,7 @@ export interface ScriptedNode {
 	readonly url: string;
 	/** Every call so far. */
 	readonly requests: readonly NodeRequest[];
+	dropConnections(): void;
 	close(): Promise<void>;
 }
 
@@ -61,6 +62,7 @@ export async function scriptedNode(script: NodeScript, port = 0): Promise<Script
 	return {
 		url: `http://127.0.0.1:${bound}/rpc/v1`,
 		requests,
+		dropConnections: () => server.closeAllConnections(),
 		async close() {
 			for (const client of sockets.clients) client.terminate();
 			server.closeAllConnections();

@@ -5,6 +5,7 @@
  * This file has the calls: their methods, parameters and results. Which full node gets a call is decided by
  * failover.ts, or by key-holders.ts for a borrowed key.
  */
+import { randomUUID } from 'node:crypto';
 import { WebSocket } from 'ws';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
 import { addressBytes, minerAddress, parseAddress } from '../../codec/chain/address.ts';
@@ -390,7 +391,10 @@ export class LotusChain implements StateSource {
 		const { signal } = this.#closing;
 		const endpoint = await this.#keyHolders.choose(message.from);
 		// Without MaxFee, the full node lowers the fee cap to its own default.
-		const params = [lotus.messageToJson(message), sendSpec(message.gasFeeCap * BigInt(message.gasLimit))];
+		const maxFee = message.gasFeeCap * BigInt(message.gasLimit);
+		// json-rpc.ts repeats a request if its connection is reset. Lotus recognizes the UUID of a message that it has
+		// sent, and returns that message instead of paying for a second one.
+		const params = [lotus.messageToJson(message), sendSpec(maxFee, randomUUID())];
 		const request = { method: 'MpoolPushMessage', params, read: lotus.signedMessageFromJson };
 		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
 	}
@@ -433,8 +437,8 @@ export class LotusChain implements StateSource {
 }
 
 /** Forest requires every field. Lotus takes the zero UUID as none. */
-function sendSpec(maxFee: bigint): unknown {
-	return { MaxFee: maxFee.toString(), MsgUuid: '00000000-0000-0000-0000-000000000000', MaximizeFeeCap: false };
+function sendSpec(maxFee: bigint, uuid = '00000000-0000-0000-0000-000000000000'): unknown {
+	return { MaxFee: maxFee.toString(), MsgUuid: uuid, MaximizeFeeCap: false };
 }
 
 /** An empty tipset key would mean "current head", and some methods reject it. */
