@@ -16,7 +16,7 @@ import type { RepairPlan, RepairRow } from '../../node/entry/files.ts';
 import { runningParameterFolders } from '../../node/entry/programs.ts';
 import { usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
-import type { Download, Fetched } from '../params-download.ts';
+import type { Download, Fetched, Source } from '../params-download.ts';
 import type { Repaired } from '../repair-run.ts';
 import { type Account, succeedsAs } from '../service/account.ts';
 import { harmlessVariables } from './environment.ts';
@@ -37,13 +37,19 @@ export async function fetchParameters({ flags, owner }: Grant, request: Download
 	const writer = await jobUser(folder, owner);
 	if (writer === owner?.uid) return undefined;
 	const files = PUBLISHED_PARAMETERS.filter(({ name }) => request.files.some((file) => file.name === name));
-	// A directory that only the config names could hold links to private files.
 	const flagSources = flags.source?.map((source) => resolve(source)) ?? [];
-	const sources = request.sources.filter((one) => typeof one !== 'string' || isUrl(one) || flagSources.includes(one));
+	const sources = request.sources.filter((source) => isAllowedSource(source, flagSources));
 	if (sources.length === 0) {
 		throw usageError(`only the config names a source for ${folder}`, 'Name that directory with --source.');
 	}
 	return (await runJob({ user: await accountOf(writer), download: { folder, files, sources } })) as Fetched;
+}
+
+/** A directory that --source has not named could hold links to private files. */
+function isAllowedSource(source: Source, flagSources: readonly string[]): boolean {
+	if (typeof source === 'string') return isUrl(source) || flagSources.includes(source);
+	// Only job-main.ts makes a source with a `folder`, from a directory that has passed this check.
+	return !('folder' in source);
 }
 
 /**
