@@ -125,6 +125,13 @@ test('a wrong verdict or a page without a fault fails a seed, and one further pa
 	assert.ok(fails({ notifications: [page(), page(), page()] }));
 });
 
+test('the first page of old trouble counts against the budget, and only a later one as a repeat', () => {
+	const pages = [page(), page(), { ...OLD_PAGE, epoch: 5 }];
+	const after = (earlier) => rulesOf({ notifications: [earlier, ...pages] }, WITH_OLD);
+	assert.deepEqual(after({ ...OLD_PAGE, severity: 'warning' }), ['extraNotifications']);
+	assert.deepEqual(after(OLD_PAGE), ['repeatedPage']);
+});
+
 test('the first messages count for each receiver and side', () => {
 	const notifications = [OLD_PAGE, page(), page(), resolve(9), page({ epoch: 20 }), page({ receiver: 'team' })];
 	assert.equal(countMessages(WITH_OLD, { notifications, sides: { ops: 1, team: 1 } }), 1.5);

@@ -154,6 +154,9 @@ function names(message: Notification, { kind, place, epoch }: PlannedFault): boo
 	);
 }
 
+const headlineNames = (message: Notification, fault: PlannedFault): boolean =>
+	names({ ...message, text: headline(message), consequences: [] }, fault);
+
 const naming = (notifications: readonly Notification[], faults: readonly PlannedFault[]): Notification[] =>
 	notifications.filter((one) => faults.some((fault) => names(one, fault)));
 
@@ -320,12 +323,22 @@ export function countMessages(plan: Plan, harm: Harm): number | undefined {
 	return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count) / counts.length;
 }
 
+/**
+ * Old trouble is a fault of its own. A dead mirror only warns until the other copy fails too, so its first page can
+ * come among those of the new fault.
+ */
+function firstPageOfOldTrouble({ old }: Plan, { notifications }: Harm, name: string): Notification | undefined {
+	return old && notifications.find((one) => one.receiver === name && isCritical(one) && headlineNames(one, old));
+}
+
 function judgeCount(plan: Plan, harm: Harm): Finding[] {
 	const events = eventsOf(plan).length;
 	return Object.entries(harm.sides).flatMap(([name, sides]): Finding[] => {
 		const all = firstMessages(plan, harm, name);
 		const detail = `${name} got ${all.length} notifications for ${events} events: ${all.map(headline).join(' | ')}`;
-		if (events > 0 && all.filter(isCritical).length > 2 * events * sides) return [{ rule: 'repeatedPage', detail }];
+		const oldPage = firstPageOfOldTrouble(plan, harm, name);
+		const pages = all.filter((one) => isCritical(one) && one !== oldPage);
+		if (events > 0 && pages.length > 2 * events * sides) return [{ rule: 'repeatedPage', detail }];
 		return all.length > events * sides ? [{ rule: 'extraNotifications', detail }] : [];
 	});
 }
@@ -380,8 +393,7 @@ export function judgeAftermath(plan: Plan, { verdicts, notifications, lostPower 
 		// Only a later deadline can show that the miner software proves again, and a seed does not wait for one.
 		one.code === 'standby-sending' ||
 		(LOSS_CODES.includes(one.code) && lostPower.some((miner) => JSON.stringify(one).includes(miner))) ||
-		(old !== undefined &&
-			(names({ ...one, text: headline(one), consequences: [] }, old) || one.epoch < faults[0].epoch));
+		(old !== undefined && (headlineNames(one, old) || one.epoch < faults[0].epoch));
 	const open = openAt(notifications).filter((one) => !mayStay(one));
 	const troubled = OLD_TROUBLES[old?.kind]?.costs ? ['f01000'] : [];
 	const excused = [...lostPower, ...troubled];
