@@ -374,7 +374,7 @@ export class CoreReader {
 	}
 
 	/** True if this node's full node has shown the partition as due. */
-	isWatched(work: WorkId): boolean {
+	wasSeenDue(work: WorkId): boolean {
 		return this.#state.submissions.get(work)?.watched === true;
 	}
 

@@ -48,6 +48,7 @@ export class RemoteWallet implements SendingWallet {
 	async #verify(message: Message, signed: SignedMessage): Promise<SignedMessage> {
 		if (messageCid(signed.message) !== messageCid(message)) throw tampered('it signed a different message');
 		const { protocol, payload } = parseAddress(message.from);
+		// An f3 address signs with BLS, which is type 2. The others use secp256k1.
 		const type = protocol === 3 ? 2 : 1;
 		if (signed.signatureType !== type) throw tampered(`its signature has type ${signed.signatureType}, not ${type}`);
 		const { verifier } = this.#components;

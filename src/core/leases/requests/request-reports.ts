@@ -30,7 +30,12 @@ export const REQUEST_HOLDER_MS = 600_000;
 
 export type RequestOutcome = { readonly proof: Uint8Array } | { readonly unreadable: Bitfield };
 
-/** Ends a gather that lacks sectors. It is repeated until it succeeds or the sectors can be reported. */
+/**
+ * Ends a gather that lacks sectors. It is repeated until it succeeds or the sectors can be reported.
+ *
+ * If some peer has given a definite failure for each of them, or the wait is over, they are saved in `claim.unreadable`.
+ * That only makes them candidates: `isReportable` decides whether they are published.
+ */
 export function releaseUnobtainable(
 	state: LeasesContext,
 	job: Job,
@@ -41,10 +46,12 @@ export function releaseUnobtainable(
 	// A sector that no member lists may still exist: a node whose mount is empty lists nothing. Such a node answers that
 	// it cannot tell, and the sector is then reported only when the wait is over.
 	const unlisted = unlistedSectors(state, partition, missing);
-	const attempts = job.attempts.values();
-	const isUnsure = attempts.some(({ inconclusive, once }) => inconclusive && once.intersect(unlisted).size > 0);
-	const isAnswered = !isUnsure && missing.isSubsetOf(job.rejected);
-	releaseRequest(state, partition, isAnswered || isWaitOver(state, partition, load) ? missing : null);
+	const attemptsOfEachPeer = job.attempts.values();
+	const isPeerUnsure = attemptsOfEachPeer.some(
+		({ inconclusive, once: failedSectors }) => inconclusive && failedSectors.intersect(unlisted).size > 0,
+	);
+	const haveAllFailed = !isPeerUnsure && missing.isSubsetOf(job.rejected);
+	releaseRequest(state, partition, haveAllFailed || isWaitOver(state, partition, load) ? missing : null);
 }
 
 /** Those of the sectors that no storage member lists in its holdings. */

@@ -2,6 +2,7 @@
  * Collects the input of a monitoring pass: this node's alarms, and which members are alive. `observations` returns the
  * function that each pass calls. It takes the alarms of the core and of the features, adds those that follow from the
  * node's status (derived.ts), drops those that are over (past.ts), and gives the rest their age and their cost.
+ * Last, it lowers the alarms about skips that have been repaired, and adds one for each member that keeps crashing.
  *
  * Invariant: if the real start of a fault is known, its alarm carries that and not the time when this node noticed it.
  * causes.ts relies on the order of starts.
@@ -42,13 +43,15 @@ export function observations(
 	const past = new PastAlarms(core, () => health.summaries());
 	const sendTimes = new SendTimes(core);
 	const costs = new MissCost(core, () => health.summaries());
-	/** An event begins at the close of its deadline, and an outage of a full node at its last sign of life. */
+	/** The time since the fault really began, or 0 if that is unknown. */
 	const ageMsOf = (alarm: Alarm): number => {
 		const epochMs = core.longEpochMs();
 		if (alarm.code === 'chain-lost') return state().chainQuietMs;
 		// A full node that syncs can be days behind, although its outage has only just begun. So the age is capped.
 		if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
-		return endingOf(alarm) === 'event' ? (core.epoch() - (alarm.facts.close ?? Infinity)) * epochMs : 0;
+		// A one-time alarm, such as a missed deadline, dates from the close of that deadline.
+		const close = endingOf(alarm) === 'event' ? alarm.facts.close : undefined;
+		return typeof close === 'number' ? (core.epoch() - close) * epochMs : 0;
 	};
 	const withAge = (alarm: Alarm): Alarm => {
 		const ageMs = ageMsOf(alarm);
@@ -58,7 +61,8 @@ export function observations(
 		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
 		const isLate = overdueFilter(state().explainLate);
-		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
+		// A node reports a late proof only if its own full node has shown that the partition is due.
+		const view = nodeView(core, alarms, (item, epochsLeft) => isLate(item, epochsLeft) && core.wasSeenDue(item.id));
 		sendTimes.update();
 		const all = withDerivedAlarms({
 			...view,

@@ -32,7 +32,7 @@ export function watchLastEpochProofs(
 		if (head === undefined || head === lastHead) return;
 		lastHead = head;
 		const isUndecided = ({ id, close }: WorkItem): boolean =>
-			close <= head.height && head.height <= close + limits.confirmationEpochs && core.isWatched(id);
+			close <= head.height && head.height <= close + limits.confirmationEpochs && core.wasSeenDue(id);
 		const undecided = core
 			.partitions()
 			.map(({ item }) => item)

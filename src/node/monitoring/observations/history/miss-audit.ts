@@ -50,7 +50,7 @@ export interface AuditedChain {
 }
 
 type AuditPorts = Needs<'store' | 'clock' | 'log' | 'alarms' | 'roster'> & {
-	readonly core: Pick<CoreReader, 'epoch' | 'longEpochMs' | 'hasRole' | 'partitions' | 'isWatched'>;
+	readonly core: Pick<CoreReader, 'epoch' | 'longEpochMs' | 'hasRole' | 'partitions' | 'wasSeenDue'>;
 };
 
 export class MissAudit {
@@ -134,7 +134,7 @@ export class MissAudit {
 		const isSame = ({ kind, miner, ...item }: WorkItem): boolean =>
 			kind === 'post' && miner === at.miner && item.close === close && item.partition === partition;
 		// If the core saw the partition while it was due, the core reports the miss itself.
-		if (core.partitions().some(({ item }) => isSame(item) && core.isWatched(item.id))) return;
+		if (core.partitions().some(({ item }) => isSame(item) && core.wasSeenDue(item.id))) return;
 		const miner = minerAddress(at.miner);
 		const epochMs = core.longEpochMs();
 		const row: HistoryRow = {

@@ -28,7 +28,7 @@ async function world(t: TestContext) {
 		longEpochMs: () => 1000,
 		hasRole: () => true,
 		partitions: () => watched.map((item) => ({ item: { kind: 'post', miner: MINER, ...item } })),
-		isWatched: () => true,
+		wasSeenDue: () => true,
 	};
 	const start = async () => {
 		const { alarms } = recordedAlarms();
