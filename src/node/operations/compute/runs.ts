@@ -56,15 +56,15 @@ interface Run {
 	challenge: Challenge | null;
 	readonly diagnosis: Diagnosis;
 	readonly startedWallMs: number;
-	readonly startedMs: number;
+	readonly startedAtMs: number;
 	/** Step timings reported by other provers. */
 	readonly remoteTimes: Map<WorkId, StepMs>;
 	state: ComputeState['state'];
 	error: string | null;
 	partitions: readonly ComputePartition[];
 	elapsedMs: number;
-	/** The value of `elapsedMs` when a proving slot was last available or busy with this run. */
-	lastSlotMs: number;
+	/** The run's age when a proving slot was last available or busy with this run. */
+	ageAtLastSlotMs: number;
 }
 
 const NO_PROVER =
@@ -133,15 +133,15 @@ export class ComputeRuns {
 		// No chain node can plan the run. One of release 0.1 may still announce it, without the check of the sectors.
 		if (planned === undefined) {
 			const announced = await dryRuns.announceUnchecked(wanted);
-			return this.#add(request, miner, (run) => this.#followAnnounced(run, announced));
+			return this.#launch(request, miner, (run) => this.#followAnnounced(run, announced));
 		}
-		return this.#add(request, miner, async (run) => {
+		return this.#launch(request, miner, async (run) => {
 			if (planned.due.length === 0) return finish(run, 'empty');
 			run.challenge = planned.challenge;
 			// Reading the sectors can take minutes, and nobody would prove them afterwards.
 			if (this.#parts.provers(miner).length === 0) return fail(run, addProverText(run));
 			const excluded = await run.diagnosis.before(planned.challenge, request);
-			run.elapsedMs = this.#parts.clock.now() - run.startedMs;
+			run.elapsedMs = this.#parts.clock.now() - run.startedAtMs;
 			run.diagnosis.check.ms = run.elapsedMs;
 			if (run.state === 'running') await this.#followAnnounced(run, await dryRuns.announce({ ...wanted, excluded }));
 		});
@@ -178,10 +178,10 @@ export class ComputeRuns {
 				advice: "--submit works only between a deadline's challenge and its close. Omit it for a dry run.",
 			});
 		}
-		return this.#add(request, miner, (run) => this.#follow(run, first.key));
+		return this.#launch(request, miner, (run) => this.#follow(run, first.key));
 	}
 
-	#add(request: ComputeRequest, miner: ActorId, drive: (run: Run) => Promise<void>): string {
+	#launch(request: ComputeRequest, miner: ActorId, drive: (run: Run) => Promise<void>): string {
 		const { clock } = this.#parts;
 		const run: Run = {
 			id: `${request.deadline}-${this.#parts.nonce().toString(16)}`,
@@ -190,13 +190,13 @@ export class ComputeRuns {
 			challenge: null,
 			diagnosis: new Diagnosis(this.#parts.checkDeadline),
 			startedWallMs: clock.wallMs(),
-			startedMs: clock.now(),
+			startedAtMs: clock.now(),
 			remoteTimes: new Map(),
 			state: 'running',
 			error: null,
 			partitions: [],
 			elapsedMs: 0,
-			lastSlotMs: 0,
+			ageAtLastSlotMs: 0,
 		};
 		this.#runs.set(run.id, run);
 		drive(run).catch((error: unknown) => {
@@ -209,8 +209,8 @@ export class ComputeRuns {
 
 	/** Polls the core for the partitions of this challenge, until the run is complete, fails or is cancelled. */
 	async #follow(run: Run, key: ChallengeKey): Promise<void> {
-		const announcedMs = run.elapsedMs;
-		run.lastSlotMs = announcedMs;
+		const ageAtAnnounceMs = run.elapsedMs;
+		run.ageAtLastSlotMs = ageAtAnnounceMs;
 		let hasSeenJobs = false;
 		while (run.state === 'running') {
 			const view = this.#parts.core.view((item) => item.key === key && isWanted(run, item));
@@ -219,14 +219,14 @@ export class ComputeRuns {
 			if (items.length > 0) await this.#refresh(run, view);
 			// The run may have been cancelled during the refresh.
 			if (run.state !== 'running') break;
-			run.elapsedMs = this.#parts.clock.now() - run.startedMs;
+			run.elapsedMs = this.#parts.clock.now() - run.startedAtMs;
 			if (run.partitions.length > 0 && run.partitions.every((partition) => isComplete(run, partition))) {
 				if (run.challenge) await run.diagnosis.after(run.challenge, run.partitions).catch(expected);
 				finish(run, 'done');
 				break;
 			}
 			const needsProof = !hasSeenJobs || items.some(({ result, posted }) => result === null && !posted);
-			const isNeverSeen = !hasSeenJobs && run.elapsedMs - announcedMs > ANNOUNCE_TIMEOUT_MS;
+			const isNeverSeen = !hasSeenJobs && run.elapsedMs - ageAtAnnounceMs > ANNOUNCE_TIMEOUT_MS;
 			// The core drops a job some time after its close.
 			const hasExpired = (hasSeenJobs && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0);
 			if (needsProof && this.#parts.provers(run.miner).length === 0) fail(run, addProverText(run));
@@ -240,12 +240,13 @@ export class ComputeRuns {
 
 	/** True if no prover has been available for longer than a restart takes. */
 	#lacksProver(run: Run, { items, slots }: View): boolean {
-		const suited = new Set(this.#parts.provers(run.miner, items[0]?.work).map(({ id }) => id));
-		const provers = this.#parts.core.members('prover').filter(({ id, isUp }) => isUp && suited.has(id));
+		const eligibleIds = new Set(this.#parts.provers(run.miner, items[0]?.work).map(({ id }) => id));
+		const provers = this.#parts.core.members('prover').filter(({ id, isUp }) => isUp && eligibleIds.has(id));
 		const hasSlot = provers.some(({ self, record }) => (self ? slots.length : (record?.slots ?? 0)) > 0);
+		// `holders` are the provers that have claimed a partition.
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
-		if (hasSlot || !isWaiting) run.lastSlotMs = run.elapsedMs;
-		return run.elapsedMs - run.lastSlotMs > NO_SLOT_TIMEOUT_MS;
+		if (hasSlot || !isWaiting) run.ageAtLastSlotMs = run.elapsedMs;
+		return run.elapsedMs - run.ageAtLastSlotMs > NO_SLOT_TIMEOUT_MS;
 	}
 
 	async #refresh(run: Run, view: View): Promise<void> {

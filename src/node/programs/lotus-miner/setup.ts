@@ -40,12 +40,12 @@ import { findWorkers } from './worker-list.ts';
 import { readWorkers, type Workers } from './workers.ts';
 
 /**
- * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
- * this time, and starts again when lotus-miner restarts or its paths change.
+ * Some calls are costly: `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two
+ * readings doubles up to this time, and starts again when lotus-miner restarts or its paths change.
  */
 const MAX_PAUSE_MS = 600_000;
 /** If lotus-miner cannot prove without a worker, its workers are read at least this often. */
-const NEEDED_WORKERS_MS = 60_000;
+const NEEDED_WORKERS_POLL_MS = 60_000;
 
 /**
  * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
@@ -137,7 +137,7 @@ class SetupReader {
 	 * Whether to make the calls that need an admin token: those for the paths, the index and the workers. Lotus logs each
 	 * refused call, so one refusal clears this until lotus-miner restarts.
 	 */
-	#isAdmin = false;
+	#hasAdminToken = false;
 	/** The repo that last matched this lotus-miner. It is tried first. */
 	#repo: string | undefined;
 	/** The last config.toml that could be read while this process ran. */
@@ -152,10 +152,9 @@ class SetupReader {
 	/** The local storage paths. Each round with an admin token replaces them. */
 	#paths: readonly string[] = [];
 	/**
-	 * When the costly calls are next due; see `MAX_PAUSE_MS`. `state` joins the session, the paths, the lost stores and
-	 * the numbers of PoSt workers. If it changes, the calls are due at once.
+	 * When the costly calls are next due; see `MAX_PAUSE_MS`. They are due at once if the `fingerprint` changes.
 	 */
-	#schedule: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
+	#schedule: { readonly fingerprint: string; readonly pauseMs: number; readonly dueAtMs: number } | undefined;
 
 	constructor(ports: SetupPorts, target: RpcTarget) {
 		this.#ports = ports;
@@ -177,40 +176,38 @@ class SetupReader {
 		if (this.#process?.session !== session) {
 			this.#process = { session, miner: parseMiner(await this.#rpc.call('ActorAddress', [], z.string(), signal)) };
 			this.#config = undefined;
-			this.#isAdmin = this.#target.token !== undefined;
+			this.#hasAdminToken = this.#target.token !== undefined;
 		}
 		const { miner } = this.#process;
 		// If this node has restarted after an edit of the config, only the shared setup still knows how the process began.
 		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
 		this.#config = (await this.#readConfig(miner)) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
-		if (this.#isAdmin) {
+		if (this.#hasAdminToken) {
 			const error = await this.#sharePaths(miner, signal).catch(expected);
-			this.#isAdmin = !isPosterError(error, 'adapter-token');
+			this.#hasAdminToken = !isPosterError(error, 'adapter-token');
 		}
-		const workerCounts = Object.values(this.#workers ?? {}).map(({ otherWorkers }) => otherWorkers);
 
-		const state = [session, ...this.#paths, ...this.#index.lostStores(miner), ...workerCounts].join();
-		const isDue = this.#claimCostlyCalls(state);
-		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
+		const isDue = this.#claimCostlyCalls(this.#fingerprint(session, miner));
+		const parts = this.#hasAdminToken ? [this.#index.update(miner, isDue, signal)] : [];
 		if (isDue) parts.push(this.#readAddresses(signal));
-		if (this.#isAdmin) parts.push(this.#readWorkers(miner, isDue, signal));
+		if (this.#hasAdminToken) parts.push(this.#readWorkers(miner, isDue, signal));
 		await Promise.all(parts.map((part) => part.catch(expected)));
 		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
-		if (!this.#isAdmin) await this.#shareLocalStores(miner);
+		if (!this.#hasAdminToken) await this.#shareLocalStores(miner);
 		else if (isDue) await this.#shareWorkers(miner, signal);
 	}
 
 	/** Without an admin token, only its storage.json shows that lotus-miner has taken over the store of a worker. */
 	async #shareLocalStores(miner: ActorId): Promise<void> {
 		const { core, health, values } = this.#ports;
-		const known = workerListOf(values, miner);
-		if (known === undefined || this.#repo === undefined) return;
+		const workerList = workerListOf(values, miner);
+		if (workerList === undefined || this.#repo === undefined) return;
 		const attached = new Set(await lotusPaths(this.#repo));
 		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
 		const local = paths.filter(({ node, path }) => node === core.nameOf(core.self) && attached.has(path ?? ''));
 		const storeIds = local.flatMap(({ id }) => id ?? []);
-		shareLocalStores(values, known, storeIds);
+		shareLocalStores(values, workerList, storeIds);
 	}
 
 	async #shareWorkers(miner: ActorId, signal: AbortSignal): Promise<void> {
@@ -227,17 +224,24 @@ class SetupReader {
 		});
 	}
 
+	/** Joins the facts whose change may have outdated the answers to the costly calls. */
+	#fingerprint(session: string, miner: ActorId): string {
+		const workerCounts = Object.values(this.#workers ?? {}).map(({ otherWorkers }) => otherWorkers);
+		return [session, ...this.#paths, ...this.#index.lostStores(miner), ...workerCounts].join();
+	}
+
 	/** True if the costly calls are due now. It then schedules their next turn. */
-	#claimCostlyCalls(state: string): boolean {
+	#claimCostlyCalls(fingerprint: string): boolean {
 		const now = this.#ports.clock.now();
-		const last = this.#schedule?.state === state ? this.#schedule : undefined;
-		if (last !== undefined && now < last.untilMs) return false;
+		const last = this.#schedule?.fingerprint === fingerprint ? this.#schedule : undefined;
+		if (last !== undefined && now < last.dueAtMs) return false;
 		// The first pause is `healthPollMaxMs`, and each further one is twice as long.
 		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
-		this.#schedule = { state, pauseMs, untilMs: now + pauseMs };
+		this.#schedule = { fingerprint, pauseMs, dueAtMs: now + pauseMs };
 		return true;
 	}
 
+	/** What we publish. A fallback is what proves without the mesh: Lotus's built-in prover, or its other workers. */
 	#setup(): Partial<ProgramSetup> {
 		const config = this.#config;
 		const { hasRemoteSectors } = this.#index;
@@ -289,7 +293,7 @@ class SetupReader {
 		const { clock, values } = this.#ports;
 		const known = setupsIn(values)('lotus', miner);
 		const needsWorker = known.window.hasBuiltin === false || known.winning.hasBuiltin === false;
-		const isStale = needsWorker && clock.now() - this.#workersReadAtMs >= NEEDED_WORKERS_MS;
+		const isStale = needsWorker && clock.now() - this.#workersReadAtMs >= NEEDED_WORKERS_POLL_MS;
 		if (!isDue && !isStale) return;
 		this.#workersReadAtMs = clock.now();
 		this.#workers = await readWorkers(this.#rpc, known, signal);

@@ -64,24 +64,18 @@ export interface Draft {
 }
 
 /** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
-export async function draftConfig(
-	survey: Survey,
-	{ file, roles, miners, defaults = {}, isLowPriority = false, machine, proc = procFolder(survey.env) }: DraftOptions,
-): Promise<Draft> {
+export async function draftConfig(survey: Survey, options: DraftOptions): Promise<Draft> {
+	const { file, roles, miners, isLowPriority = false, machine, proc = procFolder(survey.env) } = options;
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
 		findings.requireReadable(STORAGE_ADVICE);
 	const notes = [...new Set(findings.notes), ...walletNotes(flags, miners)];
 	const fromFlags = await flagLayer(flags, miners, env);
-	const winning = winningSection(survey, roles, isLowPriority, notes);
-	const discovered = await discoveredLayer(survey, miners, roles, notes);
-	const found = overlay({ ...defaults, ...(winning && { winning }) }, discovered);
-	const layer = { ...overlay(omitShared(found, shared), fromFlags) };
+	const layer = { ...overlay(await layerBelowFlags(survey, options, notes), fromFlags) };
 
-	// Without `roles`, each section here gives the node its role. With a shared config, discovery adds no role.
-	const offered = flags.confDir === undefined ? layer : { ...shared, ...fromFlags };
-	const granted = roles ?? SECTION_ROLES.filter((role) => isTable(offered[role]));
-	notes.push(...limitToRoles(layer, granted, shared, fromFlags));
+	// With a shared config, only that and the flags choose roles. What the survey has found then adds none.
+	const nodeRoles = roles ?? rolesWithSection(flags.confDir === undefined ? layer : { ...shared, ...fromFlags });
+	notes.push(...limitToRoles(layer, nodeRoles, shared, fromFlags));
 
 	if (isLowPriority && isTable(layer['prover'] ?? shared['prover'])) {
 		Object.assign(layer, overlay(lowPriorityLayer(survey), compact({ prover: fromFlags['prover'] })));
@@ -107,6 +101,19 @@ export async function draftConfig(
 	return { layer, config: await resolveConfig(layer, file), notes };
 }
 
+/** The caller's defaults and the survey's findings, without the options that the shared config sets. */
+async function layerBelowFlags(survey: Survey, options: DraftOptions, notes: string[]): Promise<Table> {
+	const { roles, miners, defaults = {}, isLowPriority = false } = options;
+	const winning = winningSection(survey, roles, isLowPriority, notes);
+	const base = { ...defaults, ...(winning && { winning }) };
+	const discovered = await discoveredLayer(survey, miners, roles, notes);
+	return omitShared(overlay(base, discovered), survey.shared);
+}
+
+function rolesWithSection(layer: Table): readonly Role[] {
+	return SECTION_ROLES.filter((role) => isTable(layer[role]));
+}
+
 /** Removes the sections of all other roles from `layer`, and returns notes. Throws if one of `roles` has no section. */
 function limitToRoles(
 	layer: Record<string, unknown>,
@@ -127,7 +134,10 @@ function limitToRoles(
 	return notes;
 }
 
-/** The WinningPoSt program of Damocles is taken only where it can run: on a prover that has the sectors. */
+/**
+ * The [winning] section that the survey has found, if any. Its `worker` is the external program that Damocles uses for
+ * WinningPoSt. That is taken only where it can run: on a prover that has the sectors.
+ */
 function winningSection(
 	{ findings, shared }: Survey,
 	roles: DraftOptions['roles'],
@@ -146,6 +156,7 @@ function winningSection(
 	notes.push(
 		`The WinPost program of ${findings.origin('winning')} is not taken, because ${reason}. See docs/proving.md#your-own-winningpost-prover.`,
 	);
+	// An empty section keeps WinningPoSt on, with the shared config's worker or else the built-in prover.
 	return {};
 }
 
@@ -199,36 +210,49 @@ async function discoveredLayer(
 			`Some sectors are outside the storage paths of this machine. They are read through ${findings.origin('proxies')}, with storage.proxy (docs/adapters.md#proxy-storage).`,
 		);
 	}
-	const { slots = [], external: wanted = [] } = findings.get('prover') ?? {};
-	const external = local === undefined || roles?.includes('storage') === false ? [] : wanted;
-	if (external.length < wanted.length) notes.push('An ext-prover needs --storage, so a built-in slot replaces it.');
+	const hasLocalSectors = local !== undefined && (roles?.includes('storage') ?? true);
+	const prover = proverSection(findings, hasLocalSectors, notes);
 	const submits = chain !== undefined && miners.some(hasSender);
-	// Any machine can prove on its CPU. So the layer has a prover, unless none of these was given or found.
-	const anyFinding = chain ?? storage ?? findings.get('prover') ?? findings.get('sectorSizes');
-	const anyFlag = flags.attach ?? flags.from ?? flags.params ?? flags.testParameters;
-	const proves = roles ?? anyFinding ?? anyFlag;
-	const reserve = external.length === 0 && slots.every((slot) => slot['kind'] === 'gpu') ? [RESERVE_SLOT] : [];
-	const cpuSlots = external.length === 0 ? 1 : 0;
+	// Any machine can prove on its CPU, so any sign of Filecoin work is enough for a prover. Without such a sign, we know
+	// of nothing to prove, and leave the choice of roles to the operator. If `roles` is given, `limitToRoles` decides.
+	const hasFinding = [chain, storage, findings.get('prover'), findings.get('sectorSizes')].some(Boolean);
+	const hasProvingFlag = Boolean(flags.attach ?? flags.from ?? flags.params ?? flags.testParameters);
+	const mayProve = roles !== undefined || hasFinding || hasProvingFlag;
 	return compact({
 		network: { listen: flags.listen ?? (flags.discover === false ? undefined : await freeListenAddress()) },
 		chain,
 		storage,
 		miner_software: findings.get('records'),
-		prover: proves && {
-			slots: slots.length === 0 ? cpuSlots : [...slots, ...reserve],
-			...(external.length > 0 && { external }),
-		},
+		prover: mayProve ? prover : undefined,
 		submitter: submits ? { wallets: ['node'], max_fee_fil: findings.get('maxFee') ?? MAX_FEE } : undefined,
 		proofs: { params: findings.get('params'), sector_sizes: findings.get('sectorSizes') },
 	});
 }
 
+/**
+ * The slots and the external provers that were found, or one CPU slot if there are neither. A prover with nothing but
+ * GPUs also gets a reserve slot: a CPU slot that stands in for a failed GPU.
+ */
+function proverSection(findings: Survey['findings'], hasLocalSectors: boolean, notes: string[]): Table {
+	const { slots = [], external = [] } = findings.get('prover') ?? {};
+	if (external.length > 0) {
+		if (hasLocalSectors) return { slots: slots.length === 0 ? 0 : [...slots], external };
+		notes.push('An ext-prover needs --storage, so a built-in slot replaces it.');
+	}
+	if (slots.length === 0) return { slots: 1 };
+	const reserve = slots.every((slot) => slot['kind'] === 'gpu') ? [RESERVE_SLOT] : [];
+	return { slots: [...slots, ...reserve] };
+}
+
 /** Drops what the shared config sets, so that a later change there reaches this node. */
 function omitShared(table: Table, shared: Table): Table {
 	const entries = Object.entries(table).flatMap(([key, value]) => {
-		const other = shared[key];
-		if (other === undefined) return [[key, value]];
-		const rest = isTable(value) && isTable(other) && key !== 'prover' ? omitShared(value, other) : {};
+		const sharedValue = shared[key];
+		if (sharedValue === undefined) return [[key, value]];
+		// A shared [prover] decides the slots even if it names none, so the survey has not looked for GPUs. Our section
+		// then holds only the default CPU slot, which would hide slots that are added to the shared config later.
+		if (key === 'prover') return [];
+		const rest = isTable(value) && isTable(sharedValue) ? omitShared(value, sharedValue) : {};
 		return Object.keys(rest).length === 0 ? [] : [[key, rest]];
 	});
 	return Object.fromEntries(entries);

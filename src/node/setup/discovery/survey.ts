@@ -173,12 +173,15 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 		// we have merely discovered is only a note.
 		const hasMinersAndSenders = flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
 		const isDispensable = origin !== COMMAND_LINE && (hasMinersAndSenders || flags.roles?.includes('chain') === false);
-		if (isDispensable || (isDown && flags.network !== undefined)) {
+		// --network lets the operator continue while the full node is down, as the advice below says.
+		const isOfflineSetup = isDown && flags.network !== undefined;
+		if (isDispensable || isOfflineSetup) {
 			findings.notes.push(`Check the full node from ${origin} before you start: ${error.message}`);
 			return undefined;
 		}
 		// An attached mesh answers requests without a full node, so only one that the operator named is an error.
-		if (flags.attach !== undefined && (flags.fullNode ?? flags.tokenFile) === undefined) {
+		const isNamedByOperator = flags.fullNode !== undefined || flags.tokenFile !== undefined;
+		if (flags.attach !== undefined && !isNamedByOperator) {
 			findings.notes.push(`Skipped the full node from ${origin}: ${error.message}`);
 			findings.drop('fullNodes');
 			return undefined;

@@ -5,6 +5,9 @@
  * `roster rotate-key` has one node create the key, and signs a roster with the key's id. Every other node then gets the
  * key over a connection that still uses the old one (`fetch`). It accepts both keys and announces that it has the new
  * one (`apply`), and finally writes the new one to `mesh.key` (`settle`).
+ *
+ * The grace period is the time for which members still accept the old key. A node that was down for all of it is refused
+ * when it returns, and gets the new key in `catchUp`.
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
@@ -114,8 +117,9 @@ class Rotation {
 	readonly #node: RotationParts;
 	readonly #keyring: Keyring;
 	readonly #startedWallMs: number;
-	/** When each member that lacks the key is reported. */
-	#alarmAt = new Map<string, number>();
+	/** For each member that lacks the key, by name: when `mesh-key-missing` is raised for it. */
+	#alarmTimes = new Map<string, number>();
+	/** Whether the home comes from a backup, whose key may be outdated. */
 	readonly #wasRestored: boolean;
 	#hadPeer = false;
 	#fetchOlderAt = 0;
@@ -143,23 +147,32 @@ class Rotation {
 
 	/** True while a member lacks the key or a grace period lasts. */
 	isUnderWay(): boolean {
-		return this.#alarmAt.size > 0 || this.#keyring.missing().length > 0 || this.#keyring.accepted().length > 1;
+		return this.#alarmTimes.size > 0 || this.#keyring.missing().length > 0 || this.#keyring.accepted().length > 1;
 	}
 
 	/** Gives the transport its keys, announces the current one and updates the alarm. */
 	apply(): void {
-		const { net, mesh, values, alarms, clock } = this.#node;
+		const { net, values } = this.#node;
 		net.keys.use(this.#keyring.accepted());
 		const report = this.report();
-		const { meshKey, members } = report;
+		const { meshKey } = report;
 		if (meshKey !== null && this.#keyring.current() !== undefined) values.publish(HELD_KEY, '', { id: meshKey.id });
+		this.#updateAlarms(report);
+	}
+
+	/** Gives each member that lacks the key some time to fetch it. That time can shrink later, but never grows. */
+	#updateAlarms(report: MeshKeyReport): void {
+		const { mesh, alarms, clock } = this.#node;
+		const { meshKey, members } = report;
 		// The operator must hear of a member before even a short grace period ends.
 		const graceLeftMs = (meshKey?.graceEndsMs ?? 0) - clock.wallMs();
 		const alarmAt = clock.now() + (graceLeftMs > 0 ? Math.min(KEY_LATE_MS, graceLeftMs / 2) : KEY_LATE_MS);
 		const joining = this.#joiningNames();
 		const lacking = members.filter(({ hasKey, name }) => !hasKey && !joining.includes(name));
-		this.#alarmAt = new Map(lacking.map(({ name }) => [name, Math.min(alarmAt, this.#alarmAt.get(name) ?? alarmAt)]));
-		const isLate = (name: string): boolean => (this.#alarmAt.get(name) ?? alarmAt) <= clock.now();
+		this.#alarmTimes = new Map(
+			lacking.map(({ name }) => [name, Math.min(alarmAt, this.#alarmTimes.get(name) ?? alarmAt)]),
+		);
+		const isLate = (name: string): boolean => (this.#alarmTimes.get(name) ?? alarmAt) <= clock.now();
 		this.#hadPeer ||= mesh.peers().length > 0;
 		const past = { isRestored: this.#wasRestored && !this.#hadPeer, hadPeer: this.#hadPeer };
 		alarms.replace('mesh-key-missing', keyAlarms(report, clock.wallMs(), isLate, past));

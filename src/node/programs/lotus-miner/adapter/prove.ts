@@ -81,6 +81,7 @@ async function proveWindow(
 ): Promise<WindowProof> {
 	const { service, reader, registration, log } = context;
 	const request = { source: 'lotus', hasFallback: registration.hasFallback, ...challenge } as const;
+	// Without storage, the mesh lacks every sector, which is handled as if it had skipped them all.
 	const result = service.hasStorage(challenge.miner)
 		? await proveOrRead(context, challenge, sectors, signal)
 		: { proof: null, skipped: sectors.map(({ number }) => number) };

@@ -41,15 +41,15 @@ export class Registration {
 	#minerSession = '';
 	#proofType: PoStProofType | undefined;
 	/** The number of proof calls in progress. */
-	#calls = 0;
+	#runningCalls = 0;
 	/** When the miner last checked the current session, or else when that session began. */
-	#heartbeatMs = 0;
+	#heartbeatAtMs = 0;
 	/** When `update` last found a slot for this miner. */
-	#hadProverMs = 0;
+	#hadProverAtMs = 0;
 	/** Two checks of this session were so far apart that Lotus has probably disabled the worker in between. */
 	#missedCheck = false;
-	/** When the miner last checked a registered session. */
-	#checkedMs = Number.NEGATIVE_INFINITY;
+	/** Like `#heartbeatAtMs`, but counts only the checks after `WorkerConnect` has returned. */
+	#periodicCheckAtMs = Number.NEGATIVE_INFINITY;
 	#isConnecting = false;
 	/** Ends the wait in `leave`. */
 	#onLeft: (() => void) | undefined;
@@ -78,22 +78,22 @@ export class Registration {
 	heartbeat(session: string): string {
 		if (session === this.session) {
 			const now = this.#ports.clock.now();
-			this.#missedCheck ||= now - this.#heartbeatMs >= LOTUS_LATE_MS;
-			this.#heartbeatMs = now;
-			if (!this.#isConnecting) this.#checkedMs = now;
+			this.#missedCheck ||= now - this.#heartbeatAtMs >= LOTUS_LATE_MS;
+			this.#heartbeatAtMs = now;
+			if (!this.#isConnecting) this.#periodicCheckAtMs = now;
 			return session;
 		}
 		this.#onLeft?.();
 		// Lotus panics if it retries a running call on a worker that it has removed. So while calls run, we answer with an
 		// error, which only disables the worker.
-		if (this.#calls > 0) throw new Error('this session has ended and is finishing its proofs');
+		if (this.#runningCalls > 0) throw new Error('this session has ended and is finishing its proofs');
 		return CLOSED_SESSION;
 	}
 
 	/** Ends the session. Lotus sends blocks here until its next check, so a WinningPoSt worker waits for that. */
 	async leave(): Promise<void> {
 		const { clock } = this.#ports;
-		const waitMs = this.#checkedMs + LOTUS_LATE_MS - clock.now();
+		const waitMs = this.#periodicCheckAtMs + LOTUS_LATE_MS - clock.now();
 		this.session = CLOSED_SESSION;
 		if (this.kind === 'window' || waitMs <= 0) return;
 		const { promise, resolve } = Promise.withResolvers<void>();
@@ -121,14 +121,15 @@ export class Registration {
 	 * back to Lotus (proving/requests/hand-back.ts, whose errors have `yieldMs`).
 	 *
 	 * If the mesh had no working slot, the worker may return as soon as it has one, because that shows a repair. But if
-	 * it failed although it had one (`request-timeout`), or has failed this deadline in two sessions, a slot proves
-	 * nothing. The worker then stays away for `yieldMs`, because one more failed call would make Lotus discard the proofs
+	 * it failed although it had one (`request-timeout`), or has failed this deadline in two sessions, a slot is no sign of
+	 * a repair. The worker then stays away for `yieldMs`, because one more failed call would make Lotus discard the proofs
 	 * that it has made itself.
 	 */
 	onFailure(session: string, randomness: string, error: unknown): void {
 		if (!isPosterError(error) || session === CLOSED_SESSION) return;
 		const { yieldMs } = error.meta;
-		if (yieldMs === undefined && error.code !== 'request-no-prover') return;
+		const isHandBack = yieldMs !== undefined;
+		if (!isHandBack && error.code !== 'request-no-prover') return;
 		const hasFailedTwice = this.#handedBack?.randomness === randomness && this.#handedBack.session !== session;
 		if (typeof yieldMs === 'number' && (error.code === 'request-timeout' || hasFailedTwice)) {
 			const reason = new PosterError('request-no-prover', error.message, { advice: error.advice });
@@ -149,11 +150,11 @@ export class Registration {
 	/** Keeps Lotus from removing the worker during a proof. */
 	async run<T>(prove: () => Promise<T>): Promise<T> {
 		this.#ports.adapters.requested(this.adapter);
-		this.#calls++;
+		this.#runningCalls++;
 		try {
 			return await prove();
 		} finally {
-			this.#calls--;
+			this.#runningCalls--;
 		}
 	}
 
@@ -165,11 +166,11 @@ export class Registration {
 		const slots = isWanted ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
 		if (this.#stayAway !== undefined && now < this.#stayAway.untilMs) throw this.#stayAway.reason;
-		if (slots > 0) this.#hadProverMs = now;
+		if (slots > 0) this.#hadProverAtMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
 		const staysRegardless = !isClosed && isWanted && this.#shouldStay(slots, now);
 		if (!staysRegardless) this.#requireProver(miner, slots);
-		const isForgotten = now - this.#heartbeatMs >= LOTUS_SILENCE_MS;
+		const isForgotten = now - this.#heartbeatAtMs >= LOTUS_SILENCE_MS;
 		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
 		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
 	}
@@ -182,7 +183,7 @@ export class Registration {
 	#shouldStay(slots: number, now: number): boolean {
 		const retryMs = this.kind === 'window' ? this.#ports.service.retryMs() : 0;
 		if (retryMs === 0) return false;
-		return this.#calls > 0 || (slots === 0 && now - this.#hadProverMs < retryMs);
+		return this.#runningCalls > 0 || (slots === 0 && now - this.#hadProverAtMs < retryMs);
 	}
 
 	/**
@@ -226,7 +227,7 @@ export class Registration {
 		const { clock, log } = this.#ports;
 		this.session = randomUUID();
 		this.slots = slots;
-		this.#heartbeatMs = clock.now();
+		this.#heartbeatAtMs = clock.now();
 		this.#missedCheck = false;
 		this.#isConnecting = true;
 		try {
