@@ -1,6 +1,7 @@
 /**
  * Runs the rehearsal: it starts the steps that are due, raises the alarms of those that keep failing, and publishes
- * the outcomes as evidence for the verdict.
+ * the outcomes as evidence for the verdict. A "step" tests one thing that a real proof will need, such as fetching
+ * from one storage node. The "evidence" lists the latest result of each step for one miner.
  *
  * Invariant: a failure changes the alarms and the evidence only once it is confirmed, so that a restart elsewhere or a
  * burst of work raises nothing. It must have lasted `REHEARSAL_PATIENCE_EPOCHS` and, unless the step is costly, have
@@ -60,16 +61,16 @@ interface Progress {
 	 */
 	passed: boolean | null;
 	/** When `passed` was last set, even to the same value. Before that, when the step was first listed. */
-	decidedMs: number;
+	decidedAtMs: number;
 	/** The problems of the last confirmed failure, which are raised as alarms. Empty unless `passed` is false. */
 	problems: readonly Problem[];
 	/**
 	 * The failed attempts since the last pass, confirmed or not: their number, when the failure began, and how long the
 	 * latest attempt took. A pass clears it.
 	 */
-	failures: { readonly count: number; readonly sinceMs: number; readonly lastTookMs: number } | undefined;
+	failures: { readonly count: number; readonly beganAtMs: number; readonly lastTookMs: number } | undefined;
 	/** When the last attempt ended, and whether it gave no result. Undefined until the first has ended. */
-	last: { readonly endedMs: number; readonly wasDeferred: boolean } | undefined;
+	last: { readonly endedAtMs: number; readonly wasDeferred: boolean } | undefined;
 	/** Set while an attempt runs. It is aborted if the step is no longer listed. */
 	running: AbortController | undefined;
 }
@@ -119,8 +120,8 @@ export class RehearsalRunner {
 		const now = this.#ports.clock.now();
 		// The step that has waited longest goes first.
 		const due = [...this.#steps]
-			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
-			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
+			.filter(([, progress]) => progress.running === undefined && this.#dueAtMs(progress) <= now)
+			.sort(([, a], [, b]) => (a.last?.endedAtMs ?? -1) - (b.last?.endedAtMs ?? -1));
 		const maxStarts = Math.min(Math.ceil(this.#steps.size / REHEARSAL_SPREAD) + 1, MAX_STARTS);
 		this.#isSettled = due.length <= maxStarts && this.#steps.values().every(hasConfirmedResult);
 		for (const [key, progress] of due.slice(0, maxStarts))
@@ -144,33 +145,34 @@ export class RehearsalRunner {
 			// Real work, such as a proof that has verified, counts as a pass if it is newer than what we know.
 			const { passedMs } = step;
 			const isUntested = progress.passed === null && progress.failures === undefined;
-			const knownMs = isUntested ? -1 : lastFindingMs(progress);
-			if (passedMs === undefined || passedMs <= knownMs) continue;
+			const knownAtMs = isUntested ? -1 : lastFindingAtMs(progress);
+			if (passedMs === undefined || passedMs <= knownAtMs) continue;
 			progress.inputs = step.inputs ?? [];
 			pass(progress, passedMs);
 		}
 	}
 
 	/** When the step's next attempt should start. */
-	#dueMs({ step, inputs, passed, decidedMs, failures, last }: Progress): number {
+	#dueAtMs({ step, inputs, passed, decidedAtMs, failures, last }: Progress): number {
 		const epochMs = this.#ports.core.shortEpochMs();
 		const everyMs = (step.everyEpochs ?? this.#config().intervalEpochs) * epochMs;
 		const isChanged = !sameInputs(inputs, step.inputs ?? []);
-		if (passed === true && failures === undefined && !isChanged) return decidedMs + everyMs;
+		if (passed === true && failures === undefined && !isChanged) return decidedAtMs + everyMs;
+		// A step that has never run is due at once.
 		if (last === undefined) return 0;
-		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
-		if (isChanged || failures === undefined) return last.endedMs + epochMs;
+		if (last.wasDeferred) return last.endedAtMs + Math.min(epochMs, limits.rehearsalPatienceMs);
+		if (isChanged || failures === undefined) return last.endedAtMs + epochMs;
 		// Until the failure is confirmed, attempts start an epoch apart, so that a slow one does not delay the alarm more.
-		if (passed !== false) return last.endedMs - failures.lastTookMs + epochMs;
+		if (passed !== false) return last.endedAtMs - failures.lastTookMs + epochMs;
 		// The alarm is raised. Retries should find the repair soon, but slow ones must not keep the machine busy.
 		const backoffMs = failures.lastTookMs * Math.min(failures.count, REHEARSAL_BACKOFF);
-		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
+		return last.endedAtMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
 	}
 
 	async #attempt(progress: Progress): Promise<void> {
 		const { clock, tasks } = this.#ports;
 		const { step } = progress;
-		const startedMs = clock.now();
+		const startedAtMs = clock.now();
 		progress.running = new AbortController();
 		const signal = AbortSignal.any([tasks.signal, progress.running.signal]);
 		let result: StepResult = 'later';
@@ -180,26 +182,26 @@ export class RehearsalRunner {
 			if (!signal.aborted) throw error;
 		} finally {
 			progress.running = undefined;
-			progress.last = { endedMs: clock.now(), wasDeferred: result === 'later' };
+			progress.last = { endedAtMs: clock.now(), wasDeferred: result === 'later' };
 		}
 		if (result === 'later' || signal.aborted) return;
 		progress.inputs = step.inputs ?? [];
 		if (result.length === 0) pass(progress, clock.now());
-		else this.#fail(progress, result, startedMs);
+		else this.#fail(progress, result, startedAtMs);
 	}
 
 	/** A failure is confirmed when it has repeated, and has lasted longer than a restart or a burst of work. */
-	#fail(progress: Progress, problems: readonly Problem[], startedMs: number): void {
+	#fail(progress: Progress, problems: readonly Problem[], startedAtMs: number): void {
 		const { clock, log } = this.#ports;
 		const now = clock.now();
-		const { count = 0, sinceMs = progress.step.failingSinceMs ?? startedMs } = progress.failures ?? {};
-		progress.failures = { count: count + 1, sinceMs, lastTookMs: now - startedMs };
+		const { count = 0, beganAtMs = progress.step.failingSinceMs ?? startedAtMs } = progress.failures ?? {};
+		progress.failures = { count: count + 1, beganAtMs, lastTookMs: now - startedAtMs };
 		const { step, target } = progress.step;
 		if (count === 0) log.info({ step, target, reason: problems[0]?.facts.reason }, 'a rehearsal failed and is retried');
 		const needsSecondAttempt = count === 0 && progress.step.isCostly !== true;
-		if (needsSecondAttempt || now - sinceMs < this.#patienceMs()) return;
+		if (needsSecondAttempt || now - beganAtMs < this.#patienceMs()) return;
 		progress.passed = false;
-		progress.decidedMs = now;
+		progress.decidedAtMs = now;
 		progress.problems = problems;
 	}
 
@@ -272,7 +274,7 @@ export class RehearsalRunner {
 		const epochs = everyEpochs ?? intervalEpochs;
 		const publicationEpochs = Math.max(this.#renewalEpochs(), epochs / 4);
 		const validMs = (epochs + publicationEpochs) * core.longEpochMs() + 3 * this.#patienceMs();
-		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedMs));
+		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedAtMs));
 		return { step, target, passed: passedFor(progress, miner), wallMs, validMs: Math.round(validMs) };
 	}
 }
@@ -299,7 +301,7 @@ function untested(step: Step, now: number): Progress {
 		step,
 		inputs: step.inputs ?? [],
 		passed: null,
-		decidedMs: now,
+		decidedAtMs: now,
 		problems: [],
 		failures: undefined,
 		last: undefined,
@@ -309,14 +311,14 @@ function untested(step: Step, now: number): Progress {
 
 function pass(progress: Progress, atMs: number): void {
 	progress.passed = true;
-	progress.decidedMs = atMs;
+	progress.decidedAtMs = atMs;
 	progress.problems = [];
 	progress.failures = undefined;
 }
 
 /** The time of the last confirmed result, or the start of the current failure if that is later. */
-function lastFindingMs({ decidedMs, failures }: Progress): number {
-	return Math.max(decidedMs, failures?.sinceMs ?? decidedMs);
+function lastFindingAtMs({ decidedAtMs, failures }: Progress): number {
+	return Math.max(decidedAtMs, failures?.beganAtMs ?? decidedAtMs);
 }
 
 function sameInputs(a: readonly unknown[], b: readonly unknown[]): boolean {

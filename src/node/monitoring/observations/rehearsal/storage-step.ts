@@ -58,7 +58,7 @@ interface StorageNode {
 	 */
 	holdings: readonly unknown[];
 	/** When `holdings` last changed. */
-	holdingsChangedMs: number;
+	holdingsChangedAtMs: number;
 	/**
 	 * Counts the changes of `holdings` that came after a quiet interval. It is an input of the step, so each causes a
 	 * test.
@@ -122,9 +122,9 @@ export class StorageStep {
 		if (holdings.some((held, index) => held !== node.holdings[index])) {
 			// Changed holdings call for an early test. But those of a sealing node change all the time, so a change counts
 			// only after a quiet interval. The regular rounds cover the others.
-			const quietMs = clock.now() - node.holdingsChangedMs;
+			const quietMs = clock.now() - node.holdingsChangedAtMs;
 			if (quietMs >= settings.current.rehearsal.intervalEpochs * core.shortEpochMs()) node.retests++;
-			node.holdingsChangedMs = clock.now();
+			node.holdingsChangedAtMs = clock.now();
 		}
 		return Object.assign(node, { member, miners, holdings });
 	}
@@ -278,7 +278,7 @@ function newStorageNode(member: MemberView, holdings: readonly unknown[]): Stora
 		member,
 		miners: [],
 		holdings,
-		holdingsChangedMs: Number.NEGATIVE_INFINITY,
+		holdingsChangedAtMs: Number.NEGATIVE_INFINITY,
 		retests: 0,
 		turns: 0,
 		isFailing: false,

@@ -48,9 +48,13 @@ export interface PageCopies {
 interface PathCopy {
 	readonly place: number;
 	readonly node: number;
+	/** `NONE` if the node or the path is down. */
 	readonly storage: number;
 	readonly needed: MachineSet;
+	/** False for proxy storage, which reads through the miner software. */
 	readonly isDirect: boolean;
+	/** Whether the node last reported the path as working. Unlike `storage`, this ignores whether the node is up. */
+	readonly isPathWorking: boolean;
 }
 
 /** What a storage node last reported about a copy. The node itself may have gone down since. */
@@ -71,6 +75,26 @@ interface LastSeen {
 	readonly places: Uint16Array;
 	/** 1 if the copy in that place is known to have been usable. With 0, the place is a guess among the listed copies. */
 	readonly wasUsable: Uint8Array;
+}
+
+/** The working state of one call of `Copies.page`. Sectors are identified by their offset in the page. */
+interface PageScan {
+	readonly page: number;
+	readonly machines: CopyMachines;
+	/** The result so far. */
+	readonly copies: PageCopies;
+	readonly lastSeen: LastSeen;
+	/** 1 once the scan has met a copy of the sector, usable or not. */
+	readonly isListed: Uint8Array;
+	/**
+	 * A mount or proxy storage (a "view") goes on listing the sectors of a disk that has failed. This names each such
+	 * sector's disk, until a read has shown that the view still works (view-checks.ts).
+	 */
+	readonly failedDisks: ReturnType<ViewChecks['disksIn']>;
+	/** The sectors that the scan has met in a view of their failed disk. Such a listing does not count as a copy. */
+	readonly viewed: Map<number, OwnDisk>;
+	/** By `storageKey`, the numbers for `PageCopies.storage`. */
+	readonly storageNumbers: Map<string, number>;
 }
 
 export class Copies {
@@ -115,65 +139,57 @@ export class Copies {
 	 * pages passes the same `machines` for all, because a poll in between would renumber the sets.
 	 */
 	page(page: number, machines: CopyMachines): PageCopies {
-		const copies = emptyPage();
-		const { node, last: lastStates } = copies;
-		const { places, wasUsable } = this.#lastSeenIn(page);
-		const isListed = new Uint8Array(PAGE_SECTORS);
-		// A mount or proxy storage (a "view") goes on listing the sectors of a disk that has failed. Until a read has shown
-		// that such a view still works, its sectors go into `viewed` and do not count as copies (view-checks.ts).
-		const unviewableDisks = this.viewChecks.disksIn(page, machines);
-		const viewed = new Map<number, OwnDisk>();
-		const storages = new Map<string, number>();
-		this.inventories.forEach((inventory, position) => {
-			const hasFailed = failedOffsets(inventory, page);
-			const paths = new Map<number, PathCopy | undefined>();
-			const describePath = (index: number): PathCopy | undefined => {
-				const copy = copyAt(inventory, index);
-				if (copy === undefined) return undefined;
-				const key = storageKey(copy);
-				if (!storages.has(key)) storages.set(key, storages.size + 1);
-				return {
-					place: this.#placeNumber(copy),
-					node: position + 1,
-					storage: copy.problem === null ? (storages.get(key) as number) : NONE,
-					needed: machines.neededBy(inventory, index),
-					isDirect: !isProxied(inventory, copy.path),
-				};
-			};
-			// A run says that the sectors at the offsets `first` to `last` are on the path with this index.
-			forEachRun(inventory.runs(page), (first, last, index) => {
-				if (!paths.has(index)) paths.set(index, describePath(index));
-				const path = paths.get(index);
-				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
-				for (let offset = first; path !== undefined && offset <= last; offset++) {
-					const disk = unviewableDisks[offset];
-					if (disk !== undefined && machines.readsFrom(inventory, index, disk.node)) {
-						viewed.set(offset, disk);
-						continue;
-					}
-					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
-					// After a start, we may never have seen a usable copy and must guess which one was lost last. Take the first
-					// that is listed, but prefer a node that is up: one that is down may have been off for a long time.
-					const needsGuess = wasUsable[offset] === 0 && node[offset] === NONE;
-					const isGuess = needsGuess && (isListed[offset] === 0 || inventory.outage === null);
-					if (isUsable || isGuess) places[offset] = path.place;
-					if (places[offset] === path.place)
-						lastStates[offset] = state === LAST_COPY.intact && hasFailed.has(offset) ? LAST_COPY.lost : state;
-					isListed[offset] = 1;
-					if (!isUsable) continue;
-					// Until the node answers, we have only its published holdings, and those include damaged sectors.
-					wasUsable[offset] = Number(inventory.hasAnswered);
-					addCopy(copies, offset, path, machines);
-				}
-			});
-		});
-		// If such a sector has no other copy, its alarm should name the failed disk instead of the view.
-		for (const [offset, disk] of viewed) {
-			if (node[offset] !== NONE) continue;
-			places[offset] = this.#placeNumber(disk);
-			lastStates[offset] = LAST_COPY.viewed;
+		const scan: PageScan = {
+			page,
+			machines,
+			copies: emptyPage(),
+			lastSeen: this.#lastSeenIn(page),
+			isListed: new Uint8Array(PAGE_SECTORS),
+			failedDisks: this.viewChecks.disksIn(page, machines),
+			viewed: new Map(),
+			storageNumbers: new Map(),
+		};
+		for (const [position, inventory] of this.inventories.entries()) this.#scanNode(scan, inventory, position + 1);
+		// If a sector in a view of a failed disk has no other copy, its alarm should name the disk instead of the view.
+		for (const [offset, disk] of scan.viewed) {
+			if (scan.copies.node[offset] !== NONE) continue;
+			scan.lastSeen.places[offset] = this.#placeNumber(disk);
+			scan.copies.last[offset] = LAST_COPY.viewed;
 		}
-		return copies;
+		return scan.copies;
+	}
+
+	/** Adds every copy that one storage node lists in the page. */
+	#scanNode(scan: PageScan, inventory: Inventory, nodeNumber: number): void {
+		const failed = failedOffsets(inventory, scan.page);
+		const paths = new Map<number, PathCopy | undefined>();
+		// A run says that the sectors at the offsets `first` to `last` are on the path with this index.
+		forEachRun(inventory.runs(scan.page), (first, last, index) => {
+			if (!paths.has(index)) paths.set(index, this.#describePath(scan, inventory, nodeNumber, index));
+			const path = paths.get(index);
+			if (path === undefined) return;
+			for (let offset = first; offset <= last; offset++) {
+				const disk = scan.failedDisks[offset];
+				const isViewOfFailedDisk = disk !== undefined && scan.machines.readsFrom(inventory, index, disk.node);
+				if (isViewOfFailedDisk) scan.viewed.set(offset, disk);
+				else scanCopy(scan, inventory, path, offset, failed.has(offset));
+			}
+		});
+	}
+
+	#describePath(scan: PageScan, inventory: Inventory, nodeNumber: number, index: number): PathCopy | undefined {
+		const copy = copyAt(inventory, index);
+		if (copy === undefined) return undefined;
+		const key = storageKey(copy);
+		if (!scan.storageNumbers.has(key)) scan.storageNumbers.set(key, scan.storageNumbers.size + 1);
+		return {
+			place: this.#placeNumber(copy),
+			node: nodeNumber,
+			storage: copy.problem === null ? (scan.storageNumbers.get(key) as number) : NONE,
+			needed: scan.machines.neededBy(inventory, index),
+			isDirect: !isProxied(inventory, copy.path),
+			isPathWorking: inventory.paths[index]?.problem === null,
+		};
 	}
 
 	/** Sets the place of a sector's last usable copy from a record that was made before this node started. */
@@ -204,6 +220,7 @@ export class Copies {
 		const place = this.lastSeen(sector);
 		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
 		if (found.some((copy) => copy.problem === null || isLast(copy))) return found.sort((a, b) => isLast(a) - isLast(b));
+		// No listed copy explains the loss. Use the cause that a check has found, or else infer it from the last place.
 		const { node, path = null, detail = null } = this.unlisted.get(sector) ?? {};
 		if (node) return [...found, { node, path, id: null, problem: detail }];
 		if (place === null) return found;
@@ -297,6 +314,28 @@ function emptyPage(): PageCopies {
 	};
 }
 
+/** Takes one listed copy of a sector: updates where the sector was last seen, and counts the copy if it is usable. */
+function scanCopy(scan: PageScan, inventory: Inventory, path: PathCopy, offset: number, hasFailedCheck: boolean): void {
+	const { copies, lastSeen, isListed } = scan;
+	const isUsable = path.storage !== NONE && !hasFailedCheck;
+
+	// After a start, we may never have seen a usable copy and must guess which one was lost last. Take the first that is
+	// listed, but prefer a node that is up: one that is down may have been off for a long time.
+	const needsGuess = lastSeen.wasUsable[offset] === 0 && copies.node[offset] === NONE;
+	const isBestGuess = needsGuess && (isListed[offset] === 0 || inventory.outage === null);
+	if (isUsable || isBestGuess) lastSeen.places[offset] = path.place;
+	if (lastSeen.places[offset] === path.place) {
+		const stateOfFiles = hasFailedCheck ? LAST_COPY.lost : LAST_COPY.intact;
+		copies.last[offset] = path.isPathWorking ? stateOfFiles : LAST_COPY.unavailable;
+	}
+	isListed[offset] = 1;
+
+	if (!isUsable) return;
+	// Until the node answers, we have only its published holdings, and those include damaged sectors.
+	lastSeen.wasUsable[offset] = Number(inventory.hasAnswered);
+	addCopy(copies, offset, path, scan.machines);
+}
+
 /**
  * Records a usable copy. The miner software reads the same disks as the storage nodes. So beside a direct copy, proxy
  * storage is a further node that can serve the sector, but neither a further storage nor a spare for a machine.
@@ -308,6 +347,7 @@ function addCopy(
 	machines: CopyMachines,
 ): void {
 	const hadDirect = direct[offset] === 1;
+	// The first direct copy starts the count anew, and so replaces what proxy storage has recorded.
 	const isFirst = copy.isDirect ? !hadDirect : node[offset] === NONE;
 	recordCopy(node, offset, copy.node);
 	if (isFirst) {

@@ -70,6 +70,7 @@ export interface MinerReport {
 	readonly alarms: readonly ReportedAlarm[];
 }
 
+/** The number of live sectors with at least two usable copies. */
 const redundantSectors = ({ live, oneHolder, noHolder }: MinerSummary): number => live - oneHolder - noHolder;
 
 export class MinerWatch {
@@ -85,17 +86,20 @@ export class MinerWatch {
 	recheckEpoch = -1;
 	readonly #ports: WatchPorts;
 	readonly #reader: MinerReader;
+	/** Keeps the places of lost files across a restart of this node. */
 	readonly #records: LossRecords;
 	readonly #faults: FaultWatch;
+	/** Tells newly sealed sectors, whose files are still on their way to storage, from lost ones. */
 	readonly #arrivals: Arrivals;
 	/** Polls and queries both refresh, and the calls of `MinerReader.read` must not overlap. */
 	readonly #lock = new Semaphore(1);
 	/** Measuring visits every live sector, so the result is kept until sectors or copies change, or `Arrivals` is due. */
 	#coverage: CoverageReport | undefined;
 	/**
-	 * The sectors that the miner software will skip. They are cached until the coverage or the software's index changes.
+	 * The sectors that the miner software will skip, because its own index lacks them. They are cached until the coverage
+	 * or that index changes.
 	 */
-	#skipped: { readonly unindexed: Unindexed; readonly risks: readonly UnindexedRisk[] } | undefined;
+	#unindexedCache: { readonly unindexed: Unindexed; readonly risks: readonly UnindexedRisk[] } | undefined;
 	/** When each current risk was first seen, by alarm subject, oldest first. An entry is removed when its risk ends. */
 	readonly #riskSince = new Map<string, number>();
 	/** The storage nodes that were still listing a path at the last refresh, and when each was first seen to do so. */
@@ -120,11 +124,14 @@ export class MinerWatch {
 		const { queries, members, cursors, signal } = this.#ports;
 		const release = await this.#lock.acquire(signal);
 		try {
+			// Read the sectors from the chain, and their copies from the storage nodes.
 			const state = await this.#reader.read(head, fresh);
-			const speeds = this.#areSpeedsDue();
-			const request = { miner: state.miner, speeds, fresh };
+			const areSpeedsDue = this.#areSpeedsDue();
+			const request = { miner: state.miner, speeds: areSpeedsDue, fresh };
 			const storageNodes = members.storage(state.miner);
 			const copiesChanged = await this.copies.poll(queries, request, storageNodes, members.machines(), signal);
+
+			// Compare the two. The reader keeps a deadline's `partitions` object while nothing in it changes.
 			const sectorsChanged = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
@@ -132,9 +139,10 @@ export class MinerWatch {
 			if (this.#coverage === undefined || hasChanged || head.height >= this.#arrivals.nextUpdateEpoch)
 				this.#coverage = await this.#measure(state);
 			const faults = await this.#faults.read(state, sectorsChanged);
-			const skipped = sendsNothing(members.mode(state.miner)) ? await this.#findSkipped(state) : [];
+			// Gaps in the miner software's index matter only while the software, and not the mesh, sends the proofs.
+			const unindexed = sendsNothing(members.mode(state.miner)) ? await this.#findUnindexed(state) : [];
 
-			const unchangedPaths = speeds || hasChanged ? undefined : this.report?.summary.paths;
+			const unchangedPaths = areSpeedsDue || hasChanged ? undefined : this.report?.summary.paths;
 			const paths = unchangedPaths ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
 			const extras = {
@@ -146,7 +154,7 @@ export class MinerWatch {
 			const hasNewListing = this.#noteListings();
 			const hasLostMirror = redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary);
 			if (hasNewListing || hasLostMirror) this.recheckEpoch = head.height;
-			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults, skipped) };
+			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults, unindexed) };
 			return this.report;
 		} finally {
 			release();
@@ -189,19 +197,19 @@ export class MinerWatch {
 		if (this.#coverage === undefined) this.#restoreLosses(state);
 		const coverage = await measureCoverage(this.#ports.clock, state, this.copies, this.#arrivals);
 		this.#records.setLostFiles(coverage.losses);
-		this.#skipped = undefined;
+		this.#unindexedCache = undefined;
 		return coverage;
 	}
 
-	async #findSkipped(state: MinerState): Promise<readonly UnindexedRisk[]> {
+	async #findUnindexed(state: MinerState): Promise<readonly UnindexedRisk[]> {
 		const { clock, members } = this.#ports;
 		const unindexed = members.unindexed(state.miner);
-		if (this.#skipped === undefined || !isDeepStrictEqual(this.#skipped.unindexed, unindexed))
-			this.#skipped = { unindexed, risks: await unindexedRisks(clock, state, this.copies, unindexed) };
-		return this.#skipped.risks;
+		if (this.#unindexedCache === undefined || !isDeepStrictEqual(this.#unindexedCache.unindexed, unindexed))
+			this.#unindexedCache = { unindexed, risks: await unindexedRisks(clock, state, this.copies, unindexed) };
+		return this.#unindexedCache.risks;
 	}
 
-	/** Returns true if a node has begun a listing. */
+	/** Returns true if a node has begun a listing: a scan of a storage path for the sectors on it. */
 	#noteListings(): boolean {
 		const before = this.#listingSince;
 		const now = this.#ports.clock.now();
@@ -227,7 +235,7 @@ export class MinerWatch {
 		summary: MinerSummary,
 		{ risks }: CoverageReport,
 		faults: Faults,
-		skipped: readonly UnindexedRisk[],
+		unindexed: readonly UnindexedRisk[],
 	): readonly ReportedAlarm[] {
 		const { members, skipAlarms } = this.#ports;
 		const skipAlarm = skipAlarms?.get(state.miner);
@@ -240,19 +248,15 @@ export class MinerWatch {
 		};
 		return [
 			...this.#riskAlarms(situation, risks),
-			...skipped.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),
+			...unindexed.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),
 			...(skipAlarm ? [skipAlarm] : []),
 			...(summary.faulty > 0 ? [faultAlarm(situation, state, faults)] : []),
 			...precheckAlarms(situation),
 		];
 	}
 
-	#riskAlarms(situation: MinerSectors, risks: readonly Risk[]): readonly ReportedAlarm[] {
-		const now = this.#ports.clock.now();
-		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
-		const wasRaised = new Set(
-			this.report?.alarms.flatMap(({ code, subject }) => (code === 'sectors-at-risk' ? subject : [])),
-		);
+	/** Returns the current risks by alarm subject, and brings `#riskSince` up to date. Larger new risks enter it first. */
+	#trackRisks(situation: MinerSectors, risks: readonly Risk[], wasRaised: Set<string>, now: number): Map<string, Risk> {
 		// The first listing of a large path takes minutes, and until then no node lists its sectors. So the alarm for
 		// sectors that were never seen waits for the listing, unless it is already raised.
 		const isListing = this.#listingSince.values().some((since) => now - since < limits.pathListingMs);
@@ -263,14 +267,28 @@ export class MinerWatch {
 		if (isListing && !wasRaised.has(neverSeenSubject)) bySubject.delete(neverSeenSubject);
 		for (const subject of this.#riskSince.keys()) if (!bySubject.has(subject)) this.#riskSince.delete(subject);
 		for (const subject of bySubject.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
+		return bySubject;
+	}
+
+	/** Decides which risks raise an alarm now. It also chooses the sectors for `checkUnlisted`. */
+	#riskAlarms(situation: MinerSectors, risks: readonly Risk[]): readonly ReportedAlarm[] {
+		const now = this.#ports.clock.now();
+		const wasRaised = new Set(
+			this.report?.alarms.flatMap(({ code, subject }) => (code === 'sectors-at-risk' ? subject : [])),
+		);
+		const bySubject = this.#trackRisks(situation, risks, wasRaised, now);
+		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
 		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
 		const subjects = [...this.#riskSince.keys()];
 		const riskOf = (subject: string): Risk => bySubject.get(subject) as Risk;
+
 		// The oldest risks get an alarm each, so that a new risk never displaces a raised alarm. The others share one.
 		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
 		const overflow = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
 		const firstSectors = oldest.map(({ first }) => Math.min(...first));
 		this.#unlisted = Bitfield.of(firstSectors.filter((sector) => this.copies.listed(sector).length === 0));
+
+		// `isCertain` means that no restart or move of files can explain the risk, so its alarm does not wait.
 		const raised = oldest
 			.map((risk) => riskAlarm(situation, risk))
 			.filter(({ subject, isCertain }) => isCertain || wasRaised.has(subject) || hasLasted(subject));

@@ -1,7 +1,7 @@
 /**
- * Follows the open deadline of each miner that is not active, through the steps of its miner software:
- * request, proof, message in the mpool, proof on chain. `deadline-at-risk` uses the result to say which step is
- * missing.
+ * Follows the open deadline of each miner that is not in active mode, so that its miner software ("the program") sends
+ * the proofs. The steps are: request, proof, message in the mpool, proof on chain. `deadline-at-risk` uses the result
+ * to say which step is missing.
  *
  * `update` runs several times per epoch, and `readMpool` once. For each miner, `#check` collects which steps have
  * happened, asks late-proofs.ts whether the proof is late, and asks progress.ts for the cause. `explain` returns that
@@ -132,10 +132,10 @@ export class DeadlineWatch {
 	update(views: readonly ChainView[], notActive: readonly ActorId[]): void {
 		const { core, members, values, interruptions } = this.#sources;
 		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
-		const all = notActive.length > 0 ? members.list() : [];
+		const memberList = notActive.length > 0 ? members.list() : [];
 		const waiting = this.#requests.list().flatMap(({ item, state }) => (state === 'open' ? item.miner : []));
-		const software = new Map(views.map(({ miner }) => [miner, findSoftware(all, setupsIn(values), miner)]));
-		interruptions.update(notActive, all, { waiting, software });
+		const software = new Map(views.map(({ miner }) => [miner, findSoftware(memberList, setupsIn(values), miner)]));
+		interruptions.update(notActive, memberList, { waiting, software });
 		this.#late.update(core.epoch());
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
 		const watched = views.map((view) => this.#watch(view, software.get(view.miner) as ProvingSoftware));
@@ -161,6 +161,7 @@ export class DeadlineWatch {
 		const { view, program, setup, offers, activeClose, busyEpoch } = watched;
 		const { miner, epoch, baseFee } = view;
 		if (!this.#otherProverEpochs.has(miner) || hasOtherProver(watched)) this.#otherProverEpochs.set(miner, epoch);
+		// `offers` are the adapters through which the program can request this miner's proofs from the mesh.
 		const areAdaptersDown = offers.length > 0 && offers.every(({ member }) => member.state !== 'up');
 		if (areAdaptersDown) this.#adapterDownEpochs.set(miner, epoch);
 

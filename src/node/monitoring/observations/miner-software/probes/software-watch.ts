@@ -8,6 +8,9 @@
  * 2. Publish the outages and the passed probes ("passes") for the other members.
  * 3. Raise one alarm for each outage, and one for each other server that fails.
  *
+ * A "fault" is the problem of one server. An "outage" means that the software has no working machine, or no working
+ * full node, left for a miner.
+ *
  * Invariant: one call can fail by chance, so a fault raises the alarm or withdraws a pass only when two rounds in a
  * row have found it.
  *
@@ -34,6 +37,7 @@ import type { MemberDirectory } from '../../members/members.ts';
 import { findSoftware } from '../find-software.ts';
 import { MachineWatch } from './machine-watch.ts';
 import { probeWorkers, workersOf } from './machine-workers.ts';
+import type { Cluster } from './machines.ts';
 import { publishOutages, type Skips, skipsOf } from './outages.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
@@ -55,6 +59,14 @@ interface Ports extends ListPorts, Needs<'machine' | 'settings' | 'clock' | 'htt
 	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
 }
 
+/** What one round has found for one record. */
+interface RecordFindings {
+	readonly results: Result[];
+	/** The machines and workers to publish for the other members. Only a written record has them. */
+	readonly cluster?: Cluster;
+}
+
+/** By subject: the miners of an outage, or the host of a failed server. */
 type Alarms = Map<string, Facts<'miner-software-down'>>;
 
 /** Throws `config-invalid` if a record names an environment variable that is not set. */
@@ -82,7 +94,7 @@ class SoftwareWatch {
 	readonly #machines: MachineWatch;
 	readonly #unserved: UnservedSectors;
 	/** By host: a full node's head, and when we first saw it. */
-	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
+	readonly #heads = new Map<string, { readonly height: number; readonly firstSeenAtMs: number }>();
 	/** By host: a machine's last answer. It tells which miners its outage affects, and whether that stops their blocks. */
 	readonly #answers = new Map<string, Server>();
 	/** The hosts that this run has ever seen ready for WindowPoSt. An outage names them first. */
@@ -105,17 +117,22 @@ class SoftwareWatch {
 		// A node whose record was removed must withdraw its passes, or they would hide an outage from the other members.
 		const hasPublished = (): boolean => values.list(PASSED_PROBES).some(({ author }) => author === core.self);
 		if (results.length === 0 && !hasPublished()) return;
-		const passed = [...results, ...this.#lastResults].filter(({ state }) => state === 'works');
-		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
-		const passesByPart = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
-		passesByPart[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
-		values.publish(PASSED_PROBES, '', passesByPart);
+		this.#publishPasses(results);
 		this.#reportToAdapters(results.filter(isForAdapter));
 		const alarms = this.#alarmsOf(results.filter((result) => !isForAdapter(result)));
 		const confirmed = [...alarms].filter(([subject]) => this.#lastAlarms.has(subject));
 		this.#ports.alarms.replace('miner-software-down', new Map(confirmed));
 		this.#lastAlarms = alarms;
 		this.#lastResults = results;
+	}
+
+	/** Publishes the miners for which each part has worked in this round or in the previous one. */
+	#publishPasses(results: readonly Result[]): void {
+		const passed = [...results, ...this.#lastResults].filter(({ state }) => state === 'works');
+		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
+		const passesByPart = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
+		passesByPart[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
+		this.#ports.values.publish(PASSED_PROBES, '', passesByPart);
 	}
 
 	/** Hands over the outages that an adapter reports (see `isForAdapter`), once two rounds have found them. */
@@ -128,33 +145,48 @@ class SoftwareWatch {
 	}
 
 	async #probeAll(signal: AbortSignal): Promise<Result[]> {
-		const { settings, http, core, health } = this.#ports;
+		const { settings, core } = this.#ports;
 		// The chain moves on while a slow server answers, so the heads are compared with the epoch from before the calls.
 		const epoch = core.epoch();
 		const heads: Heads = new Map();
-		const probes = minerSoftwareOf(settings.current).map(async (record) => {
-			const listed = workersOf(record, this.#ports, health.summaries());
-			const [{ machines, fullNodes }, workers] = await Promise.all([
-				probeProgram(record, http, signal, heads),
-				probeWorkers(PROGRAMS[record.program], listed.workers, http, signal),
-			]);
-			for (const machine of machines.filter(({ problem }) => problem === undefined)) {
-				this.#answers.set(machine.host, machine);
-				if (machine.idle === undefined) this.#provingHosts.add(machine.host);
-			}
-			const checkedFullNodes = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
-			const results = this.#resultsOf(record, { machines, fullNodes: checkedFullNodes });
-			if (record.miners === null) return { results };
-			const described = await this.#machines.describe(record, machines, { ...listed, workers }, signal);
-			const round = withWorkers(this.#ports, { results, machines: described }, workers);
-			return {
-				results: await Array.fromAsync(round.results, (result) => this.#unserved.addTo(result, described, signal)),
-				cluster: { miners: [...record.miners], machines: round.machines },
-			};
-		});
-		const all = await Promise.all(probes);
-		this.#machines.publish(all.flatMap(({ cluster }) => cluster ?? []));
-		return all.flatMap(({ results }) => results);
+		const records = minerSoftwareOf(settings.current);
+		const findings = await Promise.all(records.map((record) => this.#probeRecord(record, epoch, heads, signal)));
+		this.#machines.publish(findings.flatMap(({ cluster }) => cluster ?? []));
+		return findings.flatMap(({ results }) => results);
+	}
+
+	async #probeRecord(record: MinerSoftware, epoch: number, heads: Heads, signal: AbortSignal): Promise<RecordFindings> {
+		const { http, health } = this.#ports;
+		const program = PROGRAMS[record.program];
+		const workerList = workersOf(record, this.#ports, health.summaries());
+		const [{ machines, fullNodes }, workers] = await Promise.all([
+			probeProgram(record, http, signal, heads),
+			probeWorkers(program, workerList.workers, http, signal),
+		]);
+		this.#rememberAnswers(machines);
+		const checkedFullNodes = fullNodes.map((server) => this.#withStall(program.name, server, epoch));
+		const results = this.#resultsOf(record, { machines, fullNodes: checkedFullNodes });
+		// An implied record ends here. It does not list the installation's machines and miners, which the next steps need.
+		if (record.miners === null) return { results };
+
+		// A dead machine cannot tell us which storage paths it served, so add what earlier rounds know about each machine.
+		const machineStates = await this.#machines.describe(record, machines, { ...workerList, workers }, signal);
+		// The software may answer although the workers that compute its proofs are dead. Add those as faults.
+		const withWorkerFaults = withWorkers(this.#ports, { results, machines: machineStates }, workers);
+		// Software that still works will skip the sectors that only its dead machines store.
+		const addUnservedSectors = (result: Result): Promise<Result> => this.#unserved.addTo(result, machineStates, signal);
+		return {
+			results: await Array.fromAsync(withWorkerFaults.results, addUnservedSectors),
+			cluster: { miners: [...record.miners], machines: withWorkerFaults.machines },
+		};
+	}
+
+	#rememberAnswers(machines: readonly Server[]): void {
+		for (const machine of machines.filter(({ problem }) => problem === undefined)) {
+			this.#answers.set(machine.host, machine);
+			const makesWindowPoSt = machine.idle === undefined;
+			if (makesWindowPoSt) this.#provingHosts.add(machine.host);
+		}
 	}
 
 	/** The outages to publish (outages.ts). An entry without sectors means that the software sends no proofs at all. */
@@ -175,9 +207,9 @@ class SoftwareWatch {
 		const { host, height } = server;
 		if (height === undefined) return server;
 		const lastHead = this.#heads.get(host);
-		const sinceMs = lastHead?.height === height ? lastHead.sinceMs : clock.now();
-		this.#heads.set(host, { height, sinceMs });
-		const quietMs = clock.now() - sinceMs;
+		const firstSeenAtMs = lastHead?.height === height ? lastHead.firstSeenAtMs : clock.now();
+		this.#heads.set(host, { height, firstSeenAtMs });
+		const quietMs = clock.now() - firstSeenAtMs;
 		const quietEpochs = quietMs < STALL_MIN_MS ? 0 : Math.floor(quietMs / core.longEpochMs());
 		if (Math.max(quietEpochs, meshEpoch - height) < limits.chainStallEpochs) return server;
 		const problem = {
@@ -197,6 +229,7 @@ class SoftwareWatch {
 		const fullNode = fullNodeState(PROGRAMS[record.program], probe);
 		const results: Result[] = [];
 		for (const entry of entries) {
+			// In active mode the mesh makes the WindowPoSt, and the software only has to mine blocks.
 			const needsWindow = modes.isKnown && modes.of(entry).mode !== 'active';
 			const common = { record, subject, miner: entry.miner, needsWindow };
 			const process = processState(name, probe, entry.miner, needsWindow);
@@ -238,7 +271,8 @@ class SoftwareWatch {
 		const faults = results
 			.filter(({ record }) => record.miners !== null)
 			.flatMap((result) => result.faults.map((fault) => ({ result, fault })))
-			// A machine without the WindowPoSt task is healthy if another one has it.
+			// `sparesBlocks` marks a machine that runs and can mine, but makes no WindowPoSt. That is a problem only if no
+			// other machine makes it either, and the alarm of that outage already reports it.
 			.filter(({ fault }) => !fault.sparesBlocks);
 		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
 			const affected = group.map(({ result }) => result);
@@ -259,13 +293,21 @@ class SoftwareWatch {
 	/**
 	 * True if the failed machine was the last that mined blocks. Machines that only make WindowPoSt do not replace it.
 	 */
-	#stopsBlocks({ host, isRefusing, isSelfReported }: Fault, { miner, minesBlocks }: Result): boolean {
-		if (isSelfReported) return minesBlocks === false;
-		if (isRefusing || !this.#answers.get(host)?.minesBlocks) return false;
-		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
+	#stopsBlocks({ host, isRefusing, isSelfReported }: Fault, result: Result): boolean {
+		// The result describes the machines that still answer. Its `minesBlocks` is undefined unless they work.
+		const isNoMachineMining = result.minesBlocks === false;
+		// The software itself lacks something, such as a WinningPoSt worker. No other member's probe can disprove that.
+		if (isSelfReported) return isNoMachineMining;
+		// A machine that only refuses our token may still be mining.
+		if (isRefusing) return false;
+		const minedBeforeFailure = this.#answers.get(host)?.minesBlocks ?? false;
+		return minedBeforeFailure && isNoMachineMining && !this.#passesElsewhere(MINING, result.miner);
 	}
 
-	/** If another member's probe passes, only our own link is broken, or that member knows a further machine. */
+	/**
+	 * A part that looks down from here has no outage if another member's probe passes: our own link is broken, or that
+	 * member knows a further machine. Neither explains a fault that the software itself reports, so that always counts.
+	 */
 	#isOutage({ state, part, miner, faults }: Result): boolean {
 		if (state !== 'down') return false;
 		return faults.some(({ isSelfReported }) => isSelfReported) || !this.#passesElsewhere(part, miner);
