@@ -49,10 +49,11 @@ const MAX_INCARNATION = 2 ** 32 - 1;
 /** Everything that this folder has to wire. A feature declares the part that it needs. */
 export interface Node extends Omit<NodeBase, keyof Services>, Services {
 	readonly inbound: Inbound;
+	/** Holds the current roster, saves a newer one and announces the change. */
 	readonly keeper: RosterKeeper;
 	readonly loop: Loop;
-	/** Keys of the stored entries that were set aside. */
-	readonly aside: readonly string[];
+	/** Keys of the stored entries that the core was restored without, because they are damaged or crash it. */
+	readonly setAsideKeys: readonly string[];
 	/** Shuts the node down with an error. Only the proving path gets it. */
 	readonly fatal: (error: unknown) => void;
 }
@@ -69,7 +70,7 @@ export async function openBase(
 	const { home, config, version } = options;
 	const self = home.identity.id;
 	const initial = await loadRoster(home);
-	const { state, aside } = await startCore(services, coreConfig(options, services, initial));
+	const { state, aside: setAsideKeys } = await startCore(services, coreConfig(options, services, initial));
 	const core = new CoreReader(state, () => clock.now());
 	const recorder = openRecorder(options, { ...services, folder: services.recordings }, state);
 	stack.defer(() => recorder.close());
@@ -123,9 +124,9 @@ export async function openBase(
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
 	const control = new ControlServer(log, services.http);
 	const runtime = { roster, core, enqueue, hub, alarms, tasks, times };
-	const messaging = { values, notices, queries, operator, control };
+	const messaging = { values, notices, queries, operator, control, mesh, streams, inbound };
 	const instance = { stack, home, config, settings, version };
-	return { ...services, ...runtime, ...messaging, ...instance, mesh, streams, inbound, keeper, loop, aside, fatal };
+	return { ...services, ...runtime, ...messaging, ...instance, keeper, loop, setAsideKeys, fatal };
 }
 
 function coreConfig({ home, config }: StartOptions, services: Services, { roster, hash }: SignedRoster): CoreConfig {

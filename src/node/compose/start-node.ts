@@ -61,7 +61,7 @@ import { type Node, openBase } from './open-base.ts';
 import { openServices, type Services } from './services.ts';
 
 /** After this much uptime, an earlier core crash counts as resolved. */
-const CAREFUL_MS = 600_000;
+const CRASH_RESOLVED_MS = 600_000;
 /** A node that meets its own identity this soon after starting assumes that it is the clone and exits. */
 const CLONE_YIELD_MS = 60_000;
 
@@ -115,7 +115,7 @@ export async function runNode(
 
 	// The proving path.
 	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
-	const { core, enqueue, keeper, loop, tasks } = node;
+	const { core, enqueue, keeper: rosterKeeper, loop, tasks } = node;
 	options.onRejection?.((error) => tasks.reportUnhandled(error));
 	const modes = new MinerModes(node.operator);
 	const chain = buildChain(node, modes);
@@ -139,7 +139,7 @@ export async function runNode(
 	const onReset = tasks.guard('links/reset', (peer: NodeId) => links.onReset(peer));
 
 	// The network, and the parts of the proving path that need it.
-	keeper.apply();
+	rosterKeeper.apply();
 	await net.mesh.start({
 		gossip: (relay, bytes) => node.inbound.take(relay, bytes),
 		connected: (peer) => enqueue({ type: 'connected', peer }),
@@ -162,7 +162,7 @@ export async function runNode(
 			repair?.scanned(...scan);
 		});
 	holdings?.start(fatal);
-	keeper.onChange(() => holdings?.rescan());
+	rosterKeeper.onChange(() => holdings?.rescan());
 	stack.defer(() => holdings?.stop());
 	const follower = chain?.follower;
 	follower?.start(fatal);
@@ -216,9 +216,18 @@ export async function runNode(
 	const claims = tasks.optional('claims', () => startClaims(node, monitors, requests));
 	if (blocks && claims)
 		await tasks.optional('dashboard', () => startDashboard(node, { ...monitors, health, blocks }, claims));
-	const foreign = () => foreignBootstrap(node.home, node.roster(), options.joinAddresses);
+	// `status` warns if the node was told to join one mesh, but its home belongs to another.
+	const diagnoseWrongMesh = () => foreignBootstrap(node.home, node.roster(), options.joinAddresses);
 	await tasks.optional('status', () =>
-		startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower, foreign }),
+		startStatus(node, {
+			...monitors,
+			metrics,
+			monitorLoop: services.monitorLoop,
+			loop,
+			proofTimes,
+			follower,
+			foreign: diagnoseWrongMesh,
+		}),
 	);
 	const finishAndStop = tasks.optional('stop', () => startStop(node, requests, stop));
 	tasks.optional('doctor', () => startDoctor(node, health));
@@ -239,21 +248,22 @@ export async function runNode(
 	const control = await node.control.listen(node.config.control.address, node.home.paths.control);
 	stack.defer(() => control.close());
 	// A roster edit during the start could reach only the file.
-	await keeper.takeSaved();
+	await rosterKeeper.takeSaved();
 	shutdown.running();
 	onSignal = finishAndStop ?? stop;
 	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'the node has started');
 	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }
 
-export function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node): void {
+/** Starts feeding events to the core, and tells it which stored entries were left out when it was restored. */
+export function startLoop({ clock, log, quarantine, stack, loop, enqueue, setAsideKeys }: Node): void {
 	// Release the leases while the loop and the network still run.
 	stack.defer(() => {
 		enqueue({ type: 'stopping' });
 		return loop.stop();
 	});
 	loop.start();
-	if (aside.length > 0) enqueue({ type: 'set-aside', keys: aside });
+	if (setAsideKeys.length > 0) enqueue({ type: 'set-aside', keys: setAsideKeys });
 	const survived = (): void => {
 		quarantine
 			.survived()
@@ -261,18 +271,18 @@ export function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside 
 				log.warn({ error }, 'cannot update quarantine.json; the next start will use safe mode'),
 			);
 	};
-	stack.defer(clock.after(CAREFUL_MS, survived));
+	stack.defer(clock.after(CRASH_RESOLVED_MS, survived));
 }
 
 /** Every prover needs to know which proofs are shadow proofs, and which are not wanted. An unknown mode is neither. */
-export function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
+export function followModes({ roster, keeper: rosterKeeper, enqueue }: Node, modes: MinerModes): void {
 	const update = (): void => {
 		const miners = modes.minersIn('shadow', roster());
 		const watched = modes.minersIn('watch', roster());
 		enqueue({ type: 'shadow-miners', miners, watched });
 	};
 	modes.onChange(update);
-	keeper.onChange(update);
+	rosterKeeper.onChange(update);
 	update();
 }
 

@@ -50,6 +50,7 @@ export interface Gather extends QueuedJob {
 interface IdleHolder extends Source {
 	/** The wanted sectors that it lists. */
 	readonly holds: Bitfield;
+	/** The sectors that it has failed to deliver `once` and `twice`, and when it may be asked for them again. */
 	readonly attempts: FailedAttempts | undefined;
 	/** It may be asked now without exceeding `limits.gatherPeers` streams. */
 	readonly mayOpenStream: boolean;
@@ -71,6 +72,7 @@ export function assignSectors(
 	const allowedTries = ({ attempts }: IdleHolder): number =>
 		wasTriedBefore && !attempts?.inconclusive ? 1 : limits.gatherTries;
 	const assigned = new SortedMap<NodeId, SectorNumber[]>();
+	// This node's own storage needs no network, so it counts as less loaded than any peer.
 	const loadOf = ({ id, found }: IdleHolder): number => (found === 'local' ? -1 : (assigned.get(id)?.length ?? 0));
 	const unassigned: number[] = [];
 	for (const sector of wanted) {
@@ -145,12 +147,13 @@ export function searchSectors(
 		// A broken stream, or an answer of "cannot tell yet", is inconclusive. It is retried once if there is time.
 		const isRetry = attempts?.inconclusive === true && !lateness.veryLate;
 		const pending = pendingAt(job, source.id);
+		const isBusy = pending.size > 0;
 		const outOfTries = isRetry ? attempts.twice : attempts?.once;
 		const unasked = sectors.subtract(outOfTries ?? Bitfield.empty).subtract(pending);
-		if (unasked.size === 0 || (pending.size > 0 && abandoned.has(source.id))) continue;
+		if (unasked.size === 0 || (isBusy && abandoned.has(source.id))) continue;
 		isWaiting = true;
 		// A busy member that lists a sector gets the request when its stream ends. Nobody else needs to be asked yet.
-		if (pending.size > 0) leftToBusy = leftToBusy.union(source.listed?.intersect(unasked) ?? Bitfield.empty);
+		if (isBusy) leftToBusy = leftToBusy.union(source.listed?.intersect(unasked) ?? Bitfield.empty);
 		else if (!isRetry || isReached(state, attempts.retryAt)) idle.push({ source, unasked });
 	}
 	const preferred = lateness.late

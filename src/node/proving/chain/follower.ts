@@ -78,7 +78,7 @@ export class ChainFollower {
 	/** The head of each miner's last view, or null if that read failed or is running. */
 	readonly #viewHeads = new Map<ActorId, TipSet | null>();
 	/** The value of `#headCount` when each miner's last read started. */
-	readonly #startedAt = new Map<ActorId, number>();
+	readonly #headCountAtLastRead = new Map<ActorId, number>();
 	/** These two count the heads received and the calls of `refresh`. */
 	#headCount = 0;
 	#refreshCount = 0;
@@ -211,14 +211,14 @@ export class ChainFollower {
 		const ids = new Set(miners.map(({ miner }) => miner));
 		for (const removed of new Set(this.#viewHeads.keys()).difference(ids)) {
 			this.#viewHeads.delete(removed);
-			this.#startedAt.delete(removed);
+			this.#headCountAtLastRead.delete(removed);
 		}
 		const { busy } = this.#senderPlanAt(head);
-		const startedAt = ({ miner }: RosterMiner): number => this.#startedAt.get(miner) ?? 0;
+		const lastRead = ({ miner }: RosterMiner): number => this.#headCountAtLastRead.get(miner) ?? 0;
 		const hasWork = ({ sender }: RosterMiner): number => Number(busy.has(sender));
 		return miners
 			.filter(({ miner }) => !this.#reading.has(miner) && this.#viewHeads.get(miner) !== head)
-			.sort((a, b) => startedAt(a) - startedAt(b) || hasWork(b) - hasWork(a));
+			.sort((a, b) => lastRead(a) - lastRead(b) || hasWork(b) - hasWork(a));
 	}
 
 	#senderPlanAt(head: TipSet): HeadReads {
@@ -228,19 +228,19 @@ export class ChainFollower {
 
 	async #readView({ miner, sender }: RosterMiner, head: TipSet): Promise<void> {
 		this.#reading.add(miner);
-		this.#startedAt.set(miner, this.#headCount);
+		this.#headCountAtLastRead.set(miner, this.#headCount);
 		this.#viewHeads.set(miner, null);
 		// An mpool failure does not block announcements. Only signing needs the mpool.
 		let pool = this.#sharedPool(head);
-		const wasIdle = this.#poolRead?.isIdle === true;
-		const refreshes = this.#refreshCount;
+		const mayPoolBeOld = this.#poolRead?.isIdle === true;
+		const refreshCountAtStart = this.#refreshCount;
 		const hasView = await this.#attempt(`f0${miner}`, async () => {
 			const query = { miner, sender, head, pool, isResting: this.#senderPlanAt(head).resting.has(sender) };
 			let view = await this.#options.views.read(query);
 			const isIdle = this.#senders.noteIdle(view);
-			if (!isIdle && (query.isResting || wasIdle)) {
+			if (!isIdle && (query.isResting || mayPoolBeOld)) {
 				// The miner has work now, so its view needs the current balance and mpool.
-				if (wasIdle) pool = this.#sharedPool(head);
+				if (mayPoolBeOld) pool = this.#sharedPool(head);
 				view = await this.#options.views.read({ ...query, pool, isResting: false });
 			}
 			this.#markReachable();
@@ -248,7 +248,8 @@ export class ChainFollower {
 		});
 		const isComplete = (await pool) !== null && hasView;
 		// A refresh during the read asks for another one.
-		if (isComplete) this.#viewHeads.set(miner, refreshes === this.#refreshCount ? head : null);
+		const wasRefreshed = refreshCountAtStart !== this.#refreshCount;
+		if (isComplete) this.#viewHeads.set(miner, wasRefreshed ? null : head);
 		else await this.#ports.clock.sleep(CHAIN_RETRY_MS, this.#abort.signal);
 		this.#reading.delete(miner);
 		this.#wake.resolve();

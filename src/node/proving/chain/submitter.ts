@@ -129,13 +129,15 @@ export class Submitter {
 			const declarations = nextBatch(work.deadline, partitions, wanted, { ...this.#options.batch, maxSectors });
 			if (declarations.length === 0) return null;
 			const sectorCount = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0);
-			// The limit for the next attempt. It is 0 for a single sector, which cannot be halved.
+			// The limit for the next attempt.
 			maxSectors = Math.floor(sectorCount / 2);
+			const canHalve = maxSectors > 0;
 			try {
 				const batch = await acceptedPart(declarations, (part) =>
 					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
 				);
-				if (batch.gas.limit > RECOVERY_GAS && maxSectors > 0) continue;
+				if (batch.gas.limit > RECOVERY_GAS && canHalve) continue;
+				// The chain verifies a proof that recovers sectors, so predict what each partition's next proof will need.
 				const proofGas: number[] = [];
 				for (const { partition, sectors } of batch.declarations) {
 					const state = partitions[partition] as PartitionState;
@@ -144,7 +146,7 @@ export class Submitter {
 				}
 				return { ...batch, proofGas };
 			} catch (error) {
-				if (maxSectors === 0 || !isOutOfGas(error)) throw error;
+				if (!canHalve || !isOutOfGas(error)) throw error;
 			}
 		}
 	}

@@ -81,16 +81,16 @@ export class WorkGather {
 	#stopped: Promise<void> | undefined;
 	/** The error behind `gather-lost`. */
 	lost: PosterError | undefined;
-	readonly #beganMs: number;
-	#firstMs = 0;
-	#lastMs = 0;
-	#checkedMs = 0;
+	readonly #startedAtMs: number;
+	#firstSectorAtMs = 0;
+	#lastSectorAtMs = 0;
+	#lastCheckAtMs = 0;
 
 	constructor(ports: GatherPorts, options: WorkGatherOptions) {
 		this.#ports = ports;
 		this.#options = options;
 		this.#log = ports.log.child({ work: options.work.id });
-		this.#beganMs = ports.clock.now();
+		this.#startedAtMs = ports.clock.now();
 		// `#openSession` reports the rejection.
 		options.manifest.catch(() => undefined);
 	}
@@ -98,9 +98,9 @@ export class WorkGather {
 	get times(): GatherTimes {
 		const ms = (from: number, to: number): number => Math.max(0, to - from);
 		return {
-			openMs: ms(this.#beganMs, this.#firstMs),
-			transferMs: ms(this.#firstMs, this.#lastMs),
-			checkMs: ms(this.#lastMs, this.#checkedMs),
+			openMs: ms(this.#startedAtMs, this.#firstSectorAtMs),
+			transferMs: ms(this.#firstSectorAtMs, this.#lastSectorAtMs),
+			checkMs: ms(this.#lastSectorAtMs, this.#lastCheckAtMs),
 		};
 	}
 
@@ -126,28 +126,27 @@ export class WorkGather {
 	}
 
 	/**
-	 * Stops all shares and emits no further events. Only the first call's arguments apply. `ready` keeps the spool
-	 * reserved.
+	 * Stops all shares and emits no further events. Only the first call's arguments apply. Both concern the spool.
 	 */
-	stop(keep: boolean, ready = false): Promise<void> {
+	stop(keepsFile: boolean, staysReserved = false): Promise<void> {
 		this.#stop.abort(new PosterError('gather-stopped', 'gathering was stopped'));
-		this.#stopped ??= this.#close(keep, ready);
+		this.#stopped ??= this.#close(keepsFile, staysReserved);
 		return this.#stopped;
 	}
 
-	async #close(keep: boolean, ready: boolean): Promise<void> {
+	async #close(keepsFile: boolean, staysReserved: boolean): Promise<void> {
 		await Promise.all(this.#shares);
 		const { spools } = this.#ports;
 		try {
 			const session = await this.#session;
-			if (keep) await session?.finish();
+			if (keepsFile) await session?.finish();
 			else await session?.drop();
 		} catch (cause) {
 			// The checker exited or the spool was never created. A resumed spool is checked again, so this is safe.
 			this.#log.debug({ error: cause }, 'cannot close the spool session');
 		}
-		if (ready) return;
-		await spools.release(this.#options.work.id, keep).catch((cause: unknown) => {
+		if (staysReserved) return;
+		await spools.release(this.#options.work.id, keepsFile).catch((cause: unknown) => {
 			this.#log.error({ error: cause }, 'cannot delete a spool file');
 		});
 	}
@@ -215,8 +214,8 @@ export class WorkGather {
 		const releasePermit = peer === self ? undefined : await this.#acquirePermit(streams);
 		try {
 			for await (const records of this.#records(peer, request)) {
-				this.#lastMs = this.#ports.clock.now();
-				this.#firstMs ||= this.#lastMs;
+				this.#lastSectorAtMs = this.#ports.clock.now();
+				this.#firstSectorAtMs ||= this.#lastSectorAtMs;
 				for (const record of records) {
 					if (!awaited.delete(record.sector)) {
 						throw new PosterError('bad-vanilla-stream', `sector ${record.sector} was not requested or was sent twice`);
@@ -259,9 +258,10 @@ export class WorkGather {
 
 	#onChecked(peer: NodeId, sector: SectorNumber, code: string | undefined, batch: SectorBatch): void {
 		const { metrics, clock } = this.#ports;
-		this.#checkedMs = clock.now();
+		this.#lastCheckAtMs = clock.now();
 		metrics.count('poster_gather_sectors_total', { outcome: code ?? 'ok' });
-		if (code === undefined) this.#spooled.add(sector);
+		const isValid = code === undefined;
+		if (isValid) this.#spooled.add(sector);
 		else this.#log.warn({ peer, sector, code }, 'peer sent an invalid vanilla proof');
 		batch.add(sector, code);
 	}

@@ -142,7 +142,8 @@ export class SampleScheduler {
 		const job = { worker: workerOf(supervisor) };
 		this.#realJobs.add(job);
 		const sampleWorker = this.#running?.worker;
-		if (sampleWorker === undefined || sampleWorker === job.worker) await this.#running?.cancel();
+		const needsIdleNode = sampleWorker === undefined;
+		if (needsIdleNode || sampleWorker === job.worker) await this.#running?.cancel();
 		return { [Symbol.dispose]: () => void this.#realJobs.delete(job) };
 	}
 
@@ -195,9 +196,11 @@ export class SampleScheduler {
 		const { clock, core, wantsOffers } = this.#ports;
 		const everyMs = (rehearsal?.everyEpochs() ?? 0) * core.shortEpochMs();
 		const wantsOffer = takesSynthetic && wantsOffers();
-		const { passedMs = -Infinity, staleMs } = supervisor.record(proofType);
-		if (everyMs > 0 && staleMs === undefined && clock.now() - passedMs >= everyMs) supervisor.markStale(proofType);
-		return (everyMs > 0 || wantsOffer) && supervisor.needsTest(proofType, wantsOffer);
+		const { passedMs = -Infinity, staleSinceMs } = supervisor.record(proofType);
+		const isRehearsed = everyMs > 0;
+		const hasResultExpired = isRehearsed && staleSinceMs === undefined && clock.now() - passedMs >= everyMs;
+		if (hasResultExpired) supervisor.markStale(proofType);
+		return (isRehearsed || wantsOffer) && supervisor.needsTest(proofType, wantsOffer);
 	}
 
 	/**
@@ -303,6 +306,7 @@ export class SampleScheduler {
 		const ms = TIMEOUTS.sampleMostMs;
 		if (reason === 'first-timing')
 			enqueue({ type: 'slot-time', slot, estimate: { proofType, device: '', p50Ms: ms, p95Ms: ms, p99Ms: ms } });
+		// The supervisor cancels the sample of a reserve slot that is merely slow. Any other code is a fault.
 		if (!supervisor.traits.isReserve || code !== 'prover-cancelled') return;
 		target.retiredAtMs = clock.now();
 		log.warn({ slot, proofType }, 'the reserve slot is too slow for any deadline');
@@ -317,7 +321,9 @@ export class SampleScheduler {
 		target.retiredAtMs = undefined;
 		for (const event of engineEvents(slot, proofType, made)) enqueue(event);
 		// After a failed attempt of another engine, the phases are those of the attempt that succeeded.
-		const ms = made.alarm === undefined ? made.ms : Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0);
+		const hasFallenBack = made.alarm !== undefined;
+		const ms = hasFallenBack ? Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0) : made.ms;
+		// A sample runs alone, but the built-in prover (`own`) can run a second real job in the GPU's spare slot.
 		// Assume the worst case: two jobs in flight each take twice as long.
 		const inFlight = made.engine === 'own' ? 1 + workers.slots.filter(({ spareOf }) => spareOf === slot).length : 1;
 		await proofTimes.noteSpeed(slot, proofType, { ms: ms * inFlight, fill: 1, endMs: clock.now() });

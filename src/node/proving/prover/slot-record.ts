@@ -22,9 +22,9 @@ export interface SlotRecord {
 	/** The samples that have failed since the last valid proof: the latest error, and the start of the first. */
 	failedSamples?: { readonly count: number; readonly error: PosterError; readonly sinceMs: number } | undefined;
 	/** When something changed, such as the parameter file. Only a valid proof that started after that clears it. */
-	staleMs?: number | undefined;
+	staleSinceMs?: number | undefined;
 	/** The earliest start of the next test. */
-	restsUntilMs: number;
+	earliestTestAtMs: number;
 	/**
 	 * The latest proof, until the verifier has answered. No sample is due meanwhile. A newer proof replaces it, so an
 	 * absent verifier causes no growing queue. `sinceMs` is when the first of them began to wait.
@@ -45,7 +45,7 @@ export interface Processor {
 	/** Set from a proof that is too slow until one that is not. */
 	slow?: Slowness | undefined;
 	/** When the running sample becomes overdue. If real work cancels an overdue sample, this stays until a proof ends. */
-	overdueAtMs: number;
+	sampleOverdueAtMs: number;
 }
 
 export function explain(why: unknown): { readonly reason: string; readonly advice?: string } {

@@ -6,6 +6,13 @@
  *
  * A sample is a proof that only tests the slot, and a trial is a sample for an engine that has failed. A caller is
  * miner software that requests proofs. A slot is offered to lotus-miner while it works, and withdrawn when it does not.
+ *
+ * Two kinds of slot have similar names. A GPU's spare slot prepares a second job in the same worker, so it shares the
+ * supervisor of its main slot. The reserve slot has its own, and proves only what the others cannot finish in time.
+ *
+ * The state is in two places (slot-record.ts). A `SlotRecord` for each proof type has the health, and decides when the
+ * next test is due. The `Processor` says whether the hardware is too slow at present. All CPU slots of a machine share
+ * one, because they slow down together.
  */
 import type { EffectOf } from '../../../core/api.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -55,7 +62,7 @@ export interface ProofOrder {
 	readonly job: ProofJob;
 	readonly purpose: Purpose;
 	readonly signal: AbortSignal;
-	/** The main slot or its spare one. @default the main slot */
+	/** Where to prove: in the main slot, or in the spare slot of the same GPU. @default the main slot */
 	readonly slot?: ProverSlot;
 	readonly onPhase?: (phase: ProofPhase) => void;
 	/** Learns the verifier's answer, however late it comes. */
@@ -78,7 +85,7 @@ interface Run extends ProofOrder {
 	/** Ends the proof when a time limit has passed. */
 	readonly timeout: AbortController;
 	/** The limit that the proof was predicted to exceed, if any. */
-	exceededMs?: number;
+	exceededLimitMs?: number;
 }
 
 export class SlotSupervisor {
@@ -103,7 +110,7 @@ export class SlotSupervisor {
 
 	/** A sample takes so long that the last valid proof no longer shows that the slot works. */
 	get isOverdue(): boolean {
-		return this.#ports.clock.now() >= this.traits.processor.overdueAtMs;
+		return this.#ports.clock.now() >= this.traits.processor.sampleOverdueAtMs;
 	}
 
 	/** A delay up to this long is not held against the slot, because a restart or a burst of work could explain it. */
@@ -119,9 +126,9 @@ export class SlotSupervisor {
 	offeredEpochs(proofType: PoStProofType): number | null | undefined {
 		const { clock, core } = this.#ports;
 		const { health, unverified } = this.#record(proofType);
-		const waitedMs = clock.now() - (unverified?.sinceMs ?? Infinity);
+		const verifierWaitMs = clock.now() - (unverified?.sinceMs ?? Infinity);
 		if (isWithdrawn(health) || this.traits.processor.slow !== undefined) return null;
-		if (waitedMs > Math.max(this.patienceMs, TIMEOUTS.unverifiedEpochs * core.longEpochMs())) return null;
+		if (verifierWaitMs > Math.max(this.patienceMs, TIMEOUTS.unverifiedEpochs * core.longEpochMs())) return null;
 		if (health.proofMs === undefined) return undefined;
 		return this.fitsRequest(proofType) ? Math.ceil(health.proofMs / core.longEpochMs()) : null;
 	}
@@ -137,20 +144,25 @@ export class SlotSupervisor {
 	 * slow for a request. It gets no requests, so only a sample can show that it has become faster.
 	 */
 	needsTest(proofType: PoStProofType, wantsOffer: boolean): boolean {
-		const { health, staleMs, unverified, restsUntilMs, passedMs = -Infinity } = this.#record(proofType);
+		const { health, staleSinceMs, unverified, earliestTestAtMs, passedMs = -Infinity } = this.#record(proofType);
 		const now = this.#ports.clock.now();
-		if (unverified !== undefined || now < restsUntilMs) return false;
-		if (staleMs !== undefined || health.state !== 'healthy') return true;
+		// The verifier's answer about the latest proof may make a test needless.
+		const awaitsVerifier = unverified !== undefined;
+		if (awaitsVerifier || now < earliestTestAtMs) return false;
+		if (staleSinceMs !== undefined || health.state !== 'healthy') return true;
 		const pauseMs = TIMEOUTS.latePauseSamples * (health.proofMs ?? 0);
 		return wantsOffer && !this.fitsRequest(proofType) && now >= passedMs + pauseMs;
 	}
 
-	/** Asks for a new test of one type or of all, because something has changed that may break or repair the slot. */
+	/**
+	 * Something has changed that may break or repair the slot, so its last result is stale. Asks for a new test of one
+	 * type or of all, and shortens any pause before that test to one epoch.
+	 */
 	markStale(proofType?: PoStProofType): void {
 		const { clock, core } = this.#ports;
 		for (const record of proofType === undefined ? this.#records.values() : [this.#record(proofType)]) {
-			record.staleMs = clock.now();
-			record.restsUntilMs = Math.min(record.restsUntilMs, clock.now() + core.shortEpochMs());
+			record.staleSinceMs = clock.now();
+			record.earliestTestAtMs = Math.min(record.earliestTestAtMs, clock.now() + core.shortEpochMs());
 		}
 	}
 
@@ -225,7 +237,7 @@ export class SlotSupervisor {
 		const timelyRequestMs = (TIMEOUTS.requestEpochs * core.longEpochMs()) / TIMEOUTS.hiddenPartitions;
 		const sampleLimitMs = isRequest ? Math.max(limitMs, timelyRequestMs) : limitMs;
 		const tooSlow = (endMs: number): void => {
-			run.exceededMs = limitMs;
+			run.exceededLimitMs = limitMs;
 			const { processor } = this.traits;
 			const slots = new Set(processor.slow?.slots).add(this.name);
 			processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), sampleLimitMs, slots };
@@ -238,11 +250,11 @@ export class SlotSupervisor {
 	 * A sample has two limits. After the first it is overdue, and the slot's last valid proof no longer counts. After the
 	 * second it is aborted. Returns a function to call at the sample's end.
 	 */
-	#watchSample(run: Run, cancelled: AbortSignal): () => void {
+	#watchSample(run: Run, preempted: AbortSignal): () => void {
 		const { processor, isReserve } = this.traits;
 		const usualMs = this.#usualMs(run);
 		const overdueMs = Math.max(TIMEOUTS.sampleOverdueTimes * usualMs, this.patienceMs);
-		processor.overdueAtMs = Math.min(processor.overdueAtMs, run.startedMs + overdueMs);
+		processor.sampleOverdueAtMs = Math.min(processor.sampleOverdueAtMs, run.startedMs + overdueMs);
 		const hungMs = Math.max(TIMEOUTS.sampleHungTimes * usualMs, this.patienceMs, TIMEOUTS.hungLeastMs);
 		const limitMs = Math.min(hungMs, TIMEOUTS.sampleMostMs);
 		// A sample on a shared GPU may be waiting for a sealing job, and a reserve slot may always need longer than the
@@ -250,11 +262,13 @@ export class SlotSupervisor {
 		const isExcused = this.#yieldsToSealing(run) || (isReserve && usualMs >= limitMs);
 		const why = `no proof in ${duration(limitMs)}`;
 		const giveUp = (): void => run.timeout.abort(isExcused ? new PosterError('prover-cancelled', why) : hung(why));
-		const cancel = this.#ports.clock.after(limitMs, giveUp);
+		const cancelTimeout = this.#ports.clock.after(limitMs, giveUp);
 		return () => {
-			cancel();
-			const staysOverdue = cancelled.aborted && this.isOverdue;
-			if (!staysOverdue) processor.overdueAtMs = Infinity;
+			cancelTimeout();
+			// If real work cancels a sample that is already overdue, we still do not know whether the slot works. So it stays
+			// overdue. Otherwise a slot whose samples never finish would look fine again after each cancel.
+			const staysOverdue = preempted.aborted && this.isOverdue;
+			if (!staysOverdue) processor.sampleOverdueAtMs = Infinity;
 		};
 	}
 
@@ -291,26 +305,31 @@ export class SlotSupervisor {
 
 	/** `blame` is `broken` if only the slot can be at fault, `failed` if it may be, and undefined if it is not. */
 	#onFailed(run: Run, error: PosterError, blame: 'failed' | 'broken' | undefined): void {
-		const { clock, core } = this.#ports;
+		const { clock } = this.#ports;
 		const { job, purpose, proofType, startedMs } = run;
 		const record = this.#record(proofType);
 		// A trial says nothing about the engine in use.
 		if (job.isTrial === true) return;
 		// The job may have been at fault. A sample shows whether the slot refuses good input too.
-		if (error.code === 'prover-failed') record.staleMs = clock.now();
-		if (purpose.kind !== 'partition') {
-			const { count = 0, sinceMs = startedMs } = record.failedSamples ?? {};
-			record.failedSamples = { count: count + 1, error, sinceMs };
-			const pauseMs = Math.min(count, TIMEOUTS.failedPauseSamples) * (clock.now() - startedMs);
-			record.restsUntilMs = clock.now() + Math.max(core.shortEpochMs(), pauseMs);
-		}
-		// One fault of a GPU ends the jobs of both its slots, and must count only once.
+		if (error.code === 'prover-failed') record.staleSinceMs = clock.now();
+		if (purpose.kind !== 'partition') this.#backOffTests(record, error, startedMs);
+		// One fault of a GPU ends the jobs of its main and spare slots, and must count only once.
 		const isSameFault = blame === 'failed' && startedMs < (record.failedMs ?? -Infinity);
 		if (blame === undefined || isSameFault) return;
 		record.failedMs = clock.now();
-		if (error.code === HUNG && run.exceededMs !== undefined) this.#retractSlowness();
+		const wasReportedSlow = run.exceededLimitMs !== undefined;
+		if (error.code === HUNG && wasReportedSlow) this.#retractSlowness();
 		const rehearsalRaisesAlarm = purpose.kind === 'sample' && purpose.isRehearsed;
 		this.#apply(proofType, { type: blame }, rehearsalRaisesAlarm ? undefined : error);
+	}
+
+	/** Counts a failed sample or WinningPoSt. The pause before the next test grows with each failure, up to a limit. */
+	#backOffTests(record: SlotRecord, error: PosterError, startedMs: number): void {
+		const { clock, core } = this.#ports;
+		const { count = 0, sinceMs = startedMs } = record.failedSamples ?? {};
+		record.failedSamples = { count: count + 1, error, sinceMs };
+		const pauseMs = Math.min(count, TIMEOUTS.failedPauseSamples) * (clock.now() - startedMs);
+		record.earliestTestAtMs = clock.now() + Math.max(core.shortEpochMs(), pauseMs);
 	}
 
 	/** The proof looked slow only because it hung. That must not withdraw the other CPU slots, unless one is slow itself. */
@@ -345,31 +364,45 @@ export class SlotSupervisor {
 			return answer;
 		};
 		const made: MadeProof = { ...output, ms, wasPaused: pausedMs > 0, verify };
+		// Only the latest proof is retried in the background, so an absent verifier causes no growing queue.
 		record.unverified = { proof: made.proof, sinceMs: record.unverified?.sinceMs ?? clock.now() };
+		const isLatestUnverified = (): boolean => record.unverified?.proof === made.proof;
 		tasks.guard('slot-verification', async () => {
 			// Wait one turn, so that a block's request can use the verifier before this background check does.
 			await clock.sleep(0, tasks.signal);
-			while ((await verify().catch(expected)) instanceof PosterError && record.unverified?.proof === made.proof)
+			while ((await verify().catch(expected)) instanceof PosterError && isLatestUnverified())
 				await clock.sleep(TIMEOUTS.verifyRetryMs, tasks.signal);
 		})();
 		return made;
 	}
 
-	#onValid({ job, purpose, proofType, startedMs, exceededMs }: Run, ms: number): void {
+	/** A valid proof shows that the slot works. Its duration, `ms`, shows whether the slot is also fast enough. */
+	#onValid({ job, purpose, proofType, startedMs, exceededLimitMs }: Run, ms: number): void {
 		if (job.isTrial === true) return;
 		const record = this.#record(proofType);
 		const { processor } = this.traits;
 		record.passedMs = this.#ports.clock.now();
-		record.failedSamples = undefined;
-		if (startedMs >= (record.staleMs ?? Infinity)) record.staleMs = undefined;
-		this.#failureAlarm = undefined;
-		if (this.isOverdue) processor.overdueAtMs = Infinity;
+		this.#clearDoubts(record, startedMs);
 		const isSample = purpose.kind === 'sample';
-		const limitMs = isSample ? processor.slow?.sampleLimitMs : exceededMs;
+		// A sample has a limit only while the processor is slow, and a real proof only if `#watchPace` has reported it.
+		const limitMs = isSample ? processor.slow?.sampleLimitMs : exceededLimitMs;
 		const isTooSlow = ms > (limitMs ?? Infinity);
-		record.restsUntilMs = record.passedMs + (isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0);
+		// A slow slot always needs a test, so without a pause it would prove one slow sample after another.
+		const pauseMs = isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0;
+		record.earliestTestAtMs = record.passedMs + pauseMs;
 		if (!isTooSlow) processor.slow = undefined;
 		this.#apply(proofType, { type: 'verified', ms, isTooSlow });
+	}
+
+	/** After a valid proof, forgets the reasons to doubt the slot: failures, a stale result and an overdue sample. */
+	#clearDoubts(record: SlotRecord, startedMs: number): void {
+		record.failedSamples = undefined;
+		this.#failureAlarm = undefined;
+		// A proof that started before a change, such as a new parameter file, has not tested that change.
+		const hasTestedChange = startedMs >= (record.staleSinceMs ?? Infinity);
+		if (hasTestedChange) record.staleSinceMs = undefined;
+		// A limit that has not passed yet belongs to a sample that is still running, and stays.
+		if (this.isOverdue) this.traits.processor.sampleOverdueAtMs = Infinity;
 	}
 
 	/** `reason` raises the alarm if the slot is now failing. */
@@ -388,7 +421,7 @@ export class SlotSupervisor {
 	#record(proofType: PoStProofType): SlotRecord {
 		const known = this.#records.get(proofType);
 		if (known !== undefined) return known;
-		const record = { health: this.#ports.restore(proofType), restsUntilMs: -Infinity };
+		const record = { health: this.#ports.restore(proofType), earliestTestAtMs: -Infinity };
 		this.#records.set(proofType, record);
 		return record;
 	}

@@ -53,7 +53,7 @@ export class Supervisors {
 	private constructor(ports: SupervisorsPorts, stored: ReadonlyMap<string, Stored>) {
 		this.#ports = ports;
 		const { slots, winning, verifier } = ports.workers;
-		const cpu: Processor = { overdueAtMs: Infinity };
+		const cpu: Processor = { sampleOverdueAtMs: Infinity };
 		const supervise = (slot: ProverSlot): SlotSupervisor =>
 			new SlotSupervisor(slot, traitsOf(ports.config, slot.name, cpu), {
 				...ports,
@@ -144,6 +144,6 @@ function traitsOf({ prover }: Config, name: string, cpu: Processor): SlotTraits 
 		program: configured?.worker?.[0] ?? external?.bin,
 		sharesGpu: configured?.lockDir !== undefined,
 		isReserve: configured?.reserve === true,
-		processor: configured?.kind === 'cpu' ? cpu : { overdueAtMs: Infinity },
+		processor: configured?.kind === 'cpu' ? cpu : { sampleOverdueAtMs: Infinity },
 	};
 }

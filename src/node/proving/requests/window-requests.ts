@@ -62,7 +62,7 @@ interface Call extends Caller {
 interface Pending extends Omit<OpenRequest, 'supplied'> {
 	vanilla: ParsedRequest['vanilla'];
 	/** When a prover was last in service. */
-	proverAt: number;
+	proverSeenAt: number;
 	/** The open requests of one deadline share it. */
 	readonly handBack: HandBack;
 	readonly calls: Set<Call>;
@@ -95,7 +95,8 @@ export class WindowRequests {
 			return { proof: outcome.proof, skipped: [] };
 		}
 		const skipped = sectors.map(({ number }) => number).filter((number) => outcome.unreadable.has(number));
-		if (vanilla === undefined) return { proof: null, skipped };
+		const meshReadsSectors = vanilla === undefined;
+		if (meshReadsSectors) return { proof: null, skipped };
 		throw invalidRequest(
 			`the vanilla proof does not verify for sector ${skipped.slice(0, limits.sectorsNamed).join(', ')}`,
 		);
@@ -114,7 +115,7 @@ export class WindowRequests {
 		if (this.#pending.size === 0) return;
 		for (const { outcome } of this.#pending.values()) outcome.reject(nodeStopped());
 		this.#pending.clear();
-		this.#publish();
+		this.#publishList();
 	}
 
 	/** The wanted vanilla proofs, if a caller supplied all of them. */
@@ -145,9 +146,9 @@ export class WindowRequests {
 		for (const [work, pending] of this.#pending) {
 			const outcome = core.requestOutcome(work);
 			const hasProver = slots(pending) > 0;
-			if (hasProver) pending.proverAt = now;
+			if (hasProver) pending.proverSeenAt = now;
 			const holdMs = Math.max(...pending.calls.values().map((call) => call.holdMs));
-			const hasWaitedTooLong = !hasFallback(pending) && now - pending.proverAt >= holdMs;
+			const hasWaitedTooLong = !hasFallback(pending) && now - pending.proverSeenAt >= holdMs;
 			if (outcome !== null) pending.outcome.resolve(outcome);
 			else if (hasWaitedTooLong) pending.outcome.reject(noProver(pending));
 			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver ? timedOut() : noProver(pending));
@@ -155,14 +156,21 @@ export class WindowRequests {
 		}
 		this.#handBackDeadlines(now);
 		if (this.#pending.size > 0 && now - this.#timesPublishedAt >= REQUEST_RENEW_MS) this.#publishTimes();
-		// After a restart, the mesh may still have the list of the previous run. Its callers are gone, so withdraw it.
+		this.#withdrawLeftoverList();
+	}
+
+	/** After a restart, the mesh may still have the list of the previous run. Its callers are gone, so withdraw it. */
+	#withdrawLeftoverList(): void {
+		const { core } = this.#parts;
 		const list = core
 			.extensions(OPEN_REQUESTS_KEY)
 			.find(({ from, body }) => from === core.self && body.key === OPEN_REQUESTS_KEY)?.body;
-		if (list !== this.#checkedList && this.#pending.size === 0 && decodeOpenRequests(list).length > 0) this.#publish();
+		if (list !== this.#checkedList && this.#pending.size === 0 && decodeOpenRequests(list).length > 0)
+			this.#publishList();
 		this.#checkedList = list;
 	}
 
+	/** Fails all requests of a deadline once the mesh should give it up, so that the caller proves it by itself. */
 	#handBackDeadlines(now: number): void {
 		const withFallback = [...this.#pending].filter(([, pending]) => hasFallback(pending));
 		for (const [handBack, requests] of Map.groupBy(withFallback, ([, pending]) => pending.handBack)) {
@@ -190,7 +198,7 @@ export class WindowRequests {
 		const { id } = requestItem(core.config.network, request);
 		const pending = this.#pending.get(id) ?? {
 			...request,
-			proverAt: clock.now(),
+			proverSeenAt: clock.now(),
 			handBack: this.#handBackOf(request),
 			calls: new Set<Call>(),
 			outcome: Promise.withResolvers<RequestOutcome>(),
@@ -206,13 +214,13 @@ export class WindowRequests {
 		this.#pending.set(id, pending);
 		if (changesList) {
 			this.#publishTimes();
-			this.#publish();
+			this.#publishList();
 		}
 		try {
 			return await raceSignal(pending.outcome.promise, caller.signal);
 		} finally {
 			pending.calls.delete(call);
-			if (pending.calls.size === 0 && this.#pending.delete(id)) this.#publish();
+			if (pending.calls.size === 0 && this.#pending.delete(id)) this.#publishList();
 		}
 	}
 
@@ -231,7 +239,7 @@ export class WindowRequests {
 		return Math.max(closeAt, now + REQUEST_LEAST_MS);
 	}
 
-	#publish(): void {
+	#publishList(): void {
 		const open = [...this.#pending.values()].map((each) => ({ ...each, supplied: each.vanilla !== undefined }));
 		this.#parts.enqueue({ type: 'publish-extension', ...encodeOpenRequests(open) });
 	}

@@ -68,7 +68,7 @@ export class SectorHealth {
 	/** Grows with each changed page. */
 	#revision = 0;
 	/** Counts the notices that tell chain nodes to ask for the inventory again. */
-	#changes = 0;
+	#noticeCount = 0;
 	/**
 	 * Caches the list of paths. Its key is a scan's `problems`, because the scans of all miners usually share that array.
 	 * It is emptied when paths or sectors change.
@@ -77,7 +77,7 @@ export class SectorHealth {
 	/** The paths of the latest scan. They are the same for all miners. */
 	#scannedPaths: Holdings['paths'];
 	#mounts: PathMounts = new Map();
-	#mountsDueMs = 0;
+	#nextMountLookupAtMs = 0;
 
 	constructor(ports: LocalPorts, queries: Queries) {
 		this.#ports = ports;
@@ -109,8 +109,8 @@ export class SectorHealth {
 	async findMounts(machine: Machine): Promise<void> {
 		const now = this.#ports.clock.now();
 		const paths = this.#scannedPaths?.map(({ path }) => path) ?? [];
-		if (now < this.#mountsDueMs && paths.every((path) => this.#mounts.has(path))) return;
-		this.#mountsDueMs = now + MOUNTS_MS;
+		if (now < this.#nextMountLookupAtMs && paths.every((path) => this.#mounts.has(path))) return;
+		this.#nextMountLookupAtMs = now + MOUNTS_MS;
 		const found = await machine.networkMounts(paths);
 		const mounts = new Map(paths.map((path) => [path, found.get(path) ?? null]));
 		if (isDeepStrictEqual(mounts, this.#mounts)) return;
@@ -120,7 +120,7 @@ export class SectorHealth {
 	}
 
 	#announce(): void {
-		this.#ports.notices.announce('inventory', [this.#runId, ++this.#changes]);
+		this.#ports.notices.announce('inventory', [this.#runId, ++this.#noticeCount]);
 	}
 
 	/**
@@ -136,7 +136,8 @@ export class SectorHealth {
 			while (failures.length > 0) {
 				const oldest = failures.splice(0, limits.failedRechecks);
 				const outcomes = await Promise.all(oldest.map(({ challenge, sector }) => this.#read(challenge, sector)));
-				if (!outcomes.includes(null)) return;
+				const hasAnyPassed = outcomes.includes(null);
+				if (!hasAnyPassed) return;
 			}
 		});
 		await Promise.all(repeats);
@@ -171,12 +172,12 @@ export class SectorHealth {
 		const pages: [number, Uint8Array][] = [];
 		let revision = run === this.#runId ? since : 0;
 		let bytes = 0;
-		for (const [page, changedAt] of revisions) {
-			if (changedAt <= revision || bytes >= limits.inventoryBytes) continue;
+		for (const [page, pageRevision] of revisions) {
+			if (pageRevision <= revision || bytes >= limits.inventoryBytes) continue;
 			const runs = copiesIn(holdings, page);
 			pages.push([page, new Uint8Array(runs.buffer, runs.byteOffset, runs.byteLength)]);
 			bytes += runs.byteLength;
-			revision = changedAt;
+			revision = pageRevision;
 		}
 		const ascending = [...failed.values()].sort((a, b) => a.sector.number - b.sector.number);
 		const byCause = Map.groupBy(ascending, ({ failure: { path, cause, arriving } }) => `${cause} ${arriving} ${path}`);
@@ -235,6 +236,7 @@ export class SectorHealth {
 		return { good, failed };
 	}
 
+	/** Tests one sector, and updates its remembered failure. Returns null if it passes. */
 	async #read(challenge: SectorChallenge, sector: CommittedSector): Promise<Failure | null> {
 		const outcome = await this.#ports.reader.check(challenge, sector);
 		const failed = this.#miners.get(challenge.miner)?.failed;

@@ -72,7 +72,7 @@ export class WinningProver {
 	/** The worker's exit count when `#proofCounts` was last read. */
 	#workerExits = 0;
 	/** Consecutive hung proofs. Each doubles the timeout, because the machine may only be slow. */
-	#hangs = 0;
+	#consecutiveHangs = 0;
 	/** The engine of each type's latest proof. */
 	readonly #engines = new Map<PoStProofType, ProofOutput['engine']>();
 	/** The time of each type's latest proof by a new process, which includes reading the parameters. */
@@ -83,11 +83,13 @@ export class WinningProver {
 	 */
 	readonly #reloading = new Set<PoStProofType>();
 	/** The running proof of a sample. */
-	#sample: { readonly proofType: PoStProofType; readonly startedMs: number; readonly end: AbortController } | undefined;
-	/** Running and queued jobs. */
-	#jobs = 0;
+	#runningSample:
+		| { readonly proofType: PoStProofType; readonly startedMs: number; readonly end: AbortController }
+		| undefined;
+	/** The blocks whose proof is running or queued. */
+	#pendingBlocks = 0;
 	/** Numbers the spool files. */
-	#files = 0;
+	#nextFileNumber = 0;
 	#warming: Promise<void> = Promise.resolve();
 
 	constructor(ports: WinningProverPorts, options: WinningProverOptions) {
@@ -128,8 +130,8 @@ export class WinningProver {
 	admit(proofType: PoStProofType, maxAhead: number = Number.POSITIVE_INFINITY): void {
 		if (!this.#options.proofTypes.includes(proofType))
 			throw refusal('winning-no-params', 'no parameters for this sector size');
-		const ahead = this.#jobs + (this.#sample === undefined ? 0 : 1);
-		if (ahead > maxAhead || this.#jobs > mostAhead(this.#usualMs(proofType) ?? 0))
+		const ahead = this.#pendingBlocks + (this.#runningSample === undefined ? 0 : 1);
+		if (ahead > maxAhead || this.#pendingBlocks > mostAhead(this.#usualMs(proofType) ?? 0))
 			throw refusal('winning-busy', 'the queue is full');
 	}
 
@@ -143,13 +145,13 @@ export class WinningProver {
 		signal.throwIfAborted();
 		const { proofType, miner, randomness, sector } = challenge;
 		this.admit(proofType, maxAhead);
-		this.#jobs++;
-		const path = join(this.#options.folder, `winning-${this.#files++}.vanilla`);
+		this.#pendingBlocks++;
+		const path = join(this.#options.folder, `winning-${this.#nextFileNumber++}.vanilla`);
 		const statement = { proofType, miner, randomness, sectors: [sector] };
 		const run = withChecked(this.#ports.checker, path, challenge, vanilla, (spool) =>
 			// A block has no time for a second attempt.
 			this.#proveBlock({ statement, spool, spareMs: 0 }, signal),
-		).finally(() => this.#jobs--);
+		).finally(() => this.#pendingBlocks--);
 		// An abandoned proof runs to completion. Cancelling it would kill the worker, and warming up again costs more.
 		run.catch(ignore);
 		return (await raceSignal(run, signal)).proof;
@@ -184,7 +186,7 @@ export class WinningProver {
 	 */
 	#interruptSample(proofType: PoStProofType): () => void {
 		const { clock } = this.#ports;
-		const sample = this.#sample;
+		const sample = this.#runningSample;
 		const coldMs = this.#coldMs.get(proofType);
 		const usualMs = this.#usualMs(proofType);
 		if (sample === undefined || coldMs === undefined || usualMs === undefined || this.#proofCount(proofType) === 0)
@@ -192,7 +194,7 @@ export class WinningProver {
 		const restartMs = limits.nativeRestartMs + Math.max(0, coldMs - usualMs);
 		const leftMs = sample.startedMs + (this.#usualMs(sample.proofType) ?? coldMs) - clock.now();
 		return clock.after(leftMs > restartMs ? 0 : restartMs, () => {
-			if (this.#sample !== sample) return;
+			if (this.#runningSample !== sample) return;
 			for (const type of this.#options.proofTypes) if (this.#isWarm(type)) this.#reloading.add(type);
 			sample.end.abort(new PosterError('prover-cancelled', 'a block interrupted the measurement'));
 		});
@@ -207,14 +209,14 @@ export class WinningProver {
 		// Two limits detect a hang: this fixed one, and a watch that compares each phase with its usual time.
 		let cancelTimeout = clock.after(TIMEOUTS.winningHungMs, giveUp);
 		// The timings apply only to a warm worker that has the CPU to itself. A slow measurement must not kill it.
-		const hasTimeouts = isBlock && pause.isOn && this.#isWarm(proofType);
+		const hasPhaseLimits = isBlock && pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
-			known: (engine) => (hasTimeouts ? proofTimes.bounds(slot.name, proofType, engine) : {}),
-			attempts: this.#hangs,
+			known: (engine) => (hasPhaseLimits ? proofTimes.bounds(slot.name, proofType, engine) : {}),
+			attempts: this.#consecutiveHangs,
 			activity: () => slot.activity,
 			hung: () => {
 				if (!pause.isOn) return;
-				this.#hangs++;
+				this.#consecutiveHangs++;
 				giveUp();
 			},
 		});
@@ -233,13 +235,8 @@ export class WinningProver {
 				if (!signal.aborted) this.#reloading.clear();
 				throw error;
 			});
-			if (hasTimeouts) this.#hangs = 0;
-			const earlierProofs = this.#proofCount(proofType);
-			const hasEngineChanged = made.alarm !== undefined || made.engine !== this.#engines.get(proofType);
-			const isFirst = earlierProofs === 0 || hasEngineChanged;
-			this.#engines.set(proofType, made.engine);
-			this.#proofCounts.set(proofType, isFirst ? 1 : earlierProofs + 1);
-			if (earlierProofs === 0) this.#coldMs.set(proofType, clock.now() - startedMs);
+			if (hasPhaseLimits) this.#consecutiveHangs = 0;
+			const { isFirst } = this.#countProof(proofType, made, startedMs);
 			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
 			// A first proof includes reading the parameters, so its time is not representative.
 			if (isFirst) return made;
@@ -255,6 +252,18 @@ export class WinningProver {
 			cancelTimeout();
 			watch.end();
 		}
+	}
+
+	/** Counts a proof towards the warm-up. The count starts again with a new process or another engine. */
+	#countProof(proofType: PoStProofType, made: ProofOutput, startedMs: number): { readonly isFirst: boolean } {
+		const earlierProofs = this.#proofCount(proofType);
+		const hasFallenBack = made.alarm !== undefined;
+		const hasEngineChanged = hasFallenBack || made.engine !== this.#engines.get(proofType);
+		const isFirst = earlierProofs === 0 || hasEngineChanged;
+		this.#engines.set(proofType, made.engine);
+		this.#proofCounts.set(proofType, isFirst ? 1 : earlierProofs + 1);
+		if (earlierProofs === 0) this.#coldMs.set(proofType, this.#ports.clock.now() - startedMs);
+		return { isFirst };
 	}
 
 	/** A restarted worker is cold, so its counts reset. */
@@ -284,7 +293,7 @@ export class WinningProver {
 		return isWanted || !this.#isWarm(proofType) || this.#speed.isDue(proofType) || this.#hasTrial(proofType);
 	}
 
-	/** A failed engine waits until the one in use is warm. */
+	/** A trial is a sample that gives a failed engine another chance. It waits until the one in use is warm. */
 	#hasTrial(proofType: PoStProofType): boolean {
 		return this.#isWarm(proofType) && this.#ports.slot.hasTrial?.(proofType) === true;
 	}
@@ -297,7 +306,7 @@ export class WinningProver {
 			const due = this.#options.proofTypes.find((type) => this.#needsSample(type) && (stored?.mayHave(type) ?? true));
 			const isTrial = due !== undefined && this.#hasTrial(due);
 			try {
-				if (due === undefined || this.#jobs > 0) await clock.sleep(limits.tickMs, signal);
+				if (due === undefined || this.#pendingBlocks > 0) await clock.sleep(limits.tickMs, signal);
 				else await this.#warmUp(due, signal);
 			} catch (error) {
 				if (signal.aborted) return;
@@ -328,18 +337,19 @@ export class WinningProver {
 		const releasePermit = await this.#turn.acquire(signal);
 		const { proofType } = job.statement;
 		// Only a repeated measurement pauses WindowPoSt, to get a block's conditions.
-		const resume = this.#isWarm(proofType) && this.#needsSample(proofType) ? this.#ports.pause.begin() : ignore;
+		const isMeasurement = this.#isWarm(proofType) && this.#needsSample(proofType);
+		const resume = isMeasurement ? this.#ports.pause.begin() : ignore;
 		const end = new AbortController();
 		try {
-			if (this.#jobs > 0 || !this.#needsSample(proofType)) return undefined;
-			this.#sample = { proofType, startedMs: this.#ports.clock.now(), end };
+			if (this.#pendingBlocks > 0 || !this.#needsSample(proofType)) return undefined;
+			this.#runningSample = { proofType, startedMs: this.#ports.clock.now(), end };
 			const until = AbortSignal.any([signal, end.signal]);
 			return (await this.#proveInWorker({ ...job, isTrial: this.#hasTrial(proofType) }, until, false)).alarm;
 		} catch (error) {
 			if (end.signal.aborted) return undefined;
 			throw error;
 		} finally {
-			this.#sample = undefined;
+			this.#runningSample = undefined;
 			resume();
 			releasePermit();
 		}

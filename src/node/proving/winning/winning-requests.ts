@@ -92,7 +92,7 @@ const SECOND_MS = 1000;
 export class WinningRequests {
 	readonly #parts: WinningRequestsParts;
 	#running = 0;
-	#files = 0;
+	#nextFileNumber = 0;
 
 	constructor(parts: WinningRequestsParts) {
 		this.#parts = parts;
@@ -121,7 +121,9 @@ export class WinningRequests {
 		let outcome = 'good';
 		try {
 			const checked = this.#checkedVanilla(challenge, { supplied, read }, steps, startedMs, signal);
-			const offered = this.#awaitOffers(challenge, read === undefined ? WINNING_OFFER_ROUNDS : 1, signal);
+			// Only Lotus passes `read`. It has its own prover to fall back on, so it gets one round of offers.
+			const callerCanProve = read !== undefined;
+			const offered = this.#awaitOffers(challenge, callerCanProve ? 1 : WINNING_OFFER_ROUNDS, signal);
 			const [vanilla, offers] = await Promise.all([checked, offered]);
 			const { proof, peer } = await this.#firstValidProof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
@@ -211,7 +213,7 @@ export class WinningRequests {
 	/** A full disk or a dead check worker on this node must not cost the block. The prover checks the proof again. */
 	async #check(challenge: WinningChallenge, fetched: Vanilla, signal: AbortSignal): Promise<Vanilla> {
 		const { checker, folder, clock, log } = this.#parts;
-		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
+		const path = join(folder, `winning-asked-${this.#nextFileNumber++}.vanilla`);
 		const checked = withChecked(checker, path, challenge, fetched.vanilla, async () => fetched);
 		const patience = { signal, timeoutMs: limits.winningPatienceMs };
 		try {
@@ -230,10 +232,7 @@ export class WinningRequests {
 		return decodeVanillaAnswer(await this.#ask(peer, ask, ask, signal), challenge);
 	}
 
-	/**
-	 * Asks until there is an offer, because a restarting prover may still be warm in time. Lotus gets only one round,
-	 * because it has its own prover to fall back on. It is the only caller that passes `read`.
-	 */
+	/** Asks until there is an offer, because a restarting prover may still be warm in time. */
 	async #awaitOffers(challenge: WinningChallenge, rounds: number, signal: AbortSignal): Promise<readonly Offer[]> {
 		for (let round = 1; ; round++) {
 			const offers = await this.#askForOffers(challenge, signal);
@@ -289,7 +288,8 @@ export class WinningRequests {
 		if (peer === self && prover !== undefined) return prover.prove(challenge, vanilla, signal, maxAhead);
 		const ask = { kind: 'prove', challenge, vanilla } as const;
 		// A prover of release 0.5 does not know `maxAhead`, and would queue a race ahead of another block. So it gets none.
-		return decodeProofAnswer(await this.#ask(peer, { ...ask, maxAhead }, isRace ? undefined : ask, signal));
+		const version1 = isRace ? undefined : ask;
+		return decodeProofAnswer(await this.#ask(peer, { ...ask, maxAhead }, version1, signal));
 	}
 
 	async #verify(peer: NodeId, challenge: WinningChallenge, proof: Uint8Array, signal: AbortSignal): Promise<void> {
