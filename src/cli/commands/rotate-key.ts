@@ -2,7 +2,8 @@
  * `roster rotate-key` replaces the secret with which the members connect to each other.
  *
  * The running node creates the key, so the command signs only its id into the roster, and never sees the key. Each
- * member then fetches it. One that is down can do so until the grace period ends, and needs an invitation after that.
+ * member then fetches it. One that misses the grace period asks for it as a new member does (`catchUp` in
+ * node/setup/rotation/start.ts), and needs an invitation only if that fails.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError, PosterError } from '../../domain/errors.ts';

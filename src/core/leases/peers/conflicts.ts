@@ -9,8 +9,8 @@
  * 2. the higher term, which is a number that grows with each claim of the partition;
  * 3. the better rank, which is the prover's place in an order that all nodes compute alike.
  *
- * Invariant: a job never yields to a slow lease (expiry.ts). Once there is no time to begin again, only a job that was
- * just claimed yields.
+ * Invariant: a job in an ordinary slot never yields to a slow lease (expiry.ts). Once there is no time to begin again,
+ * only a job that was just claimed yields.
  *
  * Example: a split heals, and two provers hold the same partition. One is 60% done and the other 20%, so the second
  * yields. Had both just started, the higher term would win.

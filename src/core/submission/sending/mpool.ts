@@ -177,6 +177,7 @@ function findOpenPartition(
 	deadline: number,
 	index: number,
 ): Partition | null {
-	const open = recentOf(state, view).filter(({ item, localView }) => localView === 'agrees' && view.epoch < item.close);
-	return open.find(({ item }) => item.deadline === deadline && item.partition === index) ?? null;
+	const isNamed = ({ item }: Partition): boolean => item.deadline === deadline && item.partition === index;
+	const isOpen = ({ item, localView }: Partition): boolean => localView === 'agrees' && view.epoch < item.close;
+	return recentOf(state, view).find((partition) => isNamed(partition) && isOpen(partition)) ?? null;
 }

@@ -6,7 +6,7 @@
  * Invariant: a row never goes back to an earlier outcome (see row.ts). So an outcome that depends on the chain is
  * recorded only when it is too deep for an ordinary reorg.
  *
- * Example: the mesh proves a partition, and its row says `proven`. It says `confirmedMessage` once our message is confirmed. If
+ * Example: the mesh proves a partition, and its row says `proven`. It says `landed` once our message is confirmed. If
  * the miner software's proof shows on chain at epoch 100 instead, the row says `posted` from epoch 110.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';

@@ -122,7 +122,9 @@ export class PlannedPath extends MinerPath {
 		if (this.absence === NO_ABSENCE && !hasFailed && !isCut) return true;
 		const links = this.linkChecks(prover);
 		const lostToAll = links.filter(({ holder }) => !this.canPerform(holder, 'storage'));
-		const lostToProver = links.filter((link) => lostToAll.includes(link) || !this.#canCountOn(link.check, prover));
+		const lostToProver = links.filter(
+			({ holder, check }) => !this.canPerform(holder, 'storage') || !this.#canCountOn(check, prover),
+		);
 		const sectorsBehind = (lost: typeof links): number => this.sectorsLostWith(lost.map(({ holder }) => holder));
 		return sectorsBehind(lostToProver) === sectorsBehind(lostToAll);
 	}

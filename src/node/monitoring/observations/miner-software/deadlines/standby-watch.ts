@@ -3,7 +3,7 @@
  * whatever has stopped the proofs of the miner software may also have stopped its blocks and recoveries.
  *
  * The alarm must survive a restart, so an `Outage` is stored for each such miner. That record never decides what the
- * mesh sends. It does not depend on the probes of the software either, because a program that hangs can pass them.
+ * mesh sends. It can begin without a failed probe, because a program that hangs can pass them.
  *
  * Invariant: while the miner stays in standby mode, the alarm lasts until its software proves a whole deadline again.
  * So one outage sends one notification. If a probe has found the outage, the alarm belongs to that page and ends with it.
