@@ -9,6 +9,9 @@
  * 2. The cause is at an earlier stage of the miner's proofs and costs as much, as a dead prover before a late deadline.
  * 3. They began together and look like the same fault, as two disks of one server do.
  *
+ * Checks run at different intervals, so two incidents count as having begun together if they are at most `togetherMs`
+ * apart. Within the shorter `settleMs`, they count as simultaneous (delays.ts).
+ *
  * Invariant: `causedBy` names a root, which has no cause itself. The guess decides only grouping and wording. An
  * incident that is put under the wrong cause is still sent if it adds harm (notifications/harm.ts).
  *
@@ -20,8 +23,8 @@ import { COMPONENTS, type Component, type Dependencies } from '../../../domain/p
 import type { Delays } from './delays.ts';
 import {
 	brokenBy,
-	endingOf,
 	hostsOf,
+	isEvent,
 	isFaulty,
 	membersAtFault,
 	minersOf,
@@ -48,6 +51,8 @@ export function dependenciesOf({ component }: Incident): Dependencies {
 /** How long after the cause the effect began. It is negative if the effect came first, which `beganEarlyEnough` limits. */
 const lagMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
 const beganTogether: Relation = (effect, cause, { togetherMs }) => lagMs(effect, cause) <= togetherMs;
+/** True if the incident's component does not work at all, which affects every deadline. */
+const isBroken = (incident: Incident): boolean => brokenBy(incident) !== null;
 const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), minersOf(b));
 
 /**
@@ -55,7 +60,7 @@ const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), mi
  * such as a missed deadline has an exact time, and nothing that began later can explain it.
  */
 const beganEarlyEnough: Relation = (effect, cause, { togetherMs }) =>
-	lagMs(effect, cause) >= (endingOf(effect) === 'event' ? 0 : -togetherMs);
+	lagMs(effect, cause) >= (isEvent(effect) ? 0 : -togetherMs);
 
 /**
  * A fault that comes and goes stays listed between its failures, with `isPaused`. It can then explain what it has left
@@ -80,7 +85,7 @@ function samePlace(effect: Incident, cause: Incident): boolean {
 /** Rule 1. A mere warning about a component that still works explains only what began together with it. */
 const usesLocally: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause) || !samePlace(effect, cause)) return false;
-	const isSerious = brokenBy(cause) !== null || cause.severity === 'critical';
+	const isSerious = isBroken(cause) || cause.severity === 'critical';
 	return isSerious || beganTogether(effect, cause, delays);
 };
 
@@ -106,15 +111,21 @@ function sharesFullNode(incidents: readonly Incident[]): Relation {
  */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
+	const stopsProofs = Boolean(effect.stops?.length);
+	return stopsProofs ? stopsSameProofs(effect, cause, delays) : endangersSamePower(effect, cause, delays);
+};
+
+/** An effect that stops whole proofs needs a cause that stops them too. A few unreadable sectors do not explain it. */
+const stopsSameProofs: Relation = (effect, cause, delays) => {
 	const { stops = [] } = effect;
 	const isTogether = beganTogether(effect, cause, delays);
-	// An effect that stops whole proofs needs a cause that stops them too. A few unreadable sectors do not explain it.
-	if (stops.length > 0) {
-		const isSameDeadline = cause.deadline === undefined ? isTogether : cause.deadline === effect.deadline;
-		const affectsThatDeadline = brokenBy(cause) !== null || isSameDeadline;
-		return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
-	}
-	// The effect stops no whole proof, so the cause need only be critical for one of its miners.
+	const isSameDeadline = cause.deadline === undefined ? isTogether : cause.deadline === effect.deadline;
+	const affectsThatDeadline = isBroken(cause) || isSameDeadline;
+	return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
+};
+
+/** For an effect that stops no whole proof, the cause need only be critical for one of its miners. */
+const endangersSamePower: Relation = (effect, cause, delays) => {
 	const endangersSameMiner = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	const isCostly = endangersSameMiner && cause.severity === 'critical';
 	// An outcome, such as a skipped sector, can show hours after its cause. If it is a warning, any cause will do.
@@ -122,12 +133,13 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 	// A storage node can read through the miner software, and that path is a URL. Its failure shows only when it is next
 	// used, which may be long after the software has stopped.
 	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
-	return isCostly && (isTogether || isProxy);
+	return isCostly && (beganTogether(effect, cause, delays) || isProxy);
 };
 
 /** Rule 3, for two incidents of one component. Neither really causes the other, so `byPreference` chooses the cause. */
 const isSameFault: Relation = (effect, cause, delays) => {
-	if (byPreference(effect, cause) <= 0) return false;
+	const isCausePreferred = byPreference(effect, cause) > 0;
+	if (!isCausePreferred) return false;
 	if (effect.code === cause.code) return isRepeatedFinding(effect, cause, delays);
 	return isFoundByTwoChecks(effect, cause, delays);
 };
@@ -183,6 +195,7 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 /** Returns the first incident of these components that can explain the effect by this rule. */
 type Search = (rule: Relation, components?: readonly (Component | null)[]) => Incident | undefined;
 
+/** Tries the three rules. `uses` lists the components for rule 1, and `follows` the earlier stages for rule 2. */
 function findCause(effect: Incident, all: readonly Incident[], search: Search): Incident | undefined {
 	const { uses, follows } = dependenciesOf(effect);
 	const usedPart =

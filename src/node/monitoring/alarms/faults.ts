@@ -24,9 +24,14 @@ export function outlastsCause(incident: Pick<Incident, 'code'>): boolean {
 	return ['event', 'quiet', 'recovery'].includes(endingOf(incident));
 }
 
+/** True for something that happened at one moment and cannot be repaired, such as a missed deadline. */
+export function isEvent(incident: Pick<Incident, 'code'>): boolean {
+	return endingOf(incident) === 'event';
+}
+
 /** True for a missed deadline or a lost block, unless it is only a warning. */
 export function isLossEvent(incident: Pick<Incident, 'code' | 'severity'>): boolean {
-	return endingOf(incident) === 'event' && incident.severity === 'critical';
+	return isEvent(incident) && incident.severity === 'critical';
 }
 
 /** True for a miner's faulty sectors. The subject is the miner. */

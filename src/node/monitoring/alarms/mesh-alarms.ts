@@ -114,7 +114,7 @@ export interface Observation {
 
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
-	readonly #startedMs: number;
+	readonly #startedAtMs: number;
 	readonly #absence = new Absence();
 	readonly #recurrence = new Recurrence();
 	/** The incidents that this node reports. Each keeps its start for as long as it stays in this list. */
@@ -128,7 +128,7 @@ export class MeshAlarms {
 
 	constructor(options: MeshAlarmsOptions) {
 		this.#options = options;
-		this.#startedMs = options.clock.now();
+		this.#startedAtMs = options.clock.now();
 	}
 
 	update(observation: Observation): MeshStatus {
@@ -144,7 +144,7 @@ export class MeshAlarms {
 		this.#describeOwn(observation, absent, isolationAlarms, nameOf);
 
 		// 2. Publish it.
-		const uptimeMs = clock.now() - this.#startedMs;
+		const uptimeMs = clock.now() - this.#startedAtMs;
 		const ownReport: Report = { starting: uptimeMs <= delays.startMs, notifies, incidents: [...this.#own] };
 		if (delays.downMs < limits.memberDownMs) ownReport.absent = absent.missed;
 		this.#publish(ownReport);
@@ -164,6 +164,7 @@ export class MeshAlarms {
 		const incidents = this.#recurrence.update(open, clock.now(), delays, isRepaired);
 
 		const notifiers = reports.filter(({ value }) => value.notifies).map(({ author }) => nameOf(author));
+		// A member relays an incident about itself when it cannot write its store, and so cannot publish.
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
 		return {
 			miners: roster.miners.map(({ miner }) => minerAddress(miner)),

@@ -4,7 +4,8 @@
  * carries out a change once it has been listed long enough.
  *
  * A notification covers one group of incidents: a cause and its consequences. Its lead is the incident in the headline.
- * An incident is silenced while the operator's ack or mute applies to it. The constructor does all the work:
+ * An incident is silenced while the operator's ack or mute applies to it. A threat can still cost power, while a loss
+ * has already done so. `old` is always the receipt of a notification's last message. The constructor does all the work:
  *
  *     a group without a receipt     `#handleUnsent` drafts its first message
  *     a receipt                     `#handleSent` drafts an update, resolves it, or keeps it open
@@ -58,6 +59,11 @@ export interface Change {
 	readonly delayMs: number;
 	/** True while it must also wait because the fault may be only a restart (restart-hold.ts). */
 	readonly isHeld?: boolean;
+}
+
+/** An unresolved notification fires at the receiver until its repeats are stopped, which sets `quiet` in its receipt. */
+function isStillFiring({ quiet }: ReceiptBody): boolean {
+	return quiet === undefined;
 }
 
 export class Changes {
@@ -140,8 +146,7 @@ export class Changes {
 		const unsilenced = group.filter((one) => !this.#isSilenced(one));
 		// If a rack is down and the member in the headline returns, another member of the rack becomes the lead.
 		const lead = unsilenced.find((one) => one.id === id) ?? unsilenced.find((one) => one.code === code);
-		// Unless its repeats were stopped, the notification is still firing at the receiver.
-		if (old.quiet === undefined) {
+		if (isStillFiring(old)) {
 			const incident = lead === undefined ? old.incident : { ...headingOf(ledBy(lead, unsilenced), old), severity };
 			this.firing.push({ ...old, incident, consequences: unsilenced.filter((one) => one !== lead) });
 		}
@@ -181,8 +186,7 @@ export class Changes {
 	#keepOpen(old: ReceiptBody, group: readonly Incident[]): void {
 		const isSilenced = group.length > 0 && group.every(({ silenced }) => silenced);
 		const hasBecomeKnownLoss = old.incident.severity === 'critical' && group.some(isKnownLoss) && !hasCritical(group);
-		const isFiring = old.quiet === undefined;
-		if (isFiring && (isSilenced || hasBecomeKnownLoss)) this.#silence(old, group);
+		if (isStillFiring(old) && (isSilenced || hasBecomeKnownLoss)) this.#silence(old, group);
 		else this.#updateReceipt(old, group);
 	}
 
@@ -204,7 +208,7 @@ export class Changes {
 		const knownLosses = unsilenced.filter(isKnownLoss);
 		const needsReminder = (receipt: ReceiptBody): boolean =>
 			isDayOld(receipt) && knownLosses.some((loss) => groups.get(receipt.incident.id)?.includes(loss));
-		if (old !== undefined && old.quiet === undefined) this.firing.push(old);
+		if (old !== undefined && isStillFiring(old)) this.firing.push(old);
 
 		const mayRemind = this.#minSeverity === 'warning' && (old === undefined || isDayOld(old));
 		if (mayRemind && this.#sent.values().some(needsReminder)) {
@@ -217,7 +221,7 @@ export class Changes {
 		if (old === undefined) return;
 		const areAllSilenced = faulty.length > 0 && faulty.every(({ silenced }) => silenced);
 		if (faulty.length === 0 && hasEnded(old.incident)) this.#resolve(old, []);
-		else if (areAllSilenced && old.quiet === undefined) this.#silence(old, faulty);
+		else if (areAllSilenced && isStillFiring(old)) this.#silence(old, faulty);
 	}
 
 	/** Releases before 0.8 also keep receipts of incidents that they did not send. Those end without a message. */

@@ -1,6 +1,10 @@
 /**
  * Defines what a receiver is told about one fault, and writes its text.
  *
+ * A message covers a group of incidents. The lead gives the headline, and the others are its consequences. Its fix has
+ * up to two parts. The repair removes the fault. The rescue is a command that lets the mesh send a proof which the miner
+ * software will miss (verdict/rescue.ts). An ack is the operator's acknowledgement, which stops the reminders.
+ *
  * Just before a message is sent, `withVerdicts` adds the current power and time left. `notificationText` then writes it
  * for a chat, and `bodyLines` for a receiver with separate fields. The other functions each write one kind of line.
  *
@@ -22,7 +26,7 @@ import { joinFixes, splitFix } from '../../../text/fix.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { withSudo, withSudoIn } from '../../../text/sudo.ts';
-import { endingOf, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
+import { isEvent, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, jointRescueAdvice, STANDBY_TEXT, shownState, type Verdict } from '../verdict/api.ts';
@@ -39,7 +43,7 @@ const AFTER_RESCUE = 'After that, or if it fails, repair the cause:';
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
-	/** The cause, with the severity of its worst consequence. */
+	/** The lead, with the severity of the whole message. */
 	readonly incident: Incident;
 	/** The other incidents of the message. In a resolve, those that are still open. */
 	readonly consequences?: readonly Incident[];
@@ -50,7 +54,7 @@ export interface Notification {
 	readonly updates?: number | undefined;
 	/** The receiver already holds it as firing, at this severity. */
 	readonly isRepeat?: boolean;
-	/** The incident that explains a loss. */
+	/** Set only if the lead is a loss: the fault behind it, such as the dead prover behind a missed deadline. */
 	readonly cause?: Incident | undefined;
 	/** The verdicts of the affected miners. `withVerdicts` adds them just before the message is sent. */
 	readonly verdicts?: readonly Verdict[];
@@ -71,21 +75,34 @@ function forReader({ needsSudo }: Notification, text: string): string {
  * Adds the verdicts of the affected miners, the power and the time left of this fault, and one fix for the whole group.
  */
 export function withVerdicts(notification: Notification, { verdicts: all, stakesOf }: Judgment): Notification {
-	const { status, incident, cause, consequences = [] } = notification;
+	const { status, incident: lead, cause, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
-	const group = [incident, ...consequences];
-	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
-	const verdicts = all
-		.filter(({ causes, warnings }) => isListed([...causes, ...warnings]))
-		.map((one) => ({ ...one, ...stakesOf(one.miner, cause ? [cause, ...group] : group) }));
-	const endangered = verdicts.filter(({ causes }) => isListed(causes));
-	const figures = figuresOf(incident, group, endangered);
-	// A heading with a title already has the fix for its whole group.
-	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
+	const group = [lead, ...consequences];
+	const hasAnyInGroup = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
+	// A verdict lists incidents by id: `causes` put its miner at risk, and `warnings` are the miner's others.
+	const affected = all.filter(({ causes, warnings }) => hasAnyInGroup([...causes, ...warnings]));
+	// A miner may have other faults too. The message must give the power and the time left of this one alone.
+	const verdicts = affected.map((one) => ({ ...one, ...stakesOf(one.miner, cause ? [cause, ...group] : group) }));
+	const endangered = verdicts.filter(({ causes }) => hasAnyInGroup(causes));
+	const figures = figuresOf(lead, group, endangered);
+	const fix = withRescue(repairOf(lead, consequences), endangered);
+	return { ...notification, incident: { ...lead, ...figures, fix }, verdicts };
+}
+
+/**
+ * True if the lead has been rewritten to stand for all incidents of its code, as when three members are down. It then
+ * has one title and one fix for them all (`leadOf` in alarms/group.ts). A lead that has replaced an earlier one
+ * also has a title, and is treated alike (`headingOf` in draft.ts).
+ */
+function standsForGroup(lead: Incident): boolean {
+	return lead.title !== undefined;
+}
+
+function repairOf(lead: Incident, consequences: readonly Incident[]): string {
+	const repair = standsForGroup(lead) ? lead.fix : fixOf({ cause: lead, consequences });
 	// The operator has already acknowledged this, so the fix must not advise an ack.
-	const isAcked = incident.silenced?.kind === 'ack';
-	const fix = withRescue(isAcked ? repair.replace(` ${ACCEPT_LOSS}`, '') : repair, endangered);
-	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
+	const isAcked = lead.silenced?.kind === 'ack';
+	return isAcked ? repair.replace(` ${ACCEPT_LOSS}`, '') : repair;
 }
 
 /**
@@ -99,7 +116,7 @@ function figuresOf(
 ): Pick<Incident, 'powerBytes' | 'epochsLeft'> {
 	const powersOf = (from: readonly (Verdict | Incident)[]): number[] => from.map((one) => one.powerBytes ?? 0);
 	const totalOf = (from: readonly (Verdict | Incident)[]): number => powersOf(from).reduce((a, b) => a + b, 0);
-	const losses = endingOf(lead) === 'event' ? group.filter(({ code }) => code === lead.code) : [];
+	const losses = isEvent(lead) ? group.filter(({ code }) => code === lead.code) : [];
 	const powerBytes = totalOf(losses) || totalOf(endangered) || Math.max(0, ...powersOf(group));
 	const timeSources = endangered.length > 0 ? endangered : group;
 	const epochsLeft = Math.min(...timeSources.map((one) => one.epochsLeft ?? Infinity));
@@ -110,8 +127,13 @@ function figuresOf(
 function withRescue(repair: string, verdicts: readonly Verdict[]): string {
 	const advice = jointRescueAdvice(verdicts);
 	if (advice === undefined) return repair;
-	const isOpen = verdicts.some(({ rescue }) => rescue?.proofs !== undefined);
-	return isOpen ? `${advice} ${AFTER_RESCUE} ${repair}` : joinFixes(repair, advice);
+	const isUrgent = verdicts.some(rescuesOpenDeadline);
+	return isUrgent ? `${advice} ${AFTER_RESCUE} ${repair}` : joinFixes(repair, advice);
+}
+
+/** A rescue has a count of `proofs` only while the miner's open deadline still lacks some on chain. */
+function rescuesOpenDeadline({ rescue }: Verdict): boolean {
+	return rescue?.proofs !== undefined;
 }
 
 /** The whole message as plain text. */
@@ -126,7 +148,8 @@ function plainText(notification: Notification): string {
 		return [`[resolved] ${headline(incident)}`, ...stillOpen, NO_ALL_CLEAR].join('\n');
 	}
 	const fix = `${FIX_LABEL} ${incident.fix.replace(` ${AFTER_RESCUE}`, `\n${AFTER_RESCUE}`)}`;
-	// The details are split too, because the line about a held proof has a fix with its own last resort.
+	// A fix may end in a last resort, such as accepting the loss. Those move to the end of the message. The details can
+	// have one too, because `consequenceText` includes the fix of a held proof.
 	const lines = [fix, ...detailLines(notification)].map(splitFix);
 	return [
 		`[${incident.severity}] ${headline(incident)}`,
@@ -158,7 +181,7 @@ function lossLines(lead: Incident, group: readonly Incident[]): string[] {
 	// `withVerdicts` has added up the power of all misses.
 	if (lead.code === 'deadline-missed' && lead.powerBytes)
 		return [`This has cost ${powerText(lead.powerBytes)} of power until the sectors recover.`];
-	// The heading of the daily reminder is the sum of the other incidents, and would count their sectors twice.
+	// The daily reminder of lost power has a lead that sums up the other incidents, and would count their sectors twice.
 	const faulty = group.filter((one) => isFaulty(one) && one.id !== REMINDER_ID);
 	const sectors = sectorsOf(faulty);
 	if (!isFaulty(lead) || sectors === 0) return [];
@@ -196,9 +219,11 @@ function repeatLine({ why, grownTo }: Notification): string {
 
 /** No ack or mute holds back the page about lost power. That page says so, and names the fault that was silenced. */
 function silenceLine({ status, incident, cause, consequences = [] }: Notification): string {
-	if (status === 'firing' && isFaulty(incident) && incident.severity === 'critical') {
-		const all = [cause, ...consequences, incident].filter((one) => one?.silenced);
-		const fault = all.find((one) => one?.causedBy === undefined) ?? all[0];
+	const pagesLostPower = status === 'firing' && isFaulty(incident) && incident.severity === 'critical';
+	if (pagesLostPower) {
+		const silencedIncidents = [cause, ...consequences, incident].filter((one) => one?.silenced);
+		const rootCause = silencedIncidents.find((one) => one?.causedBy === undefined);
+		const fault = rootCause ?? silencedIncidents[0];
 		if (fault?.silenced === undefined) return '';
 		return `Power was lost, so this is sent despite your ${fault.silenced.kind} of "${headline(fault)}".`;
 	}
@@ -210,7 +235,8 @@ function silenceLine({ status, incident, cause, consequences = [] }: Notificatio
 /** Empty unless an ack would stop later messages. */
 function ackLines({ incident, why }: Notification): string[] {
 	const { id, silenced, severity, endangers } = incident;
-	const willRepeat = severity === 'critical' && endangers?.length && !outlastsCause(incident) && !silenced;
+	const threatensPower = Boolean(endangers?.length) && !outlastsCause(incident);
+	const willRepeat = severity === 'critical' && threatensPower && !silenced;
 	if (!willRepeat && why !== 'reminder') return [];
 	const ack = `poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}`;
 	const warning = willRepeat ? ' You may get no further page before the loss.' : '';
@@ -222,7 +248,7 @@ function ackLines({ incident, why }: Notification): string[] {
  * them. The title of several losses lacks their deadlines and sizes, so those keep their lines.
  */
 export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
-	const titleNamesAll = lead.title !== undefined && !outlastsCause(lead);
+	const titleNamesAll = standsForGroup(lead) && !outlastsCause(lead);
 	return consequences.filter(({ code }) => !titleNamesAll || code !== lead.code);
 }
 
@@ -257,12 +283,14 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 	return counts.length === 0 ? [] : [`Too many alarms to list: at least ${counts.join(', ')}.`];
 }
 
+/** Says for which miners the miner software falls back to its own prover. */
 function fallbackLines(verdicts: readonly Verdict[]): string[] {
 	return [...Map.groupBy(verdicts, ({ fallback }) => fallback)].flatMap(([fallback, group]) =>
 		fallback === undefined ? [] : `${minersText(group.map(({ miner }) => miner))}: ${FALLBACK_TEXTS[fallback]}`,
 	);
 }
 
+/** Says for which miners the mesh, in standby mode, sends the proofs that the miner software misses. */
 function standbyLines(verdicts: readonly Verdict[]): string[] {
 	const miners = verdicts
 		.filter(({ state, standbyCovers }) => standbyCovers && state !== 'safe')
@@ -285,11 +313,16 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 	});
 }
 
+/** True if the verdict names harm that is already done. Its time left then runs to the cutoff for a recovery. */
+function isAboutPastLoss({ cause: code }: Verdict): boolean {
+	return code !== null && outlastsCause({ code });
+}
+
 /** Such as ": 1 TiB of power, 30 min left". It is empty if neither figure is known. */
 function figuresText(group: readonly Verdict[]): string {
 	const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 	const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
-	const purpose = group.every(({ cause }) => outlastsCause({ code: cause ?? '' })) ? ' to declare a recovery' : '';
+	const purpose = group.every(isAboutPastLoss) ? ' to declare a recovery' : '';
 	const figures: string[] = [];
 	if (powerBytes !== 0) figures.push(`${powerText(powerBytes)} of power`);
 	if (leftMs !== Infinity) figures.push(leftMs > 0 ? `${coarseDuration(leftMs)} left${purpose}` : 'repair it now');

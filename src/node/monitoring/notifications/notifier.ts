@@ -45,8 +45,8 @@ interface Pending extends Change {
 	/** The end of its wait for a restart, or 0. Each tick at which it is held moves this on, up to a limit. */
 	readonly heldUntilMs: number;
 	/** When the first sender may carry it out. */
-	readonly dueMs: number;
-	/** The version of the receipt from which it was worked out. Any other version makes it obsolete. */
+	readonly dueAtMs: number;
+	/** The `wallMs` of the receipt from which it was worked out. Any other receipt makes it obsolete. */
 	readonly baseVersion: number | undefined;
 }
 
@@ -69,16 +69,16 @@ export class Notifier {
 	/** The failed requests in a row. A success resets it, and so does having nothing left to send. */
 	#failures = 0;
 	/** After a failure: the earliest time of the next request. */
-	#retryMs = 0;
+	#retryAtMs = 0;
 	/** When the firing alerts are next repeated to Alertmanager. */
-	#refreshMs = 0;
+	#refreshAtMs = 0;
 	/**
 	 * When another sender last delivered a due change. Turns count from here, so a sender with a backlog keeps its turn.
 	 */
-	#progressMs = 0;
+	#otherSentAtMs = 0;
 	/** The time of the last tick, and of the last one that found that the process had been frozen. */
-	#tickedMs = 0;
-	#resumedMs = -Infinity;
+	#tickedAtMs = 0;
+	#resumedAtMs = -Infinity;
 
 	constructor(receiver: ReceiverPort, receipts: Receipts, self: NodeId, clock: Clock, minSeverity: () => Severity) {
 		this.#receiver = receiver;
@@ -125,8 +125,8 @@ export class Notifier {
 		// 2. Find the changes that are due, and record those that need no message.
 		const due = [...this.#pending.values()].filter((change) => {
 			// No other sender would make this change, so it waits for no turn.
-			if (change.kind !== 'fire' && authorOf(change) === this.#self) return now >= change.dueMs;
-			return hasTurn && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
+			if (change.kind !== 'fire' && authorOf(change) === this.#self) return now >= change.dueAtMs;
+			return hasTurn && now >= Math.max(change.dueAtMs, this.#otherSentAtMs) + rank * ALERT_TURN_MS;
 		});
 		const requestOf = (change: Change): Notification[] => this.#notificationsFor(change, newest);
 		const toSend = due
@@ -136,25 +136,25 @@ export class Notifier {
 		for (const note of due) if (!toSend.includes(note)) this.#record(note);
 
 		// 3. Make one request: the most urgent message, or else the repeat for Alertmanager.
-		const hasWork = firing.length > 0 || this.#pending.values().some(({ dueMs }) => dueMs <= now);
+		const hasWork = firing.length > 0 || this.#pending.values().some(({ dueAtMs }) => dueAtMs <= now);
 		if (!hasWork) this.#failures = 0;
-		if (this.isFailing && now < this.#retryMs) return;
+		if (this.isFailing && now < this.#retryAtMs) return;
 		if (!this.#receiver.isReady()) return;
 		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
 		const next = toSend[this.#failures % toSend.length];
 		if (next !== undefined) {
 			if (await this.#send(requestOf(next), rank)) this.#record(next);
-		} else if (firing.length > 0 && hasTurn && now >= this.#refreshMs) {
-			if (await this.#send(firing, rank)) this.#refreshMs = now + ALERT_REFRESH_MS;
+		} else if (firing.length > 0 && hasTurn && now >= this.#refreshAtMs) {
+			if (await this.#send(firing, rank)) this.#refreshAtMs = now + ALERT_REFRESH_MS;
 		}
 	}
 
 	/** While this process was frozen, another member may have notified. So we wait one turn for its receipts to arrive. */
 	#hasJustResumed(now: number): boolean {
-		const wasFrozen = this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS;
-		if (wasFrozen) this.#resumedMs = now;
-		this.#tickedMs = now;
-		return now < this.#resumedMs + ALERT_TURN_MS;
+		const wasFrozen = this.#pending.size > 0 && now - this.#tickedAtMs > FROZEN_MS;
+		if (wasFrozen) this.#resumedAtMs = now;
+		this.#tickedAtMs = now;
+		return now < this.#resumedAtMs + ALERT_TURN_MS;
 	}
 
 	#changes(mesh: MeshStatus, receipts: readonly ReceiptBody[]): Changes {
@@ -167,13 +167,13 @@ export class Notifier {
 	/** Drops the pending changes that another sender has carried out, or that are no longer among the `changes`. */
 	#dropObsolete(changes: ReadonlyMap<string, Change>, newest: Newest, hasTurn: boolean, mesh: MeshStatus): void {
 		const now = this.#clock.now();
-		for (const [id, { kind, receipt, dueMs, baseVersion }] of this.#pending) {
+		for (const [id, { kind, receipt, dueAtMs, baseVersion }] of this.#pending) {
 			const isSuperseded = newest.has(id) && newest.get(id)?.wallMs !== baseVersion;
-			const wasSentByOther = isSuperseded && dueMs <= now && kind !== 'note';
-			if (wasSentByOther) this.#progressMs = now;
+			const wasSentByOther = isSuperseded && dueAtMs <= now && kind !== 'note';
+			if (wasSentByOther) this.#otherSentAtMs = now;
 			// An incident can begin and end while the receiver is down. Its overdue message is kept, so that the operator
 			// still learns of it.
-			const isOverdue = kind === 'fire' && hasTurn && now > dueMs + ALERT_TURN_MS;
+			const isOverdue = kind === 'fire' && hasTurn && now > dueAtMs + ALERT_TURN_MS;
 			const hasEndedUnsent = isOverdue && !mesh.incidents.some((incident) => incident.id === id);
 			const isNeeded = changes.has(id) || (hasEndedUnsent && !isCoveredByMemberOutage(receipt, newest));
 			if (isSuperseded || !isNeeded) this.#pending.delete(id);
@@ -192,12 +192,12 @@ export class Notifier {
 			const sinceMs = waiting?.sinceMs ?? now;
 			// A hold lasts `settleMs` longer than its reason, because consequences end a moment after a member returns. It
 			// also has a limit, or a member that keeps restarting would hide them forever.
-			const holdLimitMs = sinceMs + Math.max(downMs, restartMs) + settleMs;
-			const heldUntilMs = change.isHeld ? Math.min(now + settleMs, holdLimitMs) : (waiting?.heldUntilMs ?? 0);
+			const holdLimitAtMs = sinceMs + Math.max(downMs, restartMs) + settleMs;
+			const heldUntilMs = change.isHeld ? Math.min(now + settleMs, holdLimitAtMs) : (waiting?.heldUntilMs ?? 0);
 			// A shortened delay must not end in the past, or every sender's turn would come at once.
-			const earliestMs = Math.min(waiting?.dueMs ?? now, now);
-			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, earliestMs);
-			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, baseVersion: newest.get(id)?.wallMs });
+			const notBeforeMs = Math.min(waiting?.dueAtMs ?? now, now);
+			const dueAtMs = Math.max(sinceMs + change.delayMs, heldUntilMs, notBeforeMs);
+			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueAtMs, baseVersion: newest.get(id)?.wallMs });
 		}
 	}
 
@@ -243,7 +243,7 @@ export class Notifier {
 		const roundMs = limits.alertSenders * ALERT_TURN_MS;
 		const untilTurnMs = roundMs - ((this.#clock.wallMs() + rank * ALERT_TURN_MS) % roundMs);
 		const quickMs = rank === 0 ? ALERT_RETRY_MS[this.#failures] : undefined;
-		this.#retryMs = this.#clock.now() + (quickMs ?? untilTurnMs);
+		this.#retryAtMs = this.#clock.now() + (quickMs ?? untilTurnMs);
 		this.#failures++;
 		return false;
 	}

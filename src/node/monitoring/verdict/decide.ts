@@ -6,7 +6,8 @@
  * judge.ts calls `decide` for each miner. It works in three steps:
  *
  * 1. `assess` checks the miner's path, which is every part that its proofs need, and finds the threats and doubts.
- * 2. `decide` ranks the threats, and works out the power at stake, the time left and a possible rescue.
+ * 2. `decide` ranks the threats, and works out the power at stake, the time left and a possible rescue. That is a
+ *    command that lets the mesh send a proof which the miner software will miss.
  * 3. `conclusion` chooses the state and its text, and `severitiesOf` rates each incident for this miner.
  *
  * Invariant: "safe" needs a fresh pass for every part that the miner depends on, and "at risk" always names an

@@ -4,7 +4,7 @@
  *
  * stakes.ts calls `epochsLeftFor`. A fault can hide sectors (`lastToRead`) or stop whole proofs (`lastToProve`), and
  * the page may advise a rescue (`lastToRescue`). Each gives a last epoch, and the earliest counts. A window is one
- * occurrence of a deadline.
+ * occurrence of a deadline. A rescue is a command that lets the mesh send a proof which the miner software will miss.
  *
  * Invariant: the time holds for each action that the page advises, which is the repair and perhaps a rescue.
  *
@@ -27,9 +27,11 @@ import type { PlannedPath } from './planning/planned-path.ts';
 import { shiftPast, type Window, windowsOf } from './planning/windows.ts';
 
 type Components = readonly (Component | null)[];
+/** A fault of these keeps some sectors from being read. */
 const HIDING_SECTORS: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
 /** A fault of these hides all sectors of a storage node. */
 const HIDING_WHOLE_NODE: Components = ['member', 'reader', 'read', 'link', 'connection'];
+/** No WindowPoSt deadline waits for the repair of these. */
 const WITHOUT_DEADLINE: Components = [null, 'block', 'debt'];
 /**
  * The next affected deadline does not always need the repair first. If it has 1 partition and the one after it has 20,
@@ -70,7 +72,9 @@ export function isBeyondRescue(path: MinerPath): boolean {
 	const forecast = forecastAt(path, epoch);
 	const [next] = forecast.windowsOf(path.miner);
 	if (next === undefined || next.missingProofs === 0) return false;
-	return (forecast.mesh.fitOf(next).endMs ?? 0) > (next.close - epoch) * epochMs;
+	const untilProvenMs = forecast.mesh.fitOf(next).endMs ?? 0;
+	const untilCloseMs = (next.close - epoch) * epochMs;
+	return untilProvenMs > untilCloseMs;
 }
 
 function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
@@ -137,8 +141,8 @@ function lacksSectorsTest(path: MinerPath, causes: readonly Incident[]): (window
 function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident): number {
 	const windows = stoppedWindows(forecast, path, cause);
 	// Storage that is too slow needs the whole window.
-	if (cause.component === 'plan' && cause.path !== undefined)
-		return (windows[0]?.challenge ?? Infinity) - RESUME_EPOCHS;
+	const isSlowStorage = cause.component === 'plan' && cause.path !== undefined;
+	if (isSlowStorage) return (windows[0]?.challenge ?? Infinity) - RESUME_EPOCHS;
 	const step = provingStep(path, cause);
 	const last = soonest(forecast, windows, () => step);
 	// The forecast finds no last epoch if the slots that it takes to be working can make all proofs. But the alarm says
