@@ -43,9 +43,13 @@ export type Component =
 	| 'evidence';
 
 export interface Dependencies {
-	/** What it needs on its own member. */
+	/**
+	 * The components whose faults explain its own only if both concern the same member. A stage of a miner concerns the
+	 * members that its alarm names: unreadable `sectors` on store-1 are explained by a dead `path` on store-1, but not by
+	 * one on store-2.
+	 */
 	readonly uses?: readonly Component[];
-	/** What comes before it on the miner's path, on any member. */
+	/** The components that come before it on the miner's path. Their faults explain its own on any member. */
 	readonly follows?: readonly Component[];
 	/**
 	 * The roles that the member cannot perform while this component is broken. It is set only for a part of a member,
@@ -102,6 +106,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	'winning-adapter': { uses: ['adapter'], stops: [] },
 
 	// The stages of a miner
+	/** The roster gives the miner a member for each role that it needs. */
 	roles: {},
 	/** The submitters that can sign for the miner. One without the sender's key does not count. */
 	signers: { follows: ['submitter'], isForSender: true },
@@ -129,9 +134,12 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'], isOutcome: true },
+	/** The mesh's proof of one partition. */
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true, isOutcome: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
+	/** A whole deadline, which can be late or missed. */
 	deadline: { follows: [...PROVING, ...CHAIN, ...SOFTWARE, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },
+	/** The miner's faulty sectors. */
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
 	block: { follows: [...SOFTWARE, 'member', 'roles', 'params', 'verifier', 'slot', 'link', 'connection'] },

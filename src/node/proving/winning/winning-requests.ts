@@ -121,7 +121,7 @@ export class WinningRequests {
 		let outcome = 'good';
 		try {
 			const checked = this.#checkedVanilla(challenge, { supplied, read }, steps, startedMs, signal);
-			// Only Lotus passes `read`. It has its own prover to fall back on, so it gets one round of offers.
+			// Only Lotus passes `read`. It usually has its own prover to fall back on, so it gets one round of offers.
 			const callerCanProve = read !== undefined;
 			const offered = this.#awaitOffers(challenge, callerCanProve ? 1 : WINNING_OFFER_ROUNDS, signal);
 			const [vanilla, offers] = await Promise.all([checked, offered]);

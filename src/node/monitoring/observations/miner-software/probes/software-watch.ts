@@ -271,7 +271,7 @@ class SoftwareWatch {
 		const faults = results
 			.filter(({ record }) => record.miners !== null)
 			.flatMap((result) => result.faults.map((fault) => ({ result, fault })))
-			// `sparesBlocks` marks a machine that runs and can mine, but makes no WindowPoSt. That is a problem only if no
+			// `sparesBlocks` marks a machine whose only fault is that it makes no WindowPoSt. That is a problem only if no
 			// other machine makes it either, and the alarm of that outage already reports it.
 			.filter(({ fault }) => !fault.sparesBlocks);
 		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
