@@ -14,6 +14,8 @@ import { MUTANTS, type Mutant, testOf } from './catalogue.ts';
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 /** A generous timeout. A command that hangs does not count as a catch. */
 const COMMAND_MS = 180_000;
+/** What the tests need of the repository. Some of them read the manual, to do what it says. */
+const COPIED = ['src', 'test', 'docs', 'package.json'];
 
 interface Run {
 	readonly failed: boolean;
@@ -42,9 +44,10 @@ async function run(folder: string, catcher: string): Promise<Run> {
 	if (signal !== null) return { failed: false, why: `ended by ${signal}`, useless: true };
 	const isProgram = !/SyntaxError|ReferenceError|ERR_MODULE_NOT_FOUND/.test(told);
 	const nothingRan = /^(?:ℹ|#) (?:pass 0|tests 0)$/m.test(told) && status === 0;
+	if (nothingRan) return { failed: false, why: 'no test has this name, or it is marked LONG', useless: true };
 	const line = /^\s*(?:error: |Error: |AssertionError[^:]*: |line \d+: )(.*)$/m.exec(told)?.[0].trim() ?? '';
 	const why = isProgram ? line.slice(0, 100) : told.slice(0, 2_000);
-	return { failed: status !== 0, why, useless: !isProgram || nothingRan };
+	return { failed: status !== 0, why, useless: !isProgram };
 }
 
 function patch(folder: string, mutant: Mutant, back: boolean): string | null {
@@ -82,8 +85,7 @@ async function judgeAll(queue: Mutant[], controls: Map<string, Promise<Run>>): P
 		return failed || useless ? [`"${catcher}" fails on the unbroken sources: ${why}`] : [];
 	};
 	try {
-		for (const part of ['src', 'test']) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
-		cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
+		for (const part of COPIED) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
 		symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
 		const failures: string[] = [];
 		for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {

@@ -32,7 +32,7 @@ async function sentByMesh(world: World): Promise<number> {
 	return chain.call('Filecoin.MpoolGetNonce', chain.senderOf(1000));
 }
 
-test('a restart of Curio between two probes makes standby send first, and any member says why', LONG, async () => {
+test('a restart of Curio between two probes makes standby send first, and any member says why', async () => {
 	using world = await start('curio');
 	await world.runTo(challenge + 5);
 	await world.callers[0].restart();
