@@ -34,23 +34,23 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 42 },
-	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 10 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 31 },
+	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 11 },
 	// Both this stage and `service` rebuild dist/ early in their run, so the order must not start them together.
-	long: { ...tests('test/{long,conformance}/**/*.test.ts'), minutes: 23 },
-	core: simulator('core', 9),
-	whole: simulator('whole', 40),
-	native: { command: 'node scripts/test-native.ts --ignored', minutes: 20 },
-	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 13 },
+	long: { ...tests('test/{long,conformance}/**/*.test.ts'), minutes: 24 },
+	core: simulator('core', 6),
+	whole: simulator('whole', 48),
+	native: { command: 'node scripts/test-native.ts --ignored', minutes: 12 },
+	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 16 },
 	interop: {
 		command: 'node test/long/interop/main.ts',
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
-		minutes: 9,
+		minutes: 8,
 	},
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, minutes: 44 },
-	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 55 },
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, minutes: 33 },
+	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 49 },
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
-	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 30 },
+	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 10 },
 	bench: { command: 'node test/long/bench/main.ts --short', isLongOnly: true, minutes: 20 },
 };
