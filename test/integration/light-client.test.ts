@@ -9,7 +9,7 @@ import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/i
 import { KEYS_PER_CHECK } from '../../src/io/chain/health-check.ts';
 import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../src/io/chain/share-chain.ts';
-import { MinerReader } from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
+import { MinerReader } from '../../src/node/monitoring/observations/sectors/chain/miner-reader.ts';
 import { FeeDebtWatch } from '../../src/node/operations/recovery/fee-debt.ts';
 import { DuePartitions } from '../../src/node/proving/chain/due-partitions.ts';
 import { ChainFollower } from '../../src/node/proving/chain/follower.ts';

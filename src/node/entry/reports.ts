@@ -19,9 +19,10 @@ export type { Silence } from '../monitoring/notifications/silence-record.ts';
 export type { PastEvent } from '../monitoring/observations/history/past-event.ts';
 export { gatherMs, type HistoryReport, type HistoryRow } from '../monitoring/observations/history/row.ts';
 export type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../monitoring/observations/members/report.ts';
+export { rangesText } from '../monitoring/observations/sectors/alarms/text.ts';
 export type { DeadlineSummary, MinerSummary, PathSummary } from '../monitoring/observations/sectors/api.ts';
-export { type FleetPath, fleetPaths } from '../monitoring/observations/sectors/fleet-paths.ts';
-export { sectorsLostWithMachine } from '../monitoring/observations/sectors/holders.ts';
+export { type FleetPath, fleetPaths } from '../monitoring/observations/sectors/reports/fleet-paths.ts';
+export { sectorsLostWithMachine } from '../monitoring/observations/sectors/reports/holders.ts';
 export type {
 	CheckedSector,
 	CheckProgress,
@@ -32,8 +33,7 @@ export type {
 	SectorFilter,
 	SectorLocation,
 	SelectedSectors,
-} from '../monitoring/observations/sectors/reports.ts';
-export { rangesText } from '../monitoring/observations/sectors/text.ts';
+} from '../monitoring/observations/sectors/reports/reports.ts';
 export { jointRescueAdvice, shownState, type Verdict } from '../monitoring/verdict/api.ts';
 export type { Interval, MaintenanceReport } from '../monitoring/verdict/planning/maintenance.ts';
 export type { PlannedDeadline, PlanReport } from '../monitoring/verdict/planning/plan.ts';

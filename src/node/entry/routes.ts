@@ -13,7 +13,7 @@ import type { historyRoutes } from '../monitoring/observations/history/start.ts'
 import type { startInventory } from '../monitoring/observations/members/start.ts';
 import type { takeWorkerLists } from '../monitoring/observations/miner-software/probes/worker-lists.ts';
 import type { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
-import type { healthRoutes } from '../monitoring/observations/sectors/routes.ts';
+import type { healthRoutes } from '../monitoring/observations/sectors/reports/routes.ts';
 import type { startPlanning } from '../monitoring/verdict/planning/start.ts';
 import type { startBackup } from '../operations/backup/start.ts';
 import type { blocksRoutes } from '../operations/blocks/start.ts';

@@ -18,7 +18,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { CHECK_SEARCHES } from '../../../src/node/monitoring/observations/sectors/checker.ts';
+import { CHECK_SEARCHES } from '../../../src/node/monitoring/observations/sectors/checks/checker.ts';
 import { planPadding } from '../../../src/node/proving/prover/padding.ts';
 import { DamageStore } from '../../../src/node/proving/storage/damage-store.ts';
 import { PrefetchPlan } from '../../../src/node/proving/storage/prefetch-plan.ts';

@@ -24,8 +24,8 @@ import { noteType } from '../observations/miner-software/miner-notes.ts';
 import { type SoftwareMachine, storeKey } from '../observations/miner-software/probes/machines.ts';
 import type { ProbedOutage } from '../observations/miner-software/probes/outages.ts';
 import { keyOfStore, type MinerSkip } from '../observations/miner-software/skips/skipped-stores.ts';
+import { placeText } from '../observations/sectors/alarms/text.ts';
 import type { Health, MinerSummary, Stores } from '../observations/sectors/api.ts';
-import { placeText } from '../observations/sectors/text.ts';
 
 const LastFault = z.object({
 	/**

@@ -13,7 +13,7 @@ import type { Component } from '../../../domain/path.ts';
 import { hostsOf, membersAtFault } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
-import { dueSectors } from '../observations/sectors/due-sectors.ts';
+import { dueSectors } from '../observations/sectors/chain/due-sectors.ts';
 import { makesSoftwareSkip } from './miner-software.ts';
 import { isSubmitting } from './path/situation.ts';
 import { type Absence, NO_ABSENCE } from './planning/absence.ts';

@@ -9,8 +9,8 @@
  */
 import { minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { dueSectors } from '../observations/sectors/due-sectors.ts';
-import { sectorsLostWith } from '../observations/sectors/holders.ts';
+import { dueSectors } from '../observations/sectors/chain/due-sectors.ts';
+import { sectorsLostWith } from '../observations/sectors/reports/holders.ts';
 import type { Verdict } from './api.ts';
 import { isCoveredOutage, makesSoftwareSkip } from './miner-software.ts';
 import type { Check } from './path/checks.ts';

@@ -16,7 +16,7 @@ import type { Component } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
-import { sectorsLostWith } from '../observations/sectors/holders.ts';
+import { sectorsLostWith } from '../observations/sectors/reports/holders.ts';
 import { provingStep, readingStep } from './held-up-step.ts';
 import { memoize } from './path/memoize.ts';
 import type { MinerPath } from './path/miner-path.ts';

@@ -16,7 +16,7 @@ import type { Role } from '../../../domain/roster.ts';
 import { SLOT_FIX } from '../../../text/fix.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { hasOnlyOtherSlots, type Member } from '../observations/members/members.ts';
-import { areHoldersWithheld } from '../observations/sectors/holders.ts';
+import { areHoldersWithheld } from '../observations/sectors/reports/holders.ts';
 import { adapterChecks, mountDoubt, paymentDoubt, provesOnRequest } from './attached-checks.ts';
 import { probeDoubt, proxyDoubt } from './miner-software.ts';
 import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';

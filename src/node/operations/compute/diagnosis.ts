@@ -6,7 +6,11 @@
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { sectorsToProve } from '../../../domain/chain.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { CheckedSector, CheckReport, DeadlineCheck } from '../../monitoring/observations/sectors/reports.ts';
+import type {
+	CheckedSector,
+	CheckReport,
+	DeadlineCheck,
+} from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { ComputePartition } from '../control/api.ts';
 import type { ComputeRequest } from './wire.ts';
 

@@ -10,7 +10,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { hasOnlyOtherSlots, MemberDirectory, serves } from '../../monitoring/observations/members/members.ts';
 import { notFollowed } from '../../monitoring/observations/sectors/local-miners.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
-import { checkDeadline } from '../../monitoring/observations/sectors/reports.ts';
+import { checkDeadline } from '../../monitoring/observations/sectors/reports/reports.ts';
 import { type DryRun, type DryRunRequest, makeDryRun } from '../../proving/chain/dry-run.ts';
 import { serveDryRuns } from '../../proving/chain/dry-run-exchange.ts';
 import type { DuePartitions } from '../../proving/chain/due-partitions.ts';

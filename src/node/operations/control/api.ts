@@ -10,7 +10,7 @@ import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
-import type { CheckedSector, CheckProgress } from '../../monitoring/observations/sectors/reports.ts';
+import type { CheckedSector, CheckProgress } from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { NextDeadline } from '../../monitoring/verdict/planning/windows.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';

@@ -1,14 +1,14 @@
 /** All that the page knows of the node. The browser cannot load the node's code, so this file has only types. */
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
-import type { FleetPath } from '../../monitoring/observations/sectors/fleet-paths.ts';
-import type { DeadlineReport } from '../../monitoring/observations/sectors/reports.ts';
+import type { FleetPath } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
+import type { DeadlineReport } from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { BlockTrend } from './block-trend.ts';
 import type { Snapshot } from './snapshot.ts';
 import type { Trend } from './trend.ts';
 
 export type { DeadlineSummary, MinerSummary } from '../../monitoring/observations/sectors/api.ts';
-export type { FleetPath } from '../../monitoring/observations/sectors/fleet-paths.ts';
-export type { DeadlineReport } from '../../monitoring/observations/sectors/reports.ts';
+export type { FleetPath } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
+export type { DeadlineReport } from '../../monitoring/observations/sectors/reports/reports.ts';
 export type { Connection } from '../control/connections.ts';
 export type { Banner } from './banner.ts';
 export type { BlockBar, BlockTrend } from './block-trend.ts';

@@ -12,7 +12,7 @@ import { consequenceGroups, consequenceText, omittedLines } from '../../monitori
 import type { Member } from '../../monitoring/observations/members/members.ts';
 import type { NodeRow } from '../../monitoring/observations/members/report.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
-import { type FleetPath, fleetPaths } from '../../monitoring/observations/sectors/fleet-paths.ts';
+import { type FleetPath, fleetPaths } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';

@@ -10,7 +10,7 @@ import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
-import { readDeadline } from '../../monitoring/observations/sectors/reports.ts';
+import { readDeadline } from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';

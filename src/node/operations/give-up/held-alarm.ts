@@ -12,9 +12,9 @@ import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Place } from '../../monitoring/observations/sectors/copies.ts';
+import { placeText, rangesText } from '../../monitoring/observations/sectors/alarms/text.ts';
+import type { Place } from '../../monitoring/observations/sectors/copies/copies.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
-import { placeText, rangesText } from '../../monitoring/observations/sectors/text.ts';
 import { LOCATE } from '../../monitoring/observations/sectors/wire.ts';
 import { type HeldDeadline, heldDeadlines, sectorSet } from './reports.ts';
 

@@ -6,8 +6,8 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader, HeldProof, MemberGiveUp } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { rangesText } from '../../monitoring/observations/sectors/alarms/text.ts';
 import type { Health } from '../../monitoring/observations/sectors/api.ts';
-import { rangesText } from '../../monitoring/observations/sectors/text.ts';
 import type { HeldRow, SectorSet } from './api.ts';
 
 /** The held proofs of one deadline. */

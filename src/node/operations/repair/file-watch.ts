@@ -21,7 +21,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { Attempt, Problem, Step } from '../../monitoring/observations/rehearsal/step.ts';
 import { randomSectors } from '../../monitoring/observations/rehearsal/stored-sectors.ts';
-import { rangesText } from '../../monitoring/observations/sectors/text.ts';
+import { rangesText } from '../../monitoring/observations/sectors/alarms/text.ts';
 import { permissionAdvice } from '../../proving/storage/access-advice.ts';
 import { ioErrorAdvice } from '../../proving/storage/path-alarms.ts';
 import type { OwnSectors } from './own-sectors.ts';

@@ -21,7 +21,7 @@ import {
 	randomSectors,
 	STORED_SECTORS,
 } from '../../monitoring/observations/rehearsal/stored-sectors.ts';
-import { randomChallenge } from '../../monitoring/observations/sectors/checker.ts';
+import { randomChallenge } from '../../monitoring/observations/sectors/checks/checker.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 
 /** How the worker names the commitment that a sector's files have (docs/development/worker-protocol.md). */

@@ -4,8 +4,12 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { countOf, duration } from '../../../text/format.ts';
 import type { DeadlineSectors, MinerState } from '../../monitoring/observations/sectors/api.ts';
-import { readPauseEpochs } from '../../monitoring/observations/sectors/read-pause.ts';
-import { type CheckedSector, type CheckReport, checkDeadline } from '../../monitoring/observations/sectors/reports.ts';
+import { readPauseEpochs } from '../../monitoring/observations/sectors/checks/read-pause.ts';
+import {
+	type CheckedSector,
+	type CheckReport,
+	checkDeadline,
+} from '../../monitoring/observations/sectors/reports/reports.ts';
 import { type EvaluationParts, POLL_MS } from './parts.ts';
 import { allRanges, firstRanges, type Outcome } from './result.ts';
 import { healthyIn, NO_SECTORS, stateOf } from './sectors.ts';

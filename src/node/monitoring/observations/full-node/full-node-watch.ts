@@ -14,9 +14,9 @@ import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { powerText } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import type { ReportedAlarm } from '../sectors/alarms/sector-alarms.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
-import { dueSectors } from '../sectors/due-sectors.ts';
-import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
+import { dueSectors } from '../sectors/chain/due-sectors.ts';
 
 /** A head must be unchanged for at least this long to count as stalled, however short the epochs are. */
 const CHAIN_STALL_MIN_MS = 5_000;

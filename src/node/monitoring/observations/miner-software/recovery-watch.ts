@@ -22,8 +22,8 @@ import type { Needs } from '../../../base/node-base.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
 import { undeclared } from '../../../proving/chain/recovery-batch.ts';
 import type { MemberDirectory } from '../members/members.ts';
+import { rangesText } from '../sectors/alarms/text.ts';
 import type { DeadlineSectors, Health, MinerState } from '../sectors/api.ts';
-import { rangesText } from '../sectors/text.ts';
 import { findSoftware } from './find-software.ts';
 import { MinerNotes, noteType } from './miner-notes.ts';
 

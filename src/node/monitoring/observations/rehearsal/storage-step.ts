@@ -24,7 +24,7 @@ import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
-import { randomChallenge } from '../sectors/checker.ts';
+import { randomChallenge } from '../sectors/checks/checker.ts';
 import type { Links } from './links.ts';
 import { proofTypeOfMiner, provableMiners, type StepParts } from './parts.ts';
 import { numbersOf, type SectorPools } from './sector-pools.ts';

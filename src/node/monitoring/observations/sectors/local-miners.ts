@@ -13,14 +13,14 @@ import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
+import { explainUnseen } from './alarms/sector-advice.ts';
+import type { ReportedAlarm } from './alarms/sector-alarms.ts';
 import type { Health } from './api.ts';
-import type { Copies } from './copies.ts';
-import { holdersOf } from './holders.ts';
+import type { Copies } from './copies/copies.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
-import { explainUnseen } from './sector-advice.ts';
-import type { ReportedAlarm } from './sector-alarms.ts';
-import { locateSector, selectSectors } from './sector-search.ts';
-import { type MinerAnswer, omitKnown } from './summary-lists.ts';
+import { holdersOf } from './reports/holders.ts';
+import { locateSector, selectSectors } from './reports/sector-search.ts';
+import { type MinerAnswer, omitKnown } from './reports/summary-lists.ts';
 import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export class LocalMiners {

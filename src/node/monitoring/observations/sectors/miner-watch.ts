@@ -22,15 +22,6 @@ import { sendsNothing } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { Health, MinerState, MinerSummary } from './api.ts';
-import { Arrivals } from './arrivals.ts';
-import { Copies } from './copies.ts';
-import { type CoverageReport, measureCoverage, type Risk } from './coverage.ts';
-import { type Faults, FaultWatch } from './fault-watch.ts';
-import { LossRecords } from './loss-records.ts';
-import type { MinerMembers, Unindexed } from './members.ts';
-import { MinerReader } from './miner-reader.ts';
-import type { PrecheckCursors } from './precheck-cursors.ts';
 import {
 	faultAlarm,
 	type MinerSectors,
@@ -40,9 +31,18 @@ import {
 	riskAlarm,
 	riskSubject,
 	unindexedAlarm,
-} from './sector-alarms.ts';
-import { summarize } from './summary.ts';
-import { type UnindexedRisk, unindexedRisks } from './unindexed.ts';
+} from './alarms/sector-alarms.ts';
+import type { Health, MinerState, MinerSummary } from './api.ts';
+import { type Faults, FaultWatch } from './chain/fault-watch.ts';
+import { MinerReader } from './chain/miner-reader.ts';
+import type { PrecheckCursors } from './checks/precheck-cursors.ts';
+import { Arrivals } from './copies/arrivals.ts';
+import { Copies } from './copies/copies.ts';
+import { type CoverageReport, measureCoverage, type Risk } from './copies/coverage.ts';
+import { LossRecords } from './copies/loss-records.ts';
+import { type UnindexedRisk, unindexedRisks } from './copies/unindexed.ts';
+import type { MinerMembers, Unindexed } from './members.ts';
+import { summarize } from './reports/summary.ts';
 
 /**
  * Every poll fetches the read speeds of a miner with at most `TIMED_PATHS` paths. Each further path adds

@@ -23,11 +23,11 @@ import { limits } from '../../../../domain/limits.ts';
 import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem, Stores } from './api.ts';
-import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
-import { Copies } from './copies.ts';
+import { type CheckerPorts, checkBatch, randomChallenge } from './checks/checker.ts';
+import { Copies } from './copies/copies.ts';
+import { sectorsByStore } from './copies/unindexed.ts';
 import type { LocalMiners } from './local-miners.ts';
-import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
-import { sectorsByStore } from './unindexed.ts';
+import { type MinerAnswer, restoreKnown } from './reports/summary-lists.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'clock' | 'metrics' | 'random'> {}

@@ -26,14 +26,14 @@ import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import { isJoining, type MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
 import { findSoftware, startEpochsOf } from '../miner-software/find-software.ts';
+import type { ReportedAlarm } from './alarms/sector-alarms.ts';
+import { Precheck } from './checks/precheck.ts';
+import { PrecheckCursors } from './checks/precheck-cursors.ts';
 import { LocalMiners } from './local-miners.ts';
 import type { MinerMembers, Unindexed } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { HealthMonitor } from './monitor.ts';
-import { Precheck } from './precheck.ts';
-import { PrecheckCursors } from './precheck-cursors.ts';
-import { healthRoutes } from './routes.ts';
-import type { ReportedAlarm } from './sector-alarms.ts';
+import { healthRoutes } from './reports/routes.ts';
 
 /** After a start, each pause between polls is this many times the previous one, until it reaches its usual length. */
 const RAMP = 1.2;

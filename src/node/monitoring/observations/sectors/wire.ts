@@ -5,7 +5,7 @@ import { count, isSmall, list, sectorId, text } from '../../../base/messaging/bo
 import { deadline, miner, optional, partitionSet, proofType, query, sector } from '../../../base/messaging/fields.ts';
 import { MINER_NODES } from '../../../base/messaging/queries.ts';
 import { MinerSummary } from './api.ts';
-import { holdersOf } from './holders.ts';
+import { holdersOf } from './reports/holders.ts';
 
 const place = z.object({ node: text, path: optional });
 const copy = place.extend({ id: optional, problem: optional });

@@ -26,7 +26,7 @@ import type { Incident } from '../../alarms/incident.ts';
 import { type Member, provesOnlyWinning, serves } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
-import { holdersOf, sectorsLostWith } from '../../observations/sectors/holders.ts';
+import { holdersOf, sectorsLostWith } from '../../observations/sectors/reports/holders.ts';
 import { type AttachedSoftware, findAttached } from './attached-software.ts';
 import { anyOf, type Check, failedBy } from './checks.ts';
 import { fromHeartbeat, fromRehearsal, type RequiredStep, unknown, unrehearsed } from './evidence.ts';

@@ -20,7 +20,7 @@ import type { Clock } from '../../../../ports/clock.ts';
 import { minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/holders.ts';
+import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/reports/holders.ts';
 import { WINNING } from '../path/miner-path.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { canStartSafely, machinesOf } from '../software-machines.ts';

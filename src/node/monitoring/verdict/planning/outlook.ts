@@ -16,14 +16,14 @@ import type { Fit } from '../../../../core/reader.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { dueSectors } from '../../observations/sectors/due-sectors.ts';
+import { dueSectors } from '../../observations/sectors/chain/due-sectors.ts';
 import {
 	holdersOf,
 	sectorsLostWith,
 	sectorsLostWithMachine,
 	sharedSectors,
 	soleSectors,
-} from '../../observations/sectors/holders.ts';
+} from '../../observations/sectors/reports/holders.ts';
 import { memoize } from '../path/memoize.ts';
 import { isSubmitting } from '../path/situation.ts';
 import { signersOf } from '../signers.ts';

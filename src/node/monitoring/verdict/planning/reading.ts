@@ -9,7 +9,7 @@
  * deadline with 1,200 sectors, /b needs 300 s for its 600. The reading ends then, and names /b.
  */
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { sharedSectors, soleSectors } from '../../observations/sectors/holders.ts';
+import { sharedSectors, soleSectors } from '../../observations/sectors/reports/holders.ts';
 import { memoize } from '../path/memoize.ts';
 
 export interface Reading {

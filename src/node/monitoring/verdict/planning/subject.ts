@@ -19,7 +19,7 @@ import { listText } from '../../../../text/lists.ts';
 import { splitAddress } from '../../observations/members/machines.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
-import { soleSectors } from '../../observations/sectors/holders.ts';
+import { soleSectors } from '../../observations/sectors/reports/holders.ts';
 import { type Server, serversOf } from '../path/machine-loss.ts';
 import type { Situation } from '../path/situation.ts';
 import { machinesOf } from '../software-machines.ts';

@@ -17,7 +17,7 @@ import { limits } from '../../../../../domain/limits.ts';
 import type { History } from '../../history/history.ts';
 import { rowKey } from '../../history/row.ts';
 import type { DeadlineSummary, MinerState, MinerSummary } from '../../sectors/api.ts';
-import { dueSectors } from '../../sectors/due-sectors.ts';
+import { dueSectors } from '../../sectors/chain/due-sectors.ts';
 
 /** The comparison uses at most this many deadlines, from at most this many proving periods. */
 const RECENT_DEADLINES = 48;

@@ -16,7 +16,7 @@ import { LAST_RESORT } from '../../../../../text/fix.ts';
 import { countOf } from '../../../../../text/format.ts';
 import { listText } from '../../../../../text/lists.ts';
 import type { MinerSummary, PathSummary } from '../../sectors/api.ts';
-import { dueSectors } from '../../sectors/due-sectors.ts';
+import { dueSectors } from '../../sectors/chain/due-sectors.ts';
 import type { SoftwareMachine } from '../probes/machines.ts';
 import { keyOfStore, type MinerSkip } from './skipped-stores.ts';
 

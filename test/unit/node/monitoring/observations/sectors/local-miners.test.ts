@@ -4,7 +4,10 @@ import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
-import { readDeadline, readFaults } from '../../../../../../src/node/monitoring/observations/sectors/reports.ts';
+import {
+	readDeadline,
+	readFaults,
+} from '../../../../../../src/node/monitoring/observations/sectors/reports/reports.ts';
 import { LOCATE, SELECT } from '../../../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { checkOn, holder, localMiners, MINER, partition } from '../../../../../support/local-miners.ts';
 

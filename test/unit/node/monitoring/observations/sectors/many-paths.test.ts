@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { storagePaths } from '../../../../../../src/node/base/config/config.ts';
-import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
+import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/copies/inventory.ts';
 import { HealthMonitor } from '../../../../../../src/node/monitoring/observations/sectors/monitor.ts';
 import { SELECT } from '../../../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { INVENTORY } from '../../../../../../src/node/proving/storage/sector-queries.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
-import { Copies } from '../../../../../../src/node/monitoring/observations/sectors/copies.ts';
-import { measureCoverage } from '../../../../../../src/node/monitoring/observations/sectors/coverage.ts';
-import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
+import { Copies } from '../../../../../../src/node/monitoring/observations/sectors/copies/copies.ts';
+import { measureCoverage } from '../../../../../../src/node/monitoring/observations/sectors/copies/coverage.ts';
+import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/copies/inventory.ts';
 import { systemClock } from '../../../../../support/system-clock.ts';
 
 test('a due sector depends on the proxy unless a working node reads it directly', async () => {

@@ -12,7 +12,7 @@ import {
 import {
 	INVENTORY_RESPONSES,
 	Inventory,
-} from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
+} from '../../../../../../src/node/monitoring/observations/sectors/copies/inventory.ts';
 import { HealthMonitor } from '../../../../../../src/node/monitoring/observations/sectors/monitor.ts';
 import { CHECK } from '../../../../../../src/node/proving/storage/sector-queries.ts';
 import { checkOn, holder, MINER, ownQueries } from '../../../../../support/local-miners.ts';

@@ -1,0 +1,232 @@
+/**
+ * Builds the alarms for sectors that are at risk or faulty: which, where, why, how much power and how much time is
+ * left. miner-watch.ts decides when to raise them, and sector-advice.ts chooses the fix.
+ *
+ * Invariant: an alarm's subject names the miner and the place, never the sectors. So it stays the same alarm when more
+ * sectors fail in that place.
+ *
+ * Example: sectors 7 and 8 of f01000, of 32 GiB each, vanish from a:/disk1. The alarm has the subject `f01000
+ * a:/disk1`, puts 64 GiB at risk, explains sector 7, and counts the epochs until the first of their deadlines closes.
+ */
+
+import type { Alarm, Diagnosis } from '../../../../../domain/alarms.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { softwareProves } from '../../../../../domain/mode.ts';
+import { coarseDuration, countOf, powerText } from '../../../../../text/format.ts';
+import type { DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
+import type { Faults } from '../chain/fault-watch.ts';
+import { PAUSE_SHARE } from '../checks/read-pause.ts';
+import type { Place } from '../copies/copies.ts';
+import type { Risk } from '../copies/coverage.ts';
+import type { UnindexedRisk } from '../copies/unindexed.ts';
+import {
+	droppedPathFix,
+	explainSector,
+	type Fix,
+	fixFor,
+	forbiddenPathFix,
+	type SectorLocations,
+	UNSEEN_FAULT,
+} from './sector-advice.ts';
+import { placeText, rangesText } from './text.ts';
+
+const MINUTE_MS = 60_000;
+
+export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
+
+type TimeLeft = { readonly deadline: number; readonly epochsLeft: number };
+
+export interface MinerSectors extends SectorLocations {
+	readonly mode: string;
+	readonly epochMs: number;
+}
+
+/** Such as `f01000 a:/disk1`, or only the miner for sectors that no node has ever listed. */
+export function riskSubject({ summary: { miner } }: MinerSectors, place: Place | null): string {
+	return place === null ? miner : `${miner} ${placeText(place)}`;
+}
+
+/**
+ * With `isCertain`, miner-watch.ts raises the alarm without a delay. It is false if a restart or a move of files would
+ * look the same, or if another node may still read the sectors through a mount or proxy storage.
+ */
+export function riskAlarm(
+	situation: MinerSectors,
+	{ place, count, first, deadlines, viewed }: Risk,
+): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
+	const { summary, copies } = situation;
+	const { miner, provingPeriod, sectorSize } = summary;
+	// If the open deadline is already proven, its sectors are next needed a proving period later.
+	const nextClose = ({ close, provenPartitions, duePartitions }: DeadlineSummary): number =>
+		close + (provenPartitions < duePartitions ? 0 : provingPeriod);
+	const { deadline, epochsLeft } = soonest(summary, ({ index }) => deadlines.has(index), nextClose);
+	const firstSector = Math.min(...first);
+	const { cause, ...where } = explainSector(situation, firstSector);
+	const sectors = rangesText(first, count);
+	const isNodeDown = place !== null && place.path === null;
+	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
+	const fullStop = /[.?!]$/.test(cause) ? '' : '.';
+	const isListed = copies.listed(firstSector).some(({ node, path }) => node === place?.node && path === place.path);
+	return {
+		code: 'sectors-at-risk',
+		subject: riskSubject(situation, place),
+		isCertain: isListed && !isNodeDown && !viewed && !copies.lastFailure(firstSector)?.arriving,
+		facts: {
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${fullStop} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
+			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
+			miner,
+			sectors,
+			count,
+			...where,
+			...(isNodeDown && { code: 'stream-not-connected' }),
+			...(isNodeDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
+			powerBytes: count * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+/**
+ * Only `limits.riskAlarms` places get an alarm of their own. This one counts the sectors of all further `risks`, which
+ * must be sorted oldest first, and describes the newest.
+ */
+export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
+	const { code, facts } = riskAlarm(situation, {
+		...(risks.at(-1) as Risk),
+		count: risks.reduce((sum, { count }) => sum + count, 0),
+		deadlines: new Set(risks.flatMap(({ deadlines }) => [...deadlines])),
+	});
+	return { code, subject: `${facts.miner} (other places)`, facts: { ...facts, omitted: risks.length } };
+}
+
+/** The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. */
+export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
+	const { code, subject, facts } = riskAlarm(situation, risk);
+	// Only the figures of an ordinary risk apply. Its cause and its fix are replaced below.
+	const { step: _step, code: _error, ...figures } = facts;
+	const { node = '', path } = risk.place ?? {};
+	const store = `${path ?? 'a storage path'} on ${node}`;
+	const sectors = `${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors})`;
+	const unlisted = {
+		reason: `Your miner software no longer lists ${store}, so it will skip ${sectors} that are still there.`,
+		advice: `If your miner software reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`,
+		step: 'attach',
+		target: path ?? 'PATH',
+	} as const;
+	const reason = `Your miner software will skip ${sectors}, because its index does not lead it to the files in ${store}.`;
+	const diagnosis = risk.redeclaring === undefined ? unlisted : { reason, advice: risk.redeclaring };
+	return {
+		code,
+		subject: `${subject} (unlisted)`,
+		facts: { ...figures, node, path: path ?? 'unknown', ...diagnosis, graceEpochs: limits.restartEpochs },
+	};
+}
+
+/**
+ * The alarm for a miner's faulty sectors. It counts all faults, but names and explains the latest ones. Once every
+ * fault is declared recovered, it is only a warning.
+ */
+export function faultAlarm(situation: MinerSectors, state: MinerState, faults: Faults): ReportedAlarm {
+	const { summary, copies, epochMs } = situation;
+	const hasUndeclared = faults.latest.size > 0;
+	const describedFaults = hasUndeclared ? faults.latest : faults.faulty;
+	const { miner, faulty, recovering, sectorSize } = summary;
+	const areAllDeclared = faulty === recovering;
+	const { deadline, epochsLeft } = areAllDeclared
+		? nextRecoveryProof(summary)
+		: nextCutoff(summary, state, describedFaults);
+	const first = Iterator.from(describedFaults).take(limits.sectorsNamed).toArray();
+	const sectors = rangesText(first, faulty);
+	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	// A sector without a usable copy that is neither at risk nor arriving needs no proof: it is faulty and undeclared.
+	const lost = summary.noHolder - summary.atRisk - (summary.arriving ?? 0);
+	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
+	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
+	// `unusable` covers only the first few faults. If there are more, the summary's count is used instead.
+	const toFix = describedFaults.size > first.length ? lost : unusable.length;
+	const chooseFix = (): Fix | undefined => {
+		if (unusable.length === 0 || areAllDeclared || copies.inventories.length === 0) return undefined;
+		if (copy !== undefined) return fixFor(situation, unusable, toFix);
+		// No node has ever listed the sector.
+		return forbiddenPathFix(situation) ?? UNSEEN_FAULT;
+	};
+	const fix = chooseFix();
+	const declarationAdvice = softwareProves(situation.mode)
+		? `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`
+		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
+	return {
+		code: 'sectors-faulty',
+		subject: miner,
+		facts: {
+			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${terminationText(faults)} ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			...(!hasUndeclared && { severity: 'warning' }),
+			...fix,
+			advice: areAllDeclared
+				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
+				: [fix?.advice, declarationAdvice].filter(Boolean).join(' '),
+			miner,
+			sectors,
+			count: faulty,
+			recovering,
+			node: copy?.node ?? 'unknown',
+			path: copy?.path ?? 'unknown',
+			powerBytes: faulty * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+/** Sectors that are declared recovered wait for their next proof, so their time runs until its close. */
+function nextRecoveryProof(summary: MinerSummary): TimeLeft {
+	const hasFaults = ({ faulty }: DeadlineSummary): boolean => faulty > 0;
+	return soonest(summary, hasFaults, ({ close }) => close);
+}
+
+/** The next cutoff for declaring one of these faulty sectors recovered. */
+function nextCutoff(summary: MinerSummary, state: MinerState, sectors: Faults['latest']): TimeLeft {
+	const { epoch, provingPeriod } = summary;
+	const hasSectors = (index: number): boolean =>
+		state.deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
+	const needsDeclaration = (one: DeadlineSummary): boolean => one.faulty > one.recovering && hasSectors(one.index);
+	const cutoffOf = ({ faultCutoff }: DeadlineSummary): number =>
+		faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod);
+	return soonest(summary, needsDeclaration, cutoffOf);
+}
+
+function terminationText({ faulty, termination }: Faults): string {
+	// `toJSON` returns null for a time that is out of range.
+	const date = termination && new Date(termination.wallMs).toJSON()?.split('T')[0];
+	if (!date) return 'The termination date is unknown.';
+	return `Without a recovery, the chain terminates ${faulty.size === 1 ? 'it' : 'the first'} on ${date}${termination.isExact ? '' : ' or earlier'}.`;
+}
+
+export function precheckAlarms({
+	summary: { miner, live, precheck, provingPeriod },
+	epochMs,
+	mode,
+}: MinerSectors): ReportedAlarm[] {
+	if (!precheck?.behind) return [];
+	const { checked, behind, epochs } = precheck;
+	// Outside active mode, pre-checks pause while the miner software reads, so they need a higher rate.
+	const usableMs = provingPeriod * epochMs * (softwareProves(mode) ? 1 - PAUSE_SHARE : 1);
+	const rate = Math.ceil((live * MINUTE_MS) / usableMs);
+	const facts = {
+		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,
+		advice: `Raise precheck.sectors_per_minute on the chain nodes and run \`poster-node reload\` there: ${miner} alone needs more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
+		miner,
+		count: behind,
+	};
+	return [{ code: 'precheck-behind', subject: miner, facts }];
+}
+
+/** Of the affected deadlines, finds the one whose `epochOf` comes first. At least one must be affected. */
+function soonest(
+	{ deadlines, epoch }: MinerSummary,
+	isAffected: (deadline: DeadlineSummary) => boolean,
+	epochOf: (deadline: DeadlineSummary) => number,
+): TimeLeft {
+	const first = deadlines.filter(isAffected).reduce((a, b) => (epochOf(b) < epochOf(a) ? b : a));
+	return { deadline: first.index, epochsLeft: epochOf(first) - epoch };
+}

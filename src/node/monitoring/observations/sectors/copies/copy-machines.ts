@@ -1,0 +1,122 @@
+/**
+ * Says which members' machines a copy needs. A local copy needs only the machine of its storage node. A network mount
+ * also needs the machine that has the disk, and proxy storage the one that runs the miner software.
+ *
+ * coverage.ts uses this to count what switching a machine off would cost. It takes `neededBy` for each copy of a
+ * sector, and intersects the sets with `common`. That runs for millions of sectors, so the sets are numbered and
+ * cached.
+ *
+ * Invariant: a sector is lost with a machine if each of its usable copies needs that machine.
+ *
+ * Example: store-1 has a disk that main mounts. The copy of store-1 needs {store-1}, and that of main needs
+ * {main, store-1}. They have store-1 in common, so the sectors are lost with store-1 but not with main.
+ */
+import type { Machines } from '../../members/machines.ts';
+import type { Inventory } from './inventory.ts';
+
+/** A set of machines has a number, so that a typed array can hold one for each sector. */
+export type MachineSet = number;
+
+/** Whether the node reads this path through the miner software. It lists such sectors without a path. */
+export function isProxied({ member }: Inventory, path: string | null | undefined): boolean {
+	return path === null && member.hasProxy === true;
+}
+
+/** A member that reports a store. `isLocal` is undefined if it does not say whether the path is a mount. */
+interface StoreHolder {
+	readonly name: string;
+	readonly isLocal: boolean | undefined;
+}
+
+/** Describes one state of the inventories. */
+export class CopyMachines {
+	readonly servers: Machines;
+	readonly #inventories: readonly Inventory[];
+	/** The member names in each set. */
+	readonly #sets: (readonly string[])[] = [];
+	readonly #numbers = new Map<string, MachineSet>();
+
+	// The caches. Each is filled on first use.
+	readonly #ofPaths = new Map<Inventory, MachineSet[]>();
+	readonly #common: MachineSet[][] = [];
+	/** By the id in sectorstore.json. */
+	#stores: Map<string | null, StoreHolder[]> | undefined;
+
+	constructor(servers: Machines, inventories: readonly Inventory[]) {
+		this.servers = servers;
+		this.#inventories = inventories;
+	}
+
+	/** `index` is a position in the inventory's paths. */
+	neededBy(inventory: Inventory, index: number): MachineSet {
+		const setsByPath = this.#ofPaths.get(inventory) ?? [];
+		this.#ofPaths.set(inventory, setsByPath);
+		setsByPath[index] ??= this.#setOf([inventory.member.name, ...this.#serversOf(inventory, index)]);
+		return setsByPath[index];
+	}
+
+	/** The other member from whose machine the node reads this path. */
+	serverOf(inventory: Inventory, index: number): string | undefined {
+		return this.namesIn(this.neededBy(inventory, index)).find((name) => name !== inventory.member.name);
+	}
+
+	/** True for proxy storage, and for a mount of another member's disk. */
+	isView(inventory: Inventory, index: number): boolean {
+		return isProxied(inventory, inventory.paths[index]?.path) || this.serverOf(inventory, index) !== undefined;
+	}
+
+	/** For a sector that is on a disk of `owner`: true if this path is a view of that disk. */
+	readsFrom(inventory: Inventory, index: number, owner: string): boolean {
+		return isProxied(inventory, inventory.paths[index]?.path) || this.serverOf(inventory, index) === owner;
+	}
+
+	/** The machines that are in both sets. */
+	common(a: MachineSet, b: MachineSet): MachineSet {
+		if (a === b) return a;
+		this.#common[a] ??= [];
+		this.#common[a][b] ??= this.#setOf(this.namesIn(a).filter((name) => this.namesIn(b).includes(name)));
+		return this.#common[a][b];
+	}
+
+	namesIn(set: MachineSet): readonly string[] {
+		return this.#sets[set] ?? [];
+	}
+
+	/**
+	 * The members whose machines serve this path to the storage node. `mount` is null for a local disk, and undefined if
+	 * the node runs a release before 0.11, which does not report mounts.
+	 */
+	#serversOf({ member, paths }: Inventory, index: number): readonly string[] {
+		const { path = null, id = null, mount } = paths[index] ?? {};
+		// Proxy storage has no path.
+		if (path === null) return this.servers.proxyHostsOf(member.name);
+		if (mount === null) return [];
+		const atMountAddress = mount?.server ? this.servers.membersAt(mount.server, member.name) : [];
+		if (atMountAddress.length > 0 || id === null) return atMountAddress;
+		// The mount's server is unknown, so look for a member that has the same store on a local disk. A member before
+		// release 0.11 does not say whether its path is local. We assume so only if this path is known to be a mount. So
+		// two old members never count as depending on each other.
+		const holders = this.#holdersOf(id).filter(({ isLocal }) => isLocal ?? mount !== undefined);
+		return holders.map(({ name }) => name);
+	}
+
+	#holdersOf(id: string): readonly StoreHolder[] {
+		this.#stores ??= Map.groupBy(
+			this.#inventories.flatMap(({ member: { name }, paths }) =>
+				paths.map(({ id, mount }) => ({ id, name, isLocal: mount === undefined ? undefined : mount === null })),
+			),
+			(store) => store.id,
+		);
+		return this.#stores.get(id) ?? [];
+	}
+
+	#setOf(names: readonly string[]): MachineSet {
+		const set = [...new Set(names)].sort();
+		const key = set.join();
+		if (!this.#numbers.has(key)) {
+			this.#numbers.set(key, this.#sets.length);
+			this.#sets.push(set);
+		}
+		return this.#numbers.get(key) as MachineSet;
+	}
+}

@@ -1,0 +1,67 @@
+/**
+ * Records where a miner's lost files were last seen. No inventory lists a file that is gone, so after a restart a
+ * chain node could not say which disk had it. The records are shared values, which survive a restart.
+ *
+ * Invariant: a node's record fits in one shared value, and is published only when it changes. Places that do not fit
+ * are dropped from its end.
+ *
+ * Example: sectors 7 and 8 vanish from a:/disk1, and the chain node restarts. `lostFiles` returns that place with both
+ * sectors, so the alarm still names a:/disk1.
+ */
+import { z } from 'zod';
+import { encodeCbor, equalBytes } from '../../../../../codec/cbor.ts';
+import type { Bitfield } from '../../../../../domain/bitfield.ts';
+import type { ActorId, NodeId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { list, text } from '../../../../base/messaging/bounds.ts';
+import { bitfield, optional } from '../../../../base/messaging/fields.ts';
+import type { SharedValue, SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import type { Place } from './copies.ts';
+
+export type Loss = Place & { readonly sectors: Bitfield };
+
+/** Sectors per place whose loss is recorded. */
+export const LOSS_SECTORS = 4096;
+
+/**
+ * The subject is the miner's actor id. A record cannot suppress an alarm, so it is accepted from a member of any role.
+ */
+const LOST_FILES: ValueType<readonly Loss[]> = {
+	name: 'lost-files',
+	schema: list(z.object({ node: text, path: optional, sectors: bitfield(LOSS_SECTORS) }), limits.riskAlarms),
+	// A record must outlast any outage.
+	epochs: 2 ** 30,
+	renew: false,
+};
+
+const encoded = (losses: readonly Loss[]): Uint8Array => encodeCbor(LOST_FILES.schema.encode(losses));
+
+export class LossRecords {
+	readonly #values: Pick<SharedValues, 'list' | 'publish'>;
+	readonly #self: NodeId;
+	readonly #subject: string;
+
+	constructor(values: Pick<SharedValues, 'list' | 'publish'>, self: NodeId, miner: ActorId) {
+		this.#values = values;
+		this.#self = self;
+		this.#subject = String(miner);
+	}
+
+	/** The losses that any member has recorded. The newest record comes last, so it wins if they are applied in order. */
+	lostFiles(): readonly Loss[] {
+		return this.#list()
+			.sort((a, b) => a.epoch - b.epoch)
+			.flatMap(({ value }) => value);
+	}
+
+	setLostFiles(losses: readonly Loss[]): void {
+		const kept = losses.slice(0, limits.riskAlarms);
+		while (encoded(kept).length > limits.extensionBytes) kept.pop();
+		const known = this.#list().find(({ author }) => author === this.#self)?.value ?? [];
+		if (!equalBytes(encoded(kept), encoded(known))) this.#values.publish(LOST_FILES, this.#subject, kept);
+	}
+
+	#list(): SharedValue<readonly Loss[]>[] {
+		return this.#values.list(LOST_FILES).filter(({ subject }) => subject === this.#subject);
+	}
+}
