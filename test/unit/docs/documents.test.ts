@@ -1,7 +1,7 @@
 /** Every file, heading, script, command and option that the manual mentions must exist. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { HARNESSES } from '../../../scripts/gate/harnesses.ts';
@@ -67,16 +67,17 @@ test('messages, comments and deployment files refer to existing pages and headin
 	assert.deepEqual(broken, []);
 });
 
-test('the README links to every page for operators, and CONTRIBUTING.md to every page for developers', () => {
+test('an index links to every page of the manual, every guide and every page for developers', () => {
 	// Alerts of released nodes name docs/attach.md, which now only points to the guide.
-	const indexed = pages.filter((page) => page !== 'docs/attach.md');
+	const indexed = pages.filter((page) => page !== 'docs/attach.md' && page !== 'docs/README.md');
 	for (const [index, folder] of [
-		['README.md', 'docs'],
+		['docs/README.md', 'docs'],
 		['README.md', 'docs/guides'],
 		['CONTRIBUTING.md', 'docs/development'],
 	] as const) {
+		const isLinked = (page: string) => read(index).includes(`(${relative(dirname(index), page)})`);
 		assert.deepEqual(
-			indexed.filter((page) => dirname(page) === folder && !read(index).includes(`(${page})`)),
+			indexed.filter((page) => dirname(page) === folder && !isLinked(page)),
 			[],
 		);
 	}
