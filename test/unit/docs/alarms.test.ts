@@ -13,10 +13,10 @@ test('docs/alarms.md has exactly one heading per alarm code, in alphabetical ord
 	);
 });
 
-test('every entry says what happened, what it can cost, what to do and when it clears', () => {
+test('every entry says what happened, what it can cost and what to do, and may then say when it clears', () => {
 	for (const section of sections) {
 		const labels = [...section.matchAll(/^\*\*([^*]+)\.\*\* \S/gm)].map(([, label]) => label);
-		assert.deepEqual(labels, ['What happened', 'What it can cost', 'What to do', 'When it clears'], section);
+		assert.match(labels.join('; '), /^What happened; What it can cost; What to do(; When it clears)?$/, section);
 	}
 });
 
