@@ -1,5 +1,5 @@
 /** The options that commands share, and parsers for their values. Commander adds the option's name to their errors. */
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { type Command, type CommandOptions, InvalidArgumentError, Option } from 'commander';
 import { normalizeAddress, parseAddress } from '../codec/chain/address.ts';
 import { isPosterError } from '../domain/errors.ts';
@@ -25,6 +25,7 @@ import {
 	parseParameterSource,
 	parsePath,
 	parsePeerAddress,
+	parseWallet,
 	personalHome,
 } from '../node/entry/home.ts';
 
@@ -182,6 +183,7 @@ export const senders = listFlag(senderAddress);
 export const sectorSizes = listFlag(parseSectorSize, (text) => parseList(text, ','));
 export const pathList = listFlag(parsePath, splitPaths);
 export const sources = listFlag(parseParameterSource, splitPaths);
+export const wallets = listFlag(parseWallet, splitPaths);
 export const peerAddresses = listFlag(parsePeerAddress);
 export const listenAddresses = listFlag(parseListenAddress);
 
@@ -204,5 +206,14 @@ export function texts(text: string, before: readonly string[] = []): readonly st
 
 /** The name of an existing directory can contain a comma. */
 function splitPaths(text: string): string[] {
-	return existsSync(text) ? [text] : parseList(text, ',');
+	return existsSync(text) ? [text] : parseList(text, ',').flatMap(expandPattern);
+}
+
+/**
+ * The shell leaves a pattern as it is in `--storage=/mnt/data*`, and if only root can list the directory. Without a
+ * match it stays, so that the error about the missing path quotes it.
+ */
+function expandPattern(path: string): string[] {
+	const matches = /[*?[]/.test(path) && !existsSync(path) ? globSync(path).sort() : [];
+	return matches.length === 0 ? [path] : matches;
 }

@@ -3,7 +3,6 @@ import { type Command, Option } from 'commander';
 import { PROGRAM_KINDS } from '../../domain/program-kinds.ts';
 import { badValue, parseList, unquote } from '../../input/values.ts';
 import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
-import { parseWallet } from '../../node/entry/home.ts';
 import {
 	command,
 	count,
@@ -21,6 +20,7 @@ import {
 	sectorSizes,
 	senders,
 	showCommand,
+	wallets,
 } from '../options.ts';
 
 const INIT_HELP = `
@@ -112,7 +112,7 @@ function addMachineFlags(target: Command): Command {
 	return target
 		.optionsGroup('Machine flags:')
 		.option('--conf-dir <dir>', "directory with a shared config.toml, which this node's config overrides", pathText)
-		.option('--storage <dir>', 'directory that contains sealed/ and cache/ (repeatable)', pathList)
+		.option('--storage <dirs...>', 'directories that contain sealed/ and cache/ (repeatable)', pathList)
 		.option('--gpus <devices>', 'GPUs to prove on: all, none, 0,1 or device=2', flag(parseGpus))
 		.option('--slots <count>', 'CPU proving slots (default: 1 without a GPU)', count(0, 64))
 		.option(
@@ -131,9 +131,9 @@ function addMachineFlags(target: Command): Command {
 function addMemberFlags(target: Command): void {
 	target
 		.option(
-			'--wallet <file>',
-			'key file or directory of key files, or "node" to sign in the full node (repeatable; default: node)',
-			listFlag(parseWallet, (text) => parseList(text, ',')),
+			'--wallet <files...>',
+			'key files or their directories, or "node" to sign in the full node (repeatable; default: node)',
+			wallets,
 		)
 		.option(
 			'--listen <address>',

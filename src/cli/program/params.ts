@@ -23,8 +23,8 @@ export function addParamsCommands(root: Command): void {
 			).choices(['verify', 'prove']),
 		)
 		.option(
-			'--source <url or dir>',
-			'IPFS gateway URL, directory or "mesh" (repeatable; default: proofs.sources)',
+			'--source <urls or dirs...>',
+			'IPFS gateway URLs, directories or "mesh" (repeatable; default: proofs.sources)',
 			sources,
 		)
 		.action(async (options) => (await import('../commands/params.ts')).paramsFetch(options));

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { nameText, networkText } from '../../../src/cli/options.ts';
 import { sectorNumbers } from '../../../src/cli/sector-lists.ts';
@@ -28,4 +31,24 @@ test('every command that names sectors takes lists and ranges, and refuses a gro
 	assert.deepEqual(sectorNumbers('7,10-12', [1]), [1, 7, 10, 11, 12]);
 	assert.equal(sectorNumbers('1-10000').length, 10_000);
 	assert.throws(() => sectorNumbers('1-10000', [0]), /at most 10000/);
+});
+
+test('a flag for several paths takes a pattern, whether or not the shell has expanded it', () => {
+	using folder = mkdtempDisposableSync(join(tmpdir(), 'poster-options-'));
+	const [one, two, odd, pattern, unmatched] = ['d1', 'd2', 'x,[1]', 'd*', 'e*'].map((name) => join(folder.path, name));
+	for (const path of [one, two, odd]) mkdirSync(path);
+	for (const [command, ...names] of [
+		['init', 'storage', 'wallet', 'from'],
+		['start', 'storage', 'wallet'],
+		['evaluate', 'storage', 'from'],
+		['params fetch', 'source'],
+	]) {
+		for (const name of names) {
+			const flag = `--${name}`;
+			const paths = (...words) => parseOnly([...command.split(' '), ...words, '--json'])[name];
+			for (const words of [[flag, one, two], [`${flag}=${pattern}`], [flag, one, flag, two], [flag, `${one},${two}`]])
+				assert.deepEqual(paths(...words), [one, two], `${command} ${words.join(' ')}`);
+			assert.deepEqual(paths(flag, odd, unmatched), [odd, unmatched]);
+		}
+	}
 });
