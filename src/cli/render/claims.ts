@@ -40,6 +40,9 @@ const ADVICE: readonly (readonly [reasons: readonly string[], advice: string])[]
 	[['watch-mode', 'watch', 'shadow', 'standby'], 'In this mode, your miner software sends the proofs.'],
 ];
 
+/** A prover gives these reasons while its lease or its proof is on the way to this node. The partition does not wait. */
+const UNDER_WAY: readonly string[] = ['own', 'leased', 'result-unverified', 'result-known', 'already-posted'];
+
 const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 	open: 'yellow',
 	missed: 'red',
@@ -113,7 +116,7 @@ export function waitNotes(rows: readonly ClaimRow[], defaultAdvice?: string): re
 		// proof, or why it has not claimed the partition.
 		const code = row.meshWait?.reason ?? (row.result && row.submission?.reason) ?? row.why;
 		const advice = ADVICE.find(([reasons]) => reasons.includes(code))?.[1] ?? defaultAdvice;
-		return advice === undefined ? [] : safeText(`Waiting (${reasonText(row)}). ${advice}`);
+		return advice === undefined || UNDER_WAY.includes(code) ? [] : safeText(`Waiting (${reasonText(row)}). ${advice}`);
 	});
 	return [...new Set(notes)];
 }

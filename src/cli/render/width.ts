@@ -12,15 +12,3 @@ export function widthOf(text: string): number {
 export function padding(text: string, width: number): string {
 	return ' '.repeat(Math.max(0, width - widthOf(text)));
 }
-
-/** The longest start of the text that fits. */
-export function cutTo(text: string, width: number): string {
-	let start = '';
-	let room = width;
-	for (const character of text) {
-		room -= widthOf(character);
-		if (room < 0) break;
-		start += character;
-	}
-	return start;
-}

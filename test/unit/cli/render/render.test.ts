@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { summaryText } from '../../../../src/cli/demo/summary.ts';
-import { renderClaims } from '../../../../src/cli/render/claims.ts';
+import { renderClaims, waitNotes } from '../../../../src/cli/render/claims.ts';
 import { renderCompute } from '../../../../src/cli/render/compute.ts';
 import { renderNodes } from '../../../../src/cli/render/nodes.ts';
 import { renderStatus } from '../../../../src/cli/render/status.ts';
@@ -199,12 +199,23 @@ test('the dashboard and the commands have the same word for each phase', () => {
 	for (const [phase, [label]] of Object.entries(PHASES)) assert.equal(label, phaseText(phase));
 });
 
-test('a narrow terminal truncates or drops only the last column', () => {
-	const table = claimsReport(view([item({ why: 'mass-loss' })]), 'n');
-	for (const line of lines(renderClaims(table, 100)).slice(2)) assert.ok(line.length <= 100, line);
-	assert.match(renderClaims(table, 100), /waiting…|wait.*…/);
-	assert.match(renderClaims(table), /waiting: many peers vanished at once/);
-	assert.match(renderClaims(table, 89), / Closes in\n.*\dm\d\ds$/);
+test('a narrow terminal continues each row on the next line, and hides nothing', () => {
+	const report = claimsReport(view([item({ why: 'mass-loss' })]), 'n');
+	assert.deepEqual(lines(renderClaims(report, 80)).slice(2), [
+		'ID        Miner   Deadline  Partition  Sectors  Prover  Phase    Progress',
+		'    Closes in  Reason',
+		'abababab  f01000         7          0     2349  -       waiting         -',
+		'       20m00s  waiting: many peers vanished at once',
+	]);
+	const words = (width?: number) => renderClaims(report, width).split(/\s+/);
+	for (let width = 0; width < 130; width++) assert.deepEqual(words(width), words(), `${width} columns`);
+});
+
+test('compute does not say that a partition waits while its proof is on the way', () => {
+	const [row] = claimsReport(view([item({ kind: 'dry', why: 'no-prover-role' })]), 'n').claims;
+	const notes = (reason) => waitNotes([{ ...row, meshWait: { role: 'prover', node: 'gpu-1', reason } }], 'Wait.');
+	assert.deepEqual(notes('no-free-slot'), ['Waiting (gpu-1: no free slot). Wait.']);
+	assert.deepEqual(['own', 'leased', 'result-unverified', 'result-known'].flatMap(notes), []);
 });
 
 test('columns are as wide as their widest cell, titles included', () => {
@@ -285,10 +296,10 @@ test('members that are dialled on demand do not look missing', () => {
 	assert.match(renderClaims(claimsReport({ ...healthy, peers }, 'prover-1')), /1 of 1 other member up/);
 });
 
-test('a table aligns and cuts text by its width on a terminal', () => {
+test('a table aligns and breaks text by its width on a terminal', () => {
 	const columns = (['left', 'right', 'left'] as const).map((align) => ({ title: 'T', align, cell: String }));
-	const [, ...lines] = renderTable(columns, ['北京机房', 'Malmo\u0308'], 26).split('\n');
-	assert.deepEqual(lines, ['北京机房  北京机房  北京…', 'Malmo\u0308        Malmo\u0308  Malmo\u0308']);
+	const [, , ...lines] = renderTable(columns, ['北京机房', 'Malmo\u0308'], 26).split('\n');
+	assert.deepEqual(lines, ['北京机房  北京机房', '    北京机房', 'Malmo\u0308        Malmo\u0308', '    Malmo\u0308']);
 });
 
 test('status reports no fault for a submitter that waits for the first sender', () => {
