@@ -75,6 +75,18 @@ test('a non-member is refused after authentication and backs off', async () => {
 	});
 });
 
+test('a member that is down is logged without a stack, also if this node meets itself at its address', async () => {
+	const watch = async (node, down) => {
+		await node.start();
+		const addresses = node.mesh.addresses().map((address) => address.replace(/\/p2p\/.*/, ''));
+		node.mesh.setMembers([...listed(node), { id: down.id, addresses }]);
+		const warning = () => node.log.entries.find(({ message }) => message.startsWith('peer cannot be reached'));
+		await until('a warning', warning);
+		assert.equal(warning().facts.error, 'another node or program answered');
+	};
+	await withNodes(2, watch, {}, hurriedClock);
+});
+
 test('a removed member is cut off and cannot gossip any more', async () => {
 	await withNodes(2, async (a, b) => {
 		assert.ok(a && b);

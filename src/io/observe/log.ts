@@ -34,6 +34,7 @@ export interface NodeLog extends Log {
 const STDERR = 2;
 /** The keys that pino puts on every line. */
 const PINO_KEYS = ['level', 'time', 'msg'];
+const BUGS = ['TypeError', 'RangeError', 'ReferenceError', 'AssertionError'];
 const RANKS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 
 export function createLog(options: LogOptions): NodeLog {
@@ -99,13 +100,15 @@ function fieldsOf(facts: object, reservedKeys: readonly string[], names: Readonl
 }
 
 /**
- * Only a possible bug keeps its stack trace. A `PosterError` is expected, and so are a failed system call and a plain
- * `Error` that has caused a `PosterError`, such as a closed connection.
+ * Only a possible bug keeps its stack trace. A `PosterError` is expected, and so is a failed system call. So is the
+ * cause of a `PosterError`, such as a closed connection or a timeout, unless its type points to a bug.
  */
 function errorFacts(error: unknown, isCause = false): unknown {
 	if (!(error instanceof Error)) return error;
-	const isPlainCause = isCause && error.constructor === Error;
-	if ('syscall' in error || isPlainCause) return { ...pino.stdSerializers.err(error), stack: undefined };
+	// A failed dial has one error for each address, and the best address comes first.
+	if (isCause && error instanceof AggregateError) return errorFacts(error.errors[0], true);
+	const isExpectedCause = isCause && !(error instanceof PosterError) && !BUGS.includes(error.name);
+	if ('syscall' in error || isExpectedCause) return { ...pino.stdSerializers.err(error), stack: undefined };
 	if (!(error instanceof PosterError)) return pino.stdSerializers.err(error);
 	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause, true) };
 	const { code, message, advice, meta } = error;

@@ -10,6 +10,8 @@ export const LOOP_RESOLUTION_MS = 25;
 const LOOP_REPORT_MS = 10_000;
 /** Blocking the event loop for longer than this delays pings and lease renewals. */
 export const LOOP_BLOCK_MS = 100;
+/** An overload often has pauses, so it ends only after this many reports without a block: five minutes. */
+const CALM_REPORTS = 30;
 const NS_PER_MS = 1e6;
 
 export interface LoopDelay {
@@ -24,7 +26,7 @@ export interface LoopMonitor {
 	stop(): void;
 }
 
-/** Reports every `LOOP_REPORT_MS`; a block of more than `LOOP_BLOCK_MS` is a warning. */
+/** Updates the metrics every `LOOP_REPORT_MS`, and logs when an overload begins and when it ends. */
 export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonitor {
 	const histogram = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
 	histogram.enable();
@@ -33,12 +35,20 @@ export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonit
 		p99Ms: delay(histogram.percentile(99)),
 		maxMs: delay(histogram.max),
 	});
+	/** The calm reports that it still takes to end the overload. Zero if there is none. */
+	let reportsToEnd = 0;
 	const report = (): void => {
 		const delays = current();
 		histogram.reset();
 		metrics.gauge('poster_loop_delay_p99_seconds', delays.p99Ms / 1000);
 		metrics.gauge('poster_loop_delay_max_seconds', delays.maxMs / 1000);
-		if (delays.maxMs > LOOP_BLOCK_MS) log.warn(delays, 'the event loop was blocked; the machine may be overloaded');
+		if (delays.maxMs > LOOP_BLOCK_MS) {
+			if (reportsToEnd === 0) log.warn(delays, 'the event loop was blocked; the machine may be overloaded');
+			reportsToEnd = CALM_REPORTS;
+		} else if (reportsToEnd > 0) {
+			reportsToEnd -= 1;
+			if (reportsToEnd === 0) log.info(delays, 'resolved: the event loop is no longer blocked');
+		}
 		cancel = clock.after(LOOP_REPORT_MS, report);
 	};
 	let cancel = clock.after(LOOP_REPORT_MS, report);

@@ -8,6 +8,7 @@ import type { Connection, DialOptions, Libp2p } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { limits } from '../../../domain/limits.ts';
 import { socketClock } from '../patient-clock.ts';
+import { isKeyRefusal } from './handshake-keys.ts';
 
 /** The wait before the next address is dialled. Sixteen addresses start within the time of a probe. */
 const LEAD_MS = 50;
@@ -65,4 +66,14 @@ async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, acce
 		cancel();
 		over.removeEventListener('abort', abort);
 	}
+}
+
+/**
+ * Says why the dial of one address has failed. A member that is down may have announced a loopback address, at which we
+ * meet ourselves. libp2p then complains about the identity key, although no key is wrong.
+ */
+export function failureText(error: unknown): string {
+	if (!(error instanceof Error)) return String(error);
+	if (isKeyRefusal(error)) return 'the node there has another mesh key';
+	return error.name === 'EncryptionFailedError' ? 'another node or program answered' : error.message;
 }

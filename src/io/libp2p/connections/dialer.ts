@@ -26,7 +26,7 @@ import { isUsable } from '../limits/yamux-guard.ts';
 import { patientTimeout } from '../patient-clock.ts';
 import type { AddressBook } from './address-book.ts';
 import { bestFirst, hostOf, isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
-import { dialFirst } from './dial-first.ts';
+import { dialFirst, failureText } from './dial-first.ts';
 import { isKeyless } from './keyless.ts';
 import type { Membership } from './membership.ts';
 
@@ -356,7 +356,7 @@ export class Dialer {
 			peer: target.id,
 			addresses: this.#listedAddresses(target),
 			failures: target.failures,
-			error: error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error,
+			error: failureText(error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error),
 		};
 		this.#components.log.debug(facts, 'cannot connect to a peer');
 		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, UNREACHABLE);

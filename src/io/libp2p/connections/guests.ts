@@ -20,7 +20,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { FrameReader, writeFrame } from '../streams/frames.ts';
 import { parseAddress, peerOf, withoutPeer } from './addresses.ts';
-import { dialFirst } from './dial-first.ts';
+import { dialFirst, failureText } from './dial-first.ts';
 import { encrypterOf, isKeyRefusal } from './handshake-keys.ts';
 import { isKeyless, keylessEncrypter } from './keyless.ts';
 import type { Membership } from './membership.ts';
@@ -172,10 +172,4 @@ async function exchange(stream: Stream, request: Uint8Array, signal: AbortSignal
 	const response = await reader.read(limits.inviteBytes, signal);
 	if (response === undefined) throw new PosterError('stream-truncated', 'the node closed the stream');
 	return response;
-}
-
-function failureText(error: unknown): string {
-	if (!(error instanceof Error)) return String(error);
-	if (isKeyRefusal(error)) return 'the node there has another mesh key';
-	return error.name === 'EncryptionFailedError' ? 'another node or program answered' : error.message;
 }

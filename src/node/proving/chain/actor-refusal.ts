@@ -1,6 +1,6 @@
-/** Interprets the error of a gas estimate whose call failed. */
+/** Interprets the error with which a full node refuses a gas estimate or a message. */
 import type { ActorRefusal } from '../../../core/api.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 
 /**
  * The first frame of the FVM's backtrace, which Lotus, Venus and Forest all pass on. It has the actor's reason and exit
@@ -17,4 +17,9 @@ export function actorRefusal(error: unknown): ActorRefusal | undefined {
 /** Forest may give only the exit code. */
 export function isOutOfGas(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && /out ?of ?gas|exit code: 7,/i.test(error.message);
+}
+
+/** True if another message was faster: it has taken the nonce, or has proven the partition. Forest says "sequence". */
+export function isLostRace(error: PosterError): boolean {
+	return error.code === 'chain-outbid' || /(nonce|sequence) too low|partition already proven/.test(error.message);
 }

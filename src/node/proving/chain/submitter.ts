@@ -11,7 +11,7 @@ import { submissionOf } from '../../../codec/mesh/submission.ts';
 import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import { max } from '../../../domain/fees.ts';
 import { storedRuns } from '../../../domain/gas.ts';
 import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
@@ -24,7 +24,7 @@ import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';
-import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
+import { actorRefusal, isLostRace, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
@@ -151,10 +151,16 @@ export class Submitter {
 		}
 	}
 
+	/** Submitters may race, and the loser has nothing to fix. If the refusals go on, the core raises an alarm. */
+	#logFailure(error: PosterError, facts: object, miner: string): void {
+		if (isLostRace(error)) this.#ports.log.debug({ ...facts, error }, 'another message was faster');
+		else this.#sendError.failed(error, facts, miner);
+	}
+
 	#prepareFailed(work: WorkId, miner: ActorId, error: unknown): void {
 		if (!isPosterError(error)) throw error;
 		const { code, message: detail } = error;
-		this.#sendError.failed(error, { step: 'prepare', code, work }, minerAddress(miner));
+		this.#logFailure(error, { step: 'prepare', code, work }, minerAddress(miner));
 		const refusal = actorRefusal(error);
 		const { partition } = error.meta;
 		const cause = refusal && { actor: { ...refusal, ...(typeof partition === 'number' && { partition }) } };
@@ -198,7 +204,7 @@ export class Submitter {
 			// The mpool refused the message, or the reply was lost. The next attempt looks for it in the mpool first.
 			if (assignsNonce && (isUnreachable(error) || error.code === 'chain-rpc'))
 				return this.#prepareFailed(work, miner, error);
-			this.#sendError.failed(error, { step: 'sign', code: error.code, work }, minerAddress(miner));
+			this.#logFailure(error, { step: 'sign', code: error.code, work }, minerAddress(miner));
 			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '', ...stepOf(error) };
 			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });
 		}
@@ -212,7 +218,7 @@ export class Submitter {
 			this.#options.enqueue({ type: 'pushed', cid, code: null });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#sendError.failed(error, { step: 'push', code: error.code, cid }, signed.message.to);
+			this.#logFailure(error, { step: 'push', code: error.code, cid }, signed.message.to);
 			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
 			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
 		}

@@ -12,6 +12,7 @@ import { createLog } from '../../../../src/io/observe/log.ts';
 import { LOOP_BLOCK_MS, monitorLoop } from '../../../../src/io/observe/loop-delay.ts';
 import { createMetrics } from '../../../../src/io/observe/metrics.ts';
 import type { Metrics } from '../../../../src/ports/metrics.ts';
+import { memoryLog } from '../../../support/memory-log.ts';
 import { until } from '../../../support/until.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'poster-observe-'));
@@ -24,7 +25,7 @@ test('log lines are JSON with level, base facts and message; a coded error shows
 	const error = new PosterError('store-io', 'no', {
 		advice: 'Free space.',
 		meta: { folder: '/x' },
-		cause: new Error('deep'),
+		cause: new AggregateError([new DOMException('deep', 'AbortError')]),
 	});
 	log.debug({}, 'unseen');
 	log.child({ peer: 'p' }).warn({ error, big: 5n }, 'failed');
@@ -131,10 +132,10 @@ test('a cancelled timer does not run, and time is a whole number that never goes
 	assert.ok(Number.isInteger(before) && clock.now() >= before);
 });
 
-test('the loop monitor resets after each report and warns of a block', async () => {
+test('the loop monitor resets after each report and logs when an overload begins and ends', async () => {
 	const timers: (() => void)[] = [];
 	const gauges: string[] = [];
-	const warnings: object[] = [];
+	const log = memoryLog();
 	const clock = {
 		...createClock(),
 		after: (_: number, run: () => void) => {
@@ -142,29 +143,28 @@ test('the loop monitor resets after each report and warns of a block', async () 
 			return () => undefined;
 		},
 	};
-	const log = { ...silent, warn: (facts: object) => void warnings.push(facts) };
 	const metrics: Metrics = {
 		count: () => undefined,
 		gauge: (...[name]) => void gauges.push(name),
 		observe: () => undefined,
 	};
 	const monitor = monitorLoop(clock, metrics, log);
-	await clock.sleep(50);
-	const blocked = clock.now() + LOOP_BLOCK_MS + 50;
-	while (clock.now() < blocked);
-	await clock.sleep(20);
-	timers.shift()?.();
+	const blockAndReport = async () => {
+		await clock.sleep(80);
+		const blocked = clock.now() + LOOP_BLOCK_MS + 50;
+		while (clock.now() < blocked);
+		await clock.sleep(20);
+		timers.shift()();
+	};
+	await blockAndReport();
 	assert.deepEqual(gauges, ['poster_loop_delay_p99_seconds', 'poster_loop_delay_max_seconds']);
 	assert.equal(timers.length, 1, 'the next report is due');
-	assert.equal(warnings.length, 1);
 	assert.equal(monitor.current().maxMs, 0, 'nothing since the report');
+	timers.shift()();
+	await blockAndReport();
+	assert.equal(log.entries.map(({ level }) => level).join(), 'warn', 'a short pause does not end the overload');
+	for (let report = 0; report < 100; report++) timers.shift()();
+	await blockAndReport();
+	assert.equal(log.entries.map(({ level }) => level).join(), 'warn,info,warn');
 	monitor.stop();
 });
-
-const silent = {
-	debug: () => undefined,
-	info: () => undefined,
-	warn: () => undefined,
-	error: () => undefined,
-	child: () => silent,
-};

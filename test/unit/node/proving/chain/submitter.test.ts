@@ -198,3 +198,20 @@ test('a push that keeps failing is logged when that begins and ends', async () =
 	while (attempts < 5) await submitter.push({ signed: { message: { to: 'f01000' } } });
 	assert.equal(log.entries.map(({ level }) => level).join(), 'warn,debug,debug,info');
 });
+
+test('losing a race against another submitter is no warning', async () => {
+	for (const [step, code, text] of [
+		['push', 'chain-outbid', 'replace by fee has too low GasPremium'],
+		['push', 'chain-rpc', 'minimum expected nonce is 2, got 1: message nonce too low'],
+		['push', 'chain-rpc', 'Message sequence too low'],
+		['prepare', 'chain-rpc', '00: f01000 (method 5) -- partition already proven: BitField { ranges: [0..1] } (16)'],
+	]) {
+		const log = memoryLog();
+		const events = [];
+		const fail = () => Promise.reject(new PosterError(code, text));
+		const submitter = new Submitter({ chain: { push: fail, head: fail }, log }, { enqueue: (e) => events.push(e) });
+		await submitter[step]({ ...PREPARE, signed: { message: { to: 'f01000' } } });
+		assert.equal(log.entries.map(({ level }) => level).join(), 'debug', text);
+		assert.equal(events[0].detail, text, 'the core still counts the refusal');
+	}
+});
