@@ -10,7 +10,7 @@ import type { Envelope } from '../../src/codec/mesh/envelope.ts';
 import { sha256Hex } from '../../src/codec/mesh/work-id.ts';
 import type { CoreConfig, Effect, Event, EventOf } from '../../src/core/api.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
-import { readStatement, writeStatement } from '../../src/core/runtime/index.ts';
+import { keys, readStatement, writeStatement } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { epoch } from '../../src/domain/ids.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
@@ -233,6 +233,16 @@ test("unexplained crashes set aside peers' statements, then everything but incar
 		keys.filter((key) => key.startsWith('a/')),
 		[],
 	);
+});
+
+test('after many unexplained crashes, only the entries of the core are set aside', async () => {
+	const { config } = new ClaimBench({ others: 1 }).state;
+	const ofCore = Object.values(keys).flatMap((key) => (typeof key === 'function' ? key('a', 'b', 'c') : []));
+	const ofFeatures = ['damage/1000', 'engine/cpu', 'slot-result/cpu', 'history/x', 'm/x'];
+	const store = new MemoryStore({}, new Map([...ofCore, ...ofFeatures].map((key) => [key, Uint8Array.of(0)])));
+	const quarantine = { crashes: 8, unexplained: 8, epoch: null, condemn: async () => undefined };
+	const { aside } = await startCore({ store, quarantine, log: memoryLog() }, config);
+	assert.deepEqual(aside.toSorted(), ofCore.toSorted());
 });
 
 test('crashes attributed to inputs never remove store entries', async (t) => {

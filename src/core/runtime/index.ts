@@ -19,7 +19,7 @@ export { del, emit, ignore, logDecision, markRecordChanged, put } from './outbox
 export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
 export { derived, grouped, SortedMap } from './sorted-map.ts';
 export { createRuntime, type Runtime, type StatementOf } from './state.ts';
-export { keys, readNumbers, readStatement, writeNumbers, writeStatement } from './store.ts';
+export { KEY_PREFIXES, keys, readNumbers, readStatement, writeNumbers, writeStatement } from './store.ts';
 export {
 	epochNow,
 	hasExpiredTimer,

@@ -58,6 +58,9 @@ export const keys = {
 	objections: (work: WorkId): string => `o/${work}`,
 } as const;
 
+/** The first part of each of these keys. The node's features keep their entries in the same store, under other keys. */
+export const KEY_PREFIXES = ['a', 'r', 's', 'f', 'h', 'ext', 'i', 'q', 'c', 'e', 'd', 'w', 'k', 'o'] as const;
+
 /**
  * Encodes [isOwn, bytes]. A peer's statement is stored as it was received (`raw`), so that this node can pass it on
  * with its signature. The core does not sign, so its own statements have no `raw` and are stored unsigned. Signing them

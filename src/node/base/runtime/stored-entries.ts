@@ -10,7 +10,7 @@ import type { Statement } from '../../../codec/mesh/envelope.ts';
 import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { CoreConfig, Event, Step } from '../../../core/api.ts';
 import { createState, type State, step } from '../../../core/poster.ts';
-import { keys, readStatement } from '../../../core/runtime/index.ts';
+import { KEY_PREFIXES, keys, readStatement } from '../../../core/runtime/index.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -29,8 +29,6 @@ const TRIAL_MS = 5_000;
 
 type Entry = readonly [key: string, value: Uint8Array];
 
-/** Key prefixes of manifests, proof timings, set-aside entries, operator settings, the history and scans. */
-const NON_CORE_PREFIXES = ['m/', 't/', 'x/', 'operator/', 'history/', 'scan/'];
 const ASIDE = 'x/';
 /** Key prefixes of results and messages. */
 const OWN_WORK = ['r/', 's/'];
@@ -60,7 +58,8 @@ export async function startCore(
 ): Promise<StartedCore> {
 	const all: Entry[] = [];
 	for await (const entry of store.entries('')) {
-		if (!NON_CORE_PREFIXES.some((prefix) => entry[0].startsWith(prefix))) all.push(entry);
+		const [prefix] = entry[0].split('/', 1);
+		if (KEY_PREFIXES.some((ofCore) => ofCore === prefix)) all.push(entry);
 	}
 	const trial = (entries: readonly Entry[]): unknown => trialRun(core, config, entries, quarantine);
 	const { kept, culprits, failure } = bisect(all.filter(isTrustedAfter(quarantine.unexplained)), trial);
