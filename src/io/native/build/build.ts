@@ -9,6 +9,7 @@ import { access, copyFile, mkdir, readdir, readFile, rename, stat } from 'node:f
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { BuildEstimate, type BuildProgress, type CargoMessage } from './build-progress.ts';
 import { isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
@@ -191,7 +192,9 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	});
 	const lines = createInterface({ input: cargo.stdout });
 	lines.on('line', (line) => {
-		if (estimate.record(JSON.parse(line) as CargoMessage, elapsedMs())) report();
+		// A wrapper script or a procedural macro may print other lines.
+		const message = parseJson(line) as CargoMessage | undefined;
+		if (message && estimate.record(message, elapsedMs())) report();
 	});
 	const code = await exit
 		.catch((cause: unknown) => {

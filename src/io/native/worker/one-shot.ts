@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
+import { parseJson } from '../../../codec/json-read.ts';
 import { PosterError } from '../../../domain/errors.ts';
 
 /** Both default to those of this process. */
@@ -24,7 +25,9 @@ export async function runNative(
 	signal?.addEventListener('abort', end, { once: true });
 	let failure: { reason?: unknown; advice?: unknown } | undefined;
 	createInterface({ input: child.stdout }).on('line', (raw) => {
-		const line = JSON.parse(raw) as Record<string, unknown>;
+		// A wrapper script or a GPU driver may print other lines.
+		const line = parseJson(raw) as Record<string, unknown> | null | undefined;
+		if (typeof line !== 'object' || line === null) return;
 		if (line['error'] === undefined) onLine(line);
 		else failure = line['error'] as { reason?: unknown; advice?: unknown };
 	});

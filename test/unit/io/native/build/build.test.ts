@@ -79,3 +79,22 @@ test('aborting a one-shot command kills it', async (t) => {
 	process.kill(started ?? 0, 'SIGKILL');
 	await ended;
 });
+
+test('a line of output that is not JSON, such as the banner of a wrapper script, is ignored', async (t) => {
+	const { root, bin, path } = await endless(t, 'cargo');
+	await writeFile(path, `#!/bin/sh\necho Welcome\necho null\necho '{"done":1}'\necho broken >&2\nexit 1\n`);
+	const lines = [];
+	await assert.rejects(
+		runNative(path, ['seal'], (line) => lines.push(line)),
+		{ code: 'native-command', message: /broken/ },
+	);
+	assert.deepEqual(lines, [{ done: 1 }]);
+
+	await writeFile(join(root, 'Cargo.lock'), '');
+	const before = process.env['PATH'];
+	process.env['PATH'] = bin;
+	t.after(() => {
+		process.env['PATH'] = before;
+	});
+	await assert.rejects(ensureNative({ sources: root, cacheDir: root }), { code: 'native-build' });
+});
