@@ -13,7 +13,11 @@ import type { ProbeApi } from '../common/probe-api.ts';
 export const probeLotus: ProbeApi = async (target, http, signal) => {
 	const rpc = new RpcClient(target, http);
 	const address = await rpc.call('ActorAddress', [], z.string(), signal);
-	const session = await rpc.call('Session', [], z.string(), signal);
+	const session = await rpc.call('Session', [], z.string(), signal).catch((error: unknown) => {
+		// A proxy may allow only some methods. The miner still works then, but we cannot see a quick restart.
+		if (isPosterError(error, 'adapter-token', 'adapter-protocol', 'adapter-rpc')) return undefined;
+		throw error;
+	});
 	const size = await rpc.call('ActorSectorSize', [address], z.int(), signal).catch(expected);
 	const hasFullNode = !isPosterError(size, 'adapter-rpc', 'adapter-unreachable');
 	return { miners: [parseMiner(address)], session, hasFullNode };
