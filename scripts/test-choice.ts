@@ -1,20 +1,39 @@
 /** Finds the tests of a file or folder, for `npm test -- PATH`. All paths are relative to the repository. */
 import { globSync, readFileSync } from 'node:fs';
-import { dirname, join, matchesGlob } from 'node:path';
+import { stripTypeScriptTypes } from 'node:module';
+import { basename, dirname, join, matchesGlob } from 'node:path';
 import { REPOSITORY } from './stages.ts';
+import { similarities } from './test-similarity.ts';
 
 export interface Choice {
 	readonly files: readonly string[];
 	/** Tells the user why these files were chosen. */
 	readonly reason: string;
+	/** The files are only a guess, so they run without their long cases. */
+	readonly isGuess?: boolean;
 }
 
 /** A file that more tests import is a tool of theirs, like the type of an ID, and not their subject. */
 const MOST_IMPORTERS = 8;
+/** The number of similar tests in each round. The limit keeps a file that no test runs from running the whole suite. */
+const ROUNDS = [3, 3, 6];
+const IN_PROCESS = 'test/{unit,whole,sim,stories,compliance}/**/*.test.ts';
+const WITH_PROCESSES = 'test/{integration,e2e}/**/*.test.ts';
+const BROWSER_CODE = 'src/node/operations/dashboard/page';
 
 const find = (pattern: string): string[] => globSync(pattern, { cwd: REPOSITORY }).sort();
-const isTest = (path: string): boolean => path.endsWith('.test.ts');
-const hasOneSubject = (folder: string): boolean => !['.', 'src', 'test', 'test/long'].includes(folder);
+const read = (file: string): string => readFileSync(join(REPOSITORY, file), 'utf8');
+export const isTest = (path: string): boolean => path.endsWith('.test.ts');
+
+/** Whether anything is left of the file without its types and comments. */
+export const hasCode = (file: string): boolean =>
+	/\w/.test(stripTypeScriptTypes(read(file)).replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, ''));
+
+/** The files at this path that the tests should run in Node. There are none if the path has tests itself. */
+export function codeIn(path: string): readonly string[] {
+	const files = path.endsWith('.ts') ? [path] : find(`${path}/**/*.ts`);
+	return files.some(isTest) ? [] : files.filter((file) => !file.startsWith(BROWSER_CODE) && hasCode(file));
+}
 
 /** The tests of src/a are in test/unit/a and test/whole/a. Test code has its own tests beside it. */
 function mirrored(path: string): string {
@@ -23,9 +42,10 @@ function mirrored(path: string): string {
 
 let imports: ReadonlyMap<string, readonly string[]> | undefined;
 
+/** A file also counts as importing the programs that it starts. An import of types alone loads nothing. */
 function importsOf(file: string): readonly string[] {
-	const matches = readFileSync(join(REPOSITORY, file), 'utf8').matchAll(/(?:from |import\(|URL\()'(\.[^']+)'/g);
-	return [...matches].map(([, name]) => join(dirname(file), name));
+	const code = read(file).replace(/^import type [^;]*/gm, '');
+	return [...code.matchAll(/'(\.[^']+\.ts)'/g)].map(([, name]) => join(dirname(file), name));
 }
 
 /** The files that import this file, or anything in this folder. */
@@ -35,32 +55,65 @@ function importersOf(path: string): readonly string[] {
 	return [...imports].filter(([, names]) => names.some(isWithin)).map(([file]) => file);
 }
 
-/** From the most specific choice to the least. Any of them can be empty. */
-function* choicesFor(path: string): Generator<Choice> {
-	if (isTest(path)) yield { files: [path], reason: 'this file' };
+/** The number of leading folders that a test's place in the mirror has in common with a source path. */
+function sharedFolders(test: string, path: string): number {
+	const folders = path.split('/').slice(1);
+	return test
+		.split('/')
+		.slice(2)
+		.findIndex((name, index) => name !== folders[index]);
+}
+
+/** The tests of CI, the most promising first. Those with real processes count for less, because they are slow. */
+function similarTests(path: string): readonly string[] {
+	const users = new Set([path]);
+	for (const user of users) for (const importer of importersOf(user)) users.add(importer);
+	const inProcess = find(IN_PROCESS).filter((file) => users.has(file));
+	const tests = [...inProcess, ...find(WITH_PROCESSES)];
+	const textOf = (file: string): string => `${file} ${read(file).replace(/^import [^;]*/gm, '')}`;
+	const texts = tests.map(textOf);
+	const scores = similarities(codeIn(path).map(textOf).join(), texts);
+	const importers = importersOf(path);
+	const nearby = importers.length > MOST_IMPORTERS ? [path] : [path, ...importers];
+	const names = nearby.map((file) => basename(file, '.ts'));
+	const weightOf = (file: string, text: string): number => {
+		const isNamesake = names.includes(basename(file, '.test.ts'));
+		// The file of a command or an alarm often has its name, which the tests then quote.
+		const quotesName = names.some((name) => text.includes(`'${name}'`));
+		const nearness = inProcess.includes(file) ? 1.5 + sharedFolders(file, path) / 2 : 1;
+		return nearness * (isNamesake ? 3 : 1) * (quotesName ? 1.5 : 1);
+	};
+	return tests
+		.map((file, index) => ({ file, score: scores[index] * weightOf(file, texts[index]) }))
+		.sort((a, b) => b.score - a.score)
+		.map(({ file }) => file);
+}
+
+/** From the most specific choice to the least. They can be empty, and can overlap. */
+function* candidatesFor(path: string, chosen: ReadonlySet<string>): Generator<Choice> {
+	if (path.endsWith('.md')) yield { files: find('test/unit/docs/*.test.ts'), reason: 'the tests of the manual' };
+	if (path.startsWith(BROWSER_CODE)) {
+		const reason = "the tests with a browser, in which Node's coverage cannot see what runs";
+		yield { files: importersOf('test/support/browser.ts').filter(isTest), reason };
+	}
 	yield { files: find(`${mirrored(path)}/**/*.test.ts`), reason: `the tests in ${mirrored(path)}` };
 	yield { files: find(`${mirrored(path).replace(/\.ts$/, '')}.test.ts`), reason: 'the tests with the same name' };
 	const importers = importersOf(path).filter(isTest);
-	const simulated = importers.filter((file) => matchesGlob(file, 'test/{unit,whole,compliance}/**'));
+	const simulated = importers.filter((file) => matchesGlob(file, IN_PROCESS));
 	const files = simulated.length > 0 ? simulated : importers;
 	if (files.length <= MOST_IMPORTERS) yield { files, reason: 'the tests that import it' };
-	for (let folder = dirname(path); hasOneSubject(folder); folder = dirname(folder)) {
-		const reason = `the tests in the nearest folder, ${mirrored(folder)}`;
-		yield { files: find(`${mirrored(folder)}/*.test.ts`), reason };
-		yield { files: find(`${mirrored(folder)}/**/*.test.ts`), reason };
-	}
+	if (codeIn(path).length === 0) return;
+	const similar = similarTests(path).filter((file) => !chosen.has(file));
+	const reason = 'the tests that share most words with it, without their long cases';
+	for (const count of ROUNDS) yield { files: similar.splice(0, count), reason, isGuess: true };
 }
 
-/** A path with no tests nearby, such as a port's interface, gets those of the nearest file that uses it. */
-export function chooseTests(path: string): Choice | undefined {
-	const users = new Set([path]);
-	for (const user of users) {
-		for (const { files, reason } of choicesFor(user)) {
-			if (files.length > 0) return { files, reason: user === path ? reason : `${user} uses it, so ${reason}` };
-		}
-		for (const importer of importersOf(user)) users.add(importer);
-		// Nothing imports the program of a child process, but something imports its folder.
-		if (hasOneSubject(dirname(user))) users.add(dirname(user));
+/** Each choice has only tests that no earlier one has. The caller takes as many as it needs. */
+export function* choicesFor(path: string): Generator<Choice> {
+	const chosen = new Set<string>();
+	for (const choice of candidatesFor(path, chosen)) {
+		const files = choice.files.filter((file) => !chosen.has(file));
+		for (const file of files) chosen.add(file);
+		if (files.length > 0) yield { ...choice, files };
 	}
-	return undefined;
 }

@@ -1,9 +1,9 @@
 /** `npm test`. scripts/gate.ts has the longer harnesses. */
 import { globSync } from 'node:fs';
 import { CATCHERS, testOf } from '../test/long/mutants/catalogue.ts';
-import { FULL_OUTPUT, type Output, QuietOutput, testCounts } from './stage-output.ts';
+import { QuietOutput } from './stage-output.ts';
 import { LANES, REPOSITORY, runStages, type Stages, simulations, tests, unitTests, WORKER } from './stages.ts';
-import { stagesFor } from './test-paths.ts';
+import { runPaths } from './test-paths.ts';
 
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
@@ -59,16 +59,6 @@ npm test -- STAGE [OPTION…]     one stage of that: ${Object.keys(STAGES).join(
 
 Options go to Node's test runner, for example --test-name-pattern=TEXT.`;
 
-/** Node's runner passes if a pattern matches no test, so a mistyped pattern would look like a fix. */
-async function runPaths(args: readonly string[]): Promise<void> {
-	const counts: string[] = [];
-	const output: Output = { ...FULL_OUTPUT, ended: (_stage, _outcome, lines) => void counts.push(testCounts(lines)) };
-	await runStages(stagesFor(args, STAGES), [], 1, output);
-	if (counts.some((count) => count !== '')) return;
-	console.error('No test ran. If you gave a pattern, compare it with the names of the tests.');
-	process.exitCode = 1;
-}
-
 async function main(args: readonly string[]): Promise<void> {
 	const selection = args.filter((word) => word !== '--all');
 	if (args[0] === '--help') {
@@ -79,7 +69,7 @@ async function main(args: readonly string[]): Promise<void> {
 	} else if (selection.length === 0 || selection[0] in STAGES) {
 		await runStages(STAGES, selection, LANES, new QuietOutput());
 	} else {
-		await runPaths(selection);
+		await runPaths(selection, STAGES);
 	}
 }
 

@@ -163,6 +163,6 @@ test('CI and the gate divide the cases of a file, and a path runs them all', (t)
 		assert.match(output, /long; run it with: npm test -- \S+a\.test\.mjs$/m);
 	}
 	for (const stage of [GATE.processes, GATE.simulations]) assert.deepEqual(ran(outputOf(stage)), ['long', 'second']);
-	t.mock.method(console, 'log', () => undefined);
-	assert.deepEqual(ran(outputOf(stagesFor(['test/whole'], TESTS).sim)), ['plain', 'long', 'first', 'second']);
+	const { sim } = stagesFor(TESTS, { files: ['test/whole/a.test.ts'] });
+	assert.deepEqual(ran(outputOf(sim)), ['plain', 'long', 'first', 'second']);
 });
