@@ -10,7 +10,8 @@ import { limits } from './limits.ts';
 /**
  * - `first`: the miner software may skip sectors that the mesh has proven. Or the mesh has already sent one partition
  *   of that software's batch, so the chain will refuse the whole batch.
- * - `usual`: the mesh sends only what the miner software has not sent in time.
+ * - `usual`: the mesh sends only what the miner software has not sent in time. A time before the default applies only
+ *   to a batch that the mesh has proven whole.
  * - `last`: the mesh's message could make the chain refuse a better one from the miner software.
  */
 export type StandbyTurn = 'first' | 'usual' | 'last';

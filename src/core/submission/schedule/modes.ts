@@ -6,15 +6,18 @@
  * already proven, so a message of the mesh can void it. `standbyTurn` therefore decides whether the mesh goes `first`,
  * at the `usual` time or `last`, and `standbyEpoch` converts that to an epoch.
  *
- * Invariant: in watch and shadow mode, and while the mode is unknown, nothing is signed or pushed.
+ * Invariants: in watch and shadow mode, and while the mode is unknown, nothing is signed or pushed. Beside sound software,
+ * only a whole batch is sent before the default time, so an earlier setting costs no sector.
  *
  * Example: a miner is in standby mode with the default of 20 epochs, and its deadline is open from epoch 100 to 160.
  * The mesh may send a partition's proof from one of these epochs.
  *
- *     101    the software is not known to have been sound since the challenge, or the mesh has voided its batch
+ *     101    the software is not known to have been sound since the challenge
  *     140    the usual case
  *     157    the mesh cannot prove another partition of the software's batch, which its message would void
  *     152    the same, but the software is down
+ *
+ * With a setting of 59 epochs, the usual case begins at 101 if the mesh has proven the whole batch, and otherwise at 140.
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -33,7 +36,8 @@ import { urgentFrom } from '../timing.ts';
 
 export type StandbyContext = Uses<
 	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections' | 'messages'
->;
+> &
+	Uses<'submissions'>;
 
 /** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
 const UNKNOWN_SOFTWARE: SoftwareView = { partitionsPerMessage: 3, unreadable: Bitfield.empty };
@@ -75,7 +79,8 @@ export function whyModeHolds(state: StandbyContext, partition: Partition, view: 
 export function standbyEpoch(state: StandbyContext, partition: Partition, view: ChainView | undefined): number {
 	const { item, posted } = partition;
 	if (view?.mode?.mode !== 'standby' || item.kind !== 'post' || posted) return -Infinity;
-	const { beforeCloseEpochs } = view.mode;
+	const earliest = isBatchWhole(state, partition, view) ? Infinity : limits.standbyEpochs;
+	const beforeCloseEpochs = Math.min(view.mode.beforeCloseEpochs, earliest);
 	const turn = standbyTurn(state, partition, view);
 	const epoch = standbySendEpoch(item, beforeCloseEpochs, turn);
 	const usualEpoch = standbySendEpoch(item, beforeCloseEpochs, 'usual');
@@ -93,11 +98,16 @@ export function standbyEpoch(state: StandbyContext, partition: Partition, view: 
 
 /** True if standby sends a proof of the deadline first because the software may skip, or would if it were not on chain. */
 export function sendsFirst(state: StandbyContext, view: ChainView | undefined, close: number): boolean {
-	if (view?.mode?.mode !== 'standby') return false;
+	if (view === undefined) return false;
 	return partitionsOf(state, view.miner)
-		.filter(({ item }) => item.kind === 'post' && item.close === close && softwareMaySkip(view, item))
-		.filter((partition) => bestResult(state, partition) !== null)
-		.some((partition) => standbyTurn(state, partition, view) === 'first');
+		.filter(({ item }) => item.kind === 'post' && item.close === close)
+		.some((partition) => bestResult(state, partition) !== null && goesFirst(state, partition, view));
+}
+
+/** True if the partition's proof must land before that of the software, because the software may skip. */
+export function goesFirst(state: StandbyContext, partition: Partition, view: ChainView): boolean {
+	if (view.mode?.mode !== 'standby' || !softwareMaySkip(view, partition.item)) return false;
+	return standbyTurn(state, partition, view) === 'first';
 }
 
 /** The further epochs that the deadline needs if many of its proofs have waited until the end. */
@@ -110,23 +120,45 @@ function signingEpochs(state: StandbyContext, { item }: Partition): number {
  * The chain refuses a whole message if one of its partitions is already proven, and no miner software then splits its
  * batch. So the mesh's message for one partition also voids the software's proofs of the others in that batch. Unless
  * the mesh can replace them all, it leaves the software as much time as it can.
- *
- * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three
- * per message, partition 5 goes last if the mesh cannot replace one of 3 to 7.
  */
 function standbyTurn(state: StandbyContext, partition: Partition, view: ChainView): StandbyTurn {
 	const software = view.software ?? UNKNOWN_SOFTWARE;
 	const { item } = partition;
-	const batch = partitionsIn(state, item.key).filter(
-		(other) => Math.abs(other.item.partition - item.partition) < software.partitionsPerMessage,
-	);
-	const missing = batch.filter((other) => other.localView === 'agrees' && !other.posted);
-	if (!missing.every((other) => canReplace(state, other, software))) return 'last';
+	const batch = batchOf(state, partition, view);
+	if (!batch.filter(isMissing).every((other) => canReplace(state, other, software))) return 'last';
+	if (softwareMaySkip(view, item)) return 'first';
 	// After our message for a neighbour, the software cannot land this partition, unless it is in another batch. A pending
 	// proof suggests that. Only the mesh's messages have a statement, which matters if both use one sender.
 	const isVoided =
 		!view.pendingPosts?.has(item.partition) && batch.some((other) => liveMessageOf(state, other)?.statement);
-	return isVoided || softwareMaySkip(view, item) ? 'first' : 'usual';
+	// If it is in another batch after all, our message voids that one too. So it goes early only if that costs nothing.
+	return isVoided && isBatchWhole(state, partition, view) ? 'first' : 'usual';
+}
+
+/**
+ * The partitions that the software may send in one message with this one, which is among them. Where a batch begins
+ * depends on the software's settings (`BatchPartitions` in Lotus's wdpost_run.go). So every partition that is near enough
+ * counts: with three per message, the batch of partition 5 is 3 to 7.
+ */
+function batchOf(state: StandbyContext, { item }: Partition, view: ChainView): readonly Partition[] {
+	const { partitionsPerMessage } = view.software ?? UNKNOWN_SOFTWARE;
+	const isNear = (other: Partition): boolean => Math.abs(other.item.partition - item.partition) < partitionsPerMessage;
+	return partitionsIn(state, item.key).filter(isNear);
+}
+
+const isMissing = ({ localView, posted }: Partition): boolean => localView === 'agrees' && !posted;
+
+/**
+ * True if the mesh can void the batch without any loss: it has all the proofs, and they skip only sectors that the
+ * operator has given up. A proof that is still to come does not count, because its prover may die. Nor does one with a
+ * fallback, which high fees may send in its place (content/fallback.ts).
+ */
+function isBatchWhole(state: StandbyContext, partition: Partition, view: ChainView): boolean {
+	const isWhole = (other: Partition): boolean =>
+		bestResult(state, other) !== null &&
+		awaitedSkips(state, other).size === 0 &&
+		!state.submissions.get(other.item.id)?.fallback;
+	return batchOf(state, partition, view).filter(isMissing).every(isWhole);
 }
 
 /** The software reads the sectors once, so any fault since the challenge may have made it skip some. */

@@ -57,6 +57,8 @@ export abstract class Caller extends Site implements Process {
 	lostPartition: number | undefined;
 	/** Its own check fails for these sectors, although their files are whole. */
 	skipped: readonly number[] = [];
+	/** It can read the files whose permissions keep the mesh out. */
+	ownsFiles = false;
 	/** The time of a WindowPoSt in its own prover. */
 	drawProofMs: DrawProofMs = () => this.world.layout.proveMs;
 	/** Its limit for the fee of a message, in attoFIL. */
@@ -161,12 +163,13 @@ export abstract class Caller extends Site implements Process {
 	canRead(miner: number, sector: number): boolean {
 		if (this.skipped.includes(sector)) return false;
 		const { machines, running, web, network } = this.world;
+		const opens = (failure?: string): boolean => !failure || (this.ownsFiles && failure === 'unreadable');
 		const holders = machines.filter(
 			({ host, disks }) =>
 				(host === this.host || !web.isBlocked(this.host, host)) &&
 				disks
 					.filter(({ path }) => !this.unlisted.has(path) && !this.unreadable.has(path))
-					.some((disk) => !disk.failureOf(miner, sector) && this.looksIn(disk, miner, sector)),
+					.some((disk) => opens(disk.failureOf(miner, sector)?.failure) && this.looksIn(disk, miner, sector)),
 		);
 		// Behind a split, no member reaches both the holder and the adapter.
 		const isInMesh = (holder: Machine): boolean =>

@@ -4,7 +4,7 @@ import { longEpochMs } from '../../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE, idleRecord, MINER } from '../../../../support/core.ts';
-import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce } from '../../../../support/submit-bench.ts';
+import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce, workOf } from '../../../../support/submit-bench.ts';
 
 const { challenge, close } = DUE_CHALLENGE;
 const shadow = { mode: { mode: 'shadow' } };
@@ -150,13 +150,23 @@ test('standby mode waits only for software that was sound before the challenge',
 });
 
 test('an unproven neighbour holds a proof back, unless the mesh will prove it in time and can read it', () => {
-	const { id } = new SubmitBench().state.partitions.values().find(({ item }) => item.partition === 1).item;
+	const { id } = workOf(1);
 	const prepared = (...skips) =>
 		submitter([0])(
 			NOW,
 			software(3, { soundSince: NOW, comingProofs: skips.map((mostSkips) => ({ work: id, mostSkips })) }),
 		);
 	assert.deepEqual([prepared(), prepared(1), prepared(0)], [[], [], [0]]);
+});
+
+test('a time before the default applies only once all proofs of the batch exist', () => {
+	const { id } = workOf(1);
+	const coming = software(3, { comingProofs: [{ work: id, mostSkips: 0 }] });
+	const early = { ...coming, mode: { mode: 'standby', beforeCloseEpochs: 59 } };
+	assert.deepEqual(submitter([0, 1])(NOW, early), [0]);
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.standbyEpochs - 1, early), []);
+	assert.deepEqual(prepared(close - limits.standbyEpochs, early), [0]);
 });
 
 test('after a message that voids a batch, the rest of it does not wait for sound software', () => {

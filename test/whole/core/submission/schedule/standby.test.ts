@@ -8,22 +8,26 @@ import { World } from '../../../../sim/whole/world.ts';
 import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const MINER = 1000;
-const { challenge, close } = epochsOf(1);
+const { challenge, open, close } = epochsOf(1);
 
-/** Partition n has the sectors 2n and 2n + 1. Only the miner software can read `unread`, whose node never starts. */
+/**
+ * By default, partition n has the sectors 2n and 2n + 1. Only the miner software can read `unread`, whose node never
+ * starts.
+ */
 async function standBy(
 	caller: Layout['caller'],
 	partitions: number,
 	unread: number[],
 	softwareEpochs: number,
+	partitionSectors = 2,
 ): Promise<World> {
-	const sectors = range(2 * partitions);
+	const sectors = range(partitionSectors * partitions);
 	const read = sectors.filter((sector) => !unread.includes(sector));
 	const world = await World.create({
 		...TIMING,
 		caller,
 		proveMs: softwareEpochs * TIMING.epochMs,
-		miners: [{ id: MINER, mode: 'standby', partitionSectors: 2, deadlines: { 1: sectors } }],
+		miners: [{ id: MINER, mode: 'standby', partitionSectors, deadlines: { 1: sectors } }],
 		machines: [
 			{ ...complete('one'), disks: { '/a': { [MINER]: read } }, hasRecord: true },
 			{ name: 'two', roles: ['storage'], disks: { '/b': { [MINER]: unread } } },
@@ -121,3 +125,30 @@ test('giving up the sectors that the mesh cannot read ends the wait of their nei
 	await world.runTo(close - 6);
 	assert.deepEqual(postedOf(world), [0, 1]);
 });
+
+// One sector in 100 is the most that counts as a few.
+test('a proof that goes first is not held for a few missing sectors', async () => {
+	using world = await standBy('lotus', 1, [0], 10, 100);
+	await world.runTo(challenge);
+	world.callers[0].skipped = range(50);
+	await world.callers[0].restart();
+	await world.runTo(open + 8);
+	assert.deepEqual(world.chain.faults(MINER), [0]);
+});
+
+// lotus-miner sends partitions 0 to 2 in one message, and 3 in another. The mesh cannot read `denied`, and lotus-miner
+// skips `skipped` for a reason that no probe shows.
+for (const [what, denied, skipped] of sweep(1, [
+	['saves a whole batch, and leaves the next one to the program if the mesh lacks a sector of it', [300], [0]],
+	['leaves a whole partition to the program if the mesh lacks a sector of its batch', [200], []],
+] as const)) {
+	test(`\`--before-close 59\` ${what}`, SWEPT, async () => {
+		using world = await standBy('lotus', 4, [], 14, 100);
+		world.machine('one').disks[0].write(MINER, denied, 'denied');
+		Object.assign(world.callers[0], { skipped, ownsFiles: true });
+		await world.runTo(challenge);
+		await world.setMode(MINER, 'standby', 59);
+		await world.runTo(open + 20);
+		assert.deepEqual([postedOf(world), world.chain.faults(MINER)], [[0, 1, 2, 3], []]);
+	});
+}
