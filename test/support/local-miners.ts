@@ -114,6 +114,7 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 	const inputs = {
 		height: 0,
 		mode: 'active',
+		rosterMiners: [MINER],
 		softwarePaths: [],
 		partitionCalls: 0,
 		replicaEpochs: {},
@@ -139,6 +140,7 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 	const machines = new Machines(holders);
 	const members = {
 		self: 'chain',
+		miners: () => inputs.rosterMiners,
 		// `Inventory` compares each member with that of the last poll.
 		storage: () => holders.map((one) => ({ ...one })),
 		machines: () => machines,

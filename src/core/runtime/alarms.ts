@@ -5,7 +5,6 @@
 
 import { ALARMS, alarmOf, type Code, type Facts } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
-import { largestGroup } from './lists.ts';
 import { emit, ignore } from './outbox.ts';
 import type { Runtime } from './state.ts';
 import { isReached } from './timers.ts';
@@ -18,33 +17,19 @@ export function raiseAlarm<C extends Code>(state: Runtime, code: C, subject: str
 		active.at = state.now;
 		return;
 	}
-	if (state.alarms.size >= limits.alarms && !makeRoom(state, code, facts.miner)) {
+	// Most subjects are partitions, members or slots, whose numbers are limited. But an alarm about a past action can have
+	// any number, such as one for each external message.
+	const alike =
+		ALARMS[code].ends === 'quiet' ? [...state.alarms.values()].filter(({ alarm }) => alarm.code === code) : [];
+	const last = alike[limits.alarms - 1]?.alarm;
+	if (last !== undefined) {
+		updateAlarm(state, last.code, last.subject, { omitted: 1 });
 		ignore(state, 'too-many-alarms');
 		return;
 	}
 	const raised = alarmOf(code, subject, facts);
 	state.alarms.set(key, { alarm: raised, at: state.now });
 	emit(state, { type: 'alarm', alarm: raised });
-}
-
-/**
- * A problem in a thousand partitions can fill the table, and must not hide other alarms. So we clear one alarm of the
- * most frequent code, from the miner that has the most of them. Returns false if the new alarm is itself of that kind,
- * and should be dropped instead.
- */
-function makeRoom(state: Runtime, newCode: Code, newMiner: unknown): boolean {
-	const alarms = state.alarms.values().map((active) => active.alarm);
-	const ofTopCode = largestGroup(alarms, (alarm) => alarm.code);
-	const ofTopMiner = largestGroup(ofTopCode, (alarm) => alarm.facts.miner);
-	const ofNewMiner = ofTopCode.filter((alarm) => alarm.facts.miner === newMiner);
-	const [victim] = ofTopMiner;
-	// One alarm of that code gets the fact `omitted`, which shows that the list is incomplete.
-	const marked = ofTopCode.find((alarm) => alarm !== victim && 'omitted' in alarm.facts) ?? ofTopCode.at(-1);
-	if (marked !== undefined) updateAlarm(state, marked.code, marked.subject, { omitted: 1 });
-	const wouldBeTopMiner = ofNewMiner.length + 1 >= ofTopMiner.length;
-	if (victim === undefined || (victim.code === newCode && wouldBeTopMiner)) return false;
-	clearAlarm(state, victim.code, victim.subject);
-	return true;
 }
 
 /** Keeps the figures of an active alarm current, without reporting it again. */

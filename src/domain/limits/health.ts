@@ -10,9 +10,9 @@ export const healthLimits = {
 	/** Requests that a report has open at once, one for each miner or deadline. */
 	reportRequests: 8,
 	/**
-	 * Unreadable sectors are reported by place, such as a storage path. This many places per miner get a
-	 * `sectors-at-risk` alarm of their own, and one more alarm counts the rest. It also bounds other lists of paths and
-	 * hosts in reports.
+	 * Unreadable sectors are reported by place, such as a storage path. At most this many places per miner get a
+	 * `sectors-at-risk` alarm of their own, and the others share some. It also bounds other lists of paths and hosts in
+	 * reports.
 	 */
 	riskAlarms: 32,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */

@@ -162,7 +162,7 @@ export const operatorLimits = {
 	extProverRequests: 32,
 
 	// Alarms and history.
-	/** Active alarms per code on one node. The alarms of the core share this number, and the most frequent code yields. */
+	/** Alarms of one code about past actions, such as `foreign-message`. The reports say that there are more. */
 	alarms: 256,
 	/** Incidents that a node shows and notifies. Beyond this, the codes take turns, and the reports count the rest. */
 	incidents: 512,

@@ -116,7 +116,8 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 
 /**
  * Shortens a list with `cut`, which keeps a prefix. The codes and the miners take turns, so that a flood hides no other
- * fault. The first incident of each code counts those that are left out.
+ * fault. The incidents that count sectors come right after the first turn, because the verdicts add them up. The first
+ * incident of each code counts those that are left out.
  */
 export function truncateFairly(
 	incidents: readonly Incident[],
@@ -124,7 +125,9 @@ export function truncateFairly(
 ): Incident[] {
 	const byCode = Map.groupBy(incidents, ({ code }) => code);
 	const byMiner = [...byCode.values()].flatMap((all) => inTurns(all, ({ miners }) => miners?.join()));
-	const kept = new Set(cut(inTurns(byMiner, ({ code }) => code)));
+	const turns = inTurns(byMiner, ({ code }) => code);
+	const counting = turns.filter(({ component }) => component === 'sectors' || component === 'power');
+	const kept = new Set(cut([...new Set([...turns.slice(0, byCode.size), ...counting, ...turns])]));
 	return incidents.flatMap((incident) => {
 		if (!kept.has(incident)) return [];
 		const sameCode = byCode.get(incident.code) ?? [];

@@ -178,9 +178,10 @@ function stakeLines({ incident, cause, consequences = [], verdicts = [] }: Notif
 }
 
 function lossLines(lead: Incident, group: readonly Incident[]): string[] {
-	// `withVerdicts` has added up the power of all misses.
+	// `withVerdicts` has added up the power of the listed misses. After hours without proofs, they may not be all.
+	const atLeast = group.some(({ code, omitted }) => code === lead.code && omitted) ? 'at least ' : '';
 	if (lead.code === 'deadline-missed' && lead.powerBytes)
-		return [`This has cost ${powerText(lead.powerBytes)} of power until the sectors recover.`];
+		return [`This has cost ${atLeast}${powerText(lead.powerBytes)} of power until the sectors recover.`];
 	// The daily reminder of lost power has a lead that sums up the other incidents, and would count their sectors twice.
 	const faulty = group.filter((one) => isFaulty(one) && one.id !== REMINDER_ID);
 	const sectors = sectorsOf(faulty);

@@ -2,46 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { raisePartitionAlarm } from '../../../../src/core/deadlines/index.ts';
-import { clearAlarm, raiseAlarm } from '../../../../src/core/runtime/index.ts';
+import { raiseAlarm } from '../../../../src/core/runtime/index.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
 
-test('a flood of one alarm code neither hides other alarms nor flaps', () => {
+test('only alarms about past actions are limited, and the reports can say so', () => {
 	const { state } = new CoreBench({ self: ['prover'] });
-	raiseAlarm(state, 'bad-result', 'liar', {});
-	for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, 'submission-refused', `item ${i}`, {});
-	state.out = { persist: [], after: [] };
-	raiseAlarm(state, 'submission-refused', 'one more', {});
-	assert.deepEqual(state.out.after, []);
-	raiseAlarm(state, 'key-cloned', 'self', {});
-	assert.deepEqual(
-		state.out.after.map(({ type }) => type),
-		['alarm-cleared', 'alarm'],
-	);
-	assert.equal(state.alarms.size, limits.alarms);
-	assert.ok(state.alarms.has('bad-result/liar') && state.alarms.has('key-cloned/self'));
-	const marked = state.alarms.values().flatMap(({ alarm }) => (alarm.facts['omitted'] ? alarm.code : []));
-	assert.deepEqual(marked, ['submission-refused'], 'the reports can say that alarms are left out');
-	clearAlarm(state, 'submission-refused', 'item 1');
-	raiseAlarm(state, 'submission-refused', 'one more', {});
-	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
-});
-
-test("one miner's flood of an alarm does not hide the same alarm of another miner", () => {
-	const { state } = new CoreBench({ self: ['prover'] });
-	const raiseAll = (): void => {
-		for (const miner of ['f01000', 'f01001', 'f01002']) {
-			const count = miner === 'f01002' ? 1 : 2 * limits.alarms;
-			for (let i = 0; i < count; i++) raiseAlarm(state, 'deadline-missed', `${miner}/${i}`, { miner });
-		}
-	};
-	raiseAll();
-	assert.ok(state.alarms.has('deadline-missed/f01002/0'));
-	assert.equal(state.alarms.size, limits.alarms);
-	state.out = { persist: [], after: [] };
-	raiseAll();
-	assert.deepEqual(state.out.after, [], 'nothing flaps');
+	for (const code of ['foreign-message', 'deadline-missed', 'bad-result'])
+		for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, code, `item ${i}`, {});
+	assert.equal(state.alarms.size, 4 * limits.alarms);
+	const marked = state.alarms.values().flatMap(({ alarm }) => (alarm.facts.omitted ? [alarm.code] : []));
+	assert.deepEqual([...marked].sort(), ['bad-result', 'foreign-message']);
 });
 
 test("a partition's alarms, including deadline-missed, last until it is retired", () => {

@@ -84,7 +84,7 @@ export class MissAudit {
 			const error = await this.#audit(miner, head, signal).catch(expected);
 			if (error) log.debug({ error, miner: minerAddress(miner) }, 'failed to read a closed deadline');
 		}
-		const raised = this.#state.raised.filter(({ untilWallMs }) => untilWallMs > clock.wallMs()).slice(-limits.alarms);
+		const raised = this.#state.raised.filter(({ untilWallMs }) => untilWallMs > clock.wallMs()).slice(-limits.works);
 		this.#state = { next, raised };
 		alarms.replace('deadline-missed', new Map(raised.map(({ row }) => [row.work, factsOf(row, roster())])));
 		const state = JSON.stringify(this.#state);

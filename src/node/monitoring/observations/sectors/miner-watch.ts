@@ -4,7 +4,7 @@
  *
  * The result of that comparison is the "coverage" (coverage.ts). A "risk" is a group of sectors that need a proof, have
  * no usable copy, and were last seen in one place. Each risk becomes one `sectors-at-risk`, whose subject names the
- * place.
+ * place. If there are many, some share an alarm (alarms/shared-alarms.ts).
  *
  * Invariant: a risk that a restart or a move of files could explain raises its alarm only after it has lasted
  * `RISK_DELAY_EPOCHS`. Damage to a listed copy, or an unavailable path, raises it at once.
@@ -24,14 +24,15 @@ import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import {
 	faultAlarm,
+	isCertain,
 	type MinerSectors,
-	overflowAlarm,
 	precheckAlarms,
 	type ReportedAlarm,
 	riskAlarm,
 	riskSubject,
 	unindexedAlarm,
 } from './alarms/sector-alarms.ts';
+import { shareAlarms } from './alarms/shared-alarms.ts';
 import type { Health, MinerState, MinerSummary } from './api.ts';
 import { type Faults, FaultWatch } from './chain/fault-watch.ts';
 import { MinerReader } from './chain/miner-reader.ts';
@@ -102,11 +103,13 @@ export class MinerWatch {
 	#unindexedCache: { readonly unindexed: Unindexed; readonly risks: readonly UnindexedRisk[] } | undefined;
 	/** When each current risk was first seen, by alarm subject, oldest first. An entry is removed when its risk ends. */
 	readonly #riskSince = new Map<string, number>();
+	/** The subjects of the risks that an alarm counts. */
+	#raisedRisks = new Set<string>();
 	/** The storage nodes that were still listing a path at the last refresh, and when each was first seen to do so. */
 	#listingSince = new Map<NodeId, number>();
 	/** When a refresh last asked for the read speeds. */
 	#speedsFetchedAt = Number.NEGATIVE_INFINITY;
-	/** The sectors for `checkUnlisted`: the first of each risk, if no node lists it. Each refresh replaces them. */
+	/** The sectors for `checkUnlisted`: the one that each alarm explains, if no node lists it. Each refresh replaces them. */
 	#unlisted = Bitfield.empty;
 	/** When `checkUnlisted` last started a check. */
 	#unlistedCheckedAt = Number.NEGATIVE_INFINITY;
@@ -248,7 +251,7 @@ export class MinerWatch {
 		};
 		return [
 			...this.#riskAlarms(situation, risks),
-			...unindexed.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),
+			...shareAlarms(summary.miner, members.miners().length, unindexed).map((risk) => unindexedAlarm(situation, risk)),
 			...(skipAlarm ? [skipAlarm] : []),
 			...(summary.faulty > 0 ? [faultAlarm(situation, state, faults)] : []),
 			...precheckAlarms(situation),
@@ -256,7 +259,7 @@ export class MinerWatch {
 	}
 
 	/** Returns the current risks by alarm subject, and brings `#riskSince` up to date. Larger new risks enter it first. */
-	#trackRisks(situation: MinerSectors, risks: readonly Risk[], wasRaised: Set<string>, now: number): Map<string, Risk> {
+	#trackRisks(situation: MinerSectors, risks: readonly Risk[], now: number): Map<string, Risk> {
 		// The first listing of a large path takes minutes, and until then no node lists its sectors. So the alarm for
 		// sectors that were never seen waits for the listing, unless it is already raised.
 		const isListing = this.#listingSince.values().some((since) => now - since < limits.pathListingMs);
@@ -264,7 +267,7 @@ export class MinerWatch {
 			risks.toSorted((a, b) => b.count - a.count).map((risk) => [riskSubject(situation, risk.place), risk]),
 		);
 		const neverSeenSubject = riskSubject(situation, null);
-		if (isListing && !wasRaised.has(neverSeenSubject)) bySubject.delete(neverSeenSubject);
+		if (isListing && !this.#raisedRisks.has(neverSeenSubject)) bySubject.delete(neverSeenSubject);
 		for (const subject of this.#riskSince.keys()) if (!bySubject.has(subject)) this.#riskSince.delete(subject);
 		for (const subject of bySubject.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
 		return bySubject;
@@ -272,26 +275,24 @@ export class MinerWatch {
 
 	/** Decides which risks raise an alarm now. It also chooses the sectors for `checkUnlisted`. */
 	#riskAlarms(situation: MinerSectors, risks: readonly Risk[]): readonly ReportedAlarm[] {
-		const now = this.#ports.clock.now();
-		const wasRaised = new Set(
-			this.report?.alarms.flatMap(({ code, subject }) => (code === 'sectors-at-risk' ? subject : [])),
-		);
-		const bySubject = this.#trackRisks(situation, risks, wasRaised, now);
+		const { clock, members } = this.#ports;
+		const now = clock.now();
+		const bySubject = this.#trackRisks(situation, risks, now);
 		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
-		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
-		const subjects = [...this.#riskSince.keys()];
 		const riskOf = (subject: string): Risk => bySubject.get(subject) as Risk;
+		const raised = [...this.#riskSince].filter(
+			([subject, since]) =>
+				this.#raisedRisks.has(subject) || now - since >= delayMs || isCertain(situation, riskOf(subject)),
+		);
+		this.#raisedRisks = new Set(raised.map(([subject]) => subject));
+		const oldestFirst = [...this.#riskSince.keys()].map(riskOf);
+		const share = (isRaised?: (risk: Risk) => boolean): Risk[] =>
+			shareAlarms(situation.summary.miner, members.miners().length, oldestFirst, isRaised);
 
-		// The oldest risks get an alarm each, so that a new risk never displaces a raised alarm. The others share one.
-		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
-		const overflow = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
-		const firstSectors = oldest.map(({ first }) => Math.min(...first));
+		// The risks that still wait are checked too, so that their alarm has the right advice from the start.
+		const firstSectors = share().map(({ first }) => Math.min(...first));
 		this.#unlisted = Bitfield.of(firstSectors.filter((sector) => this.copies.listed(sector).length === 0));
-
-		// `isCertain` means that no restart or move of files can explain the risk, so its alarm does not wait.
-		const raised = oldest
-			.map((risk) => riskAlarm(situation, risk))
-			.filter(({ subject, isCertain }) => isCertain || wasRaised.has(subject) || hasLasted(subject));
-		return overflow.length === 0 ? raised : [...raised, overflowAlarm(situation, overflow)];
+		const alarmed = share(({ place }) => this.#raisedRisks.has(riskSubject(situation, place)));
+		return alarmed.map((risk) => riskAlarm(situation, risk));
 	}
 }

@@ -308,3 +308,13 @@ test('a flood of one alarm does not push out a later one, and the omitted alarms
 		);
 	}
 });
+
+test('a flood of other alarms pushes out none that counts sectors', async () => {
+	const fixture = await AlertsFixture.settled();
+	const paths = Array.from({ length: limits.incidents }, (_, i) => `/mnt/${i}`);
+	fixture.alarms = {
+		a: [...paths.map((path) => lostDisk(path)), ...paths.slice(0, 400).map((path) => atRisk(1, path))],
+	};
+	await fixture.run(2);
+	assert.equal(fixture.shown().filter(({ code }) => code === 'sectors-at-risk').length, 400);
+});

@@ -28,6 +28,7 @@ import {
 	type SectorLocations,
 	UNSEEN_FAULT,
 } from './sector-advice.ts';
+import type { Shared } from './shared-alarms.ts';
 import { placeText, rangesText } from './text.ts';
 
 const MINUTE_MS = 60_000;
@@ -47,14 +48,18 @@ export function riskSubject({ summary: { miner } }: MinerSectors, place: Place |
 }
 
 /**
- * With `isCertain`, miner-watch.ts raises the alarm without a delay. It is false if a restart or a move of files would
- * look the same, or if another node may still read the sectors through a mount or proxy storage.
+ * True if miner-watch.ts raises the alarm without a delay. It is false if a restart or a move of files would look the
+ * same, or if another node may still read the sectors through a mount or proxy storage.
  */
-export function riskAlarm(
-	situation: MinerSectors,
-	{ place, count, first, deadlines, viewed }: Risk,
-): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
-	const { summary, copies } = situation;
+export function isCertain({ copies }: MinerSectors, { place, first, viewed }: Risk): boolean {
+	const sector = Math.min(...first);
+	const isListed = copies.listed(sector).some(({ node, path }) => node === place?.node && path === place.path);
+	return isListed && place?.path !== null && !viewed && !copies.lastFailure(sector)?.arriving;
+}
+
+export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'sectors-at-risk'> {
+	const { place, count, first, deadlines, shared } = risk;
+	const { summary } = situation;
 	const { miner, provingPeriod, sectorSize } = summary;
 	// If the open deadline is already proven, its sectors are next needed a proving period later.
 	const nextClose = ({ close, provenPartitions, duePartitions }: DeadlineSummary): number =>
@@ -66,11 +71,9 @@ export function riskAlarm(
 	const isNodeDown = place !== null && place.path === null;
 	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
 	const fullStop = /[.?!]$/.test(cause) ? '' : '.';
-	const isListed = copies.listed(firstSector).some(({ node, path }) => node === place?.node && path === place.path);
 	return {
 		code: 'sectors-at-risk',
-		subject: riskSubject(situation, place),
-		isCertain: isListed && !isNodeDown && !viewed && !copies.lastFailure(firstSector)?.arriving,
+		subject: shared?.subject ?? riskSubject(situation, place),
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${fullStop} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
 			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
@@ -80,6 +83,7 @@ export function riskAlarm(
 			...where,
 			...(isNodeDown && { code: 'stream-not-connected' }),
 			...(isNodeDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
+			...(shared?.omitted && { omitted: shared.omitted }),
 			powerBytes: count * sectorSize,
 			deadline,
 			epochsLeft,
@@ -87,21 +91,8 @@ export function riskAlarm(
 	};
 }
 
-/**
- * Only `limits.riskAlarms` places get an alarm of their own. This one counts the sectors of all further `risks`, which
- * must be sorted oldest first, and describes the newest.
- */
-export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
-	const { code, facts } = riskAlarm(situation, {
-		...(risks.at(-1) as Risk),
-		count: risks.reduce((sum, { count }) => sum + count, 0),
-		deadlines: new Set(risks.flatMap(({ deadlines }) => [...deadlines])),
-	});
-	return { code, subject: `${facts.miner} (other places)`, facts: { ...facts, omitted: risks.length } };
-}
-
 /** The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. */
-export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
+export function unindexedAlarm(situation: MinerSectors, risk: Shared<UnindexedRisk>): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
 	// Only the figures of an ordinary risk apply. Its cause and its fix are replaced below.
 	const { step: _step, code: _error, ...figures } = facts;

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
-import { limits } from '../../../../../../src/domain/limits.ts';
 import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import {
 	readDeadline,
@@ -150,16 +149,23 @@ test('the report of a deadline counts and locates its faulty sectors and those w
 	});
 });
 
-test('risks beyond the limit are counted in one further alarm', async () => {
-	const sectors = Array.from({ length: limits.riskAlarms + 3 }, (_, sector) => sector);
+test('with 40 miners, few alarms count all sectors of a dead enclosure at once, and a later loss is told apart', async () => {
+	const sectors = Array.from({ length: 60 }, (_, sector) => sector);
 	const disks = sectors.map((sector) => ({ path: `/${sector}`, sectors: [sector] }));
-	const store = holder('disks', ...disks);
-	const miners = localMiners({ 20: [partition(sectors)] }, [store]);
+	const [server, other] = [holder('server', ...disks), holder('other', { path: '/z', sectors: [60, 61, 62] })];
+	const miners = localMiners({ 20: [partition([...sectors, 60, 61, 62])] }, [server, other]);
+	miners.inputs.rosterMiners = Array.from({ length: 40 }, (_, i) => MINER + i);
+	const countsAfter = async (epochs) =>
+		Object.fromEntries((await miners.pass(epochs)).map(({ subject, facts }) => [subject, facts.count]));
 	await miners.pass(1);
-	store.scan(...disks.map((disk) => ({ ...disk, problem: 'not mounted' })));
-	const alarms = await miners.pass(RISK_DELAY_EPOCHS + 2);
-	assert.deepEqual(
-		alarms.flatMap(({ facts }) => facts.omitted ?? []),
-		[3],
-	);
+	server.scan(...disks.map((disk) => ({ ...disk, problem: 'not mounted' })));
+	const enclosure = {
+		'f01000 server:/0': 1,
+		'f01000 server:/1': 1,
+		'f01000 server:/2': 1,
+		'f01000 server (other paths)': 57,
+	};
+	assert.deepEqual(await countsAfter(1), enclosure);
+	other.scan({ path: '/z', sectors: [62] });
+	assert.deepEqual(await countsAfter(RISK_DELAY_EPOCHS + 2), { ...enclosure, 'f01000 other (other paths)': 2 });
 });
