@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isFailure } from '../oracle.ts';
 import type { Notification } from '../receivers.ts';
-import { judgePages, needlessPages } from './pages.ts';
+import { expectPages, judgePages, needlessPages } from './pages.ts';
 
 const FAULT = { from: 100, until: 150 };
 
@@ -42,4 +42,10 @@ test('one further page for a fault is counted, and any other needless page fails
 	assert.partialDeepStrictEqual(judge([110, 155]), { faults: 1, messages: 2 });
 	assert.ok(!judge([110, 155]).findings.some(isFailure));
 	for (const epochs of [[99, 110], [155], [110, 120, 130]]) assert.ok(judge(epochs).findings.some(isFailure));
+});
+
+test('a seed with documented pages passes only with exactly those', () => {
+	const expected = judgePages([page(1), page(2)]).findings.map(({ detail }) => detail);
+	const fails = (...epochs) => expectPages(judgePages(epochs.map((at) => page(at))), expected).findings.some(isFailure);
+	assert.deepEqual([fails(1, 2), fails(), fails(1), fails(1, 3), fails(1, 2, 3)], [false, true, true, true, true]);
 });

@@ -4,6 +4,7 @@
  * Without a fault every page is needless, also during approved work. A fault needs one page. A further page is needed
  * only if it changes the operator's task, because it names another miner or leaves less time.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { headline } from '../oracle.ts';
 import type { Played } from '../play.ts';
 import type { Notification } from '../receivers.ts';
@@ -46,6 +47,13 @@ export function judgePages(notifications: readonly Notification[], fault?: Fault
 	const faults = Number(pages.length > needless.length);
 	const findings = needless.map((page) => ({ rule, detail: headline(page) }));
 	return { findings, faults, messages: faults + needless.length };
+}
+
+/** For a seed whose needless pages are known. A missing, a further or a different page fails it. */
+export function expectPages({ findings }: JudgedPages, expected: readonly string[]): JudgedPages {
+	const sent = findings.map(({ detail }) => detail);
+	if (isDeepStrictEqual(sent, expected)) return { findings: [] };
+	return { findings: [...findings, { rule: 'error', detail: `expected exactly: ${expected.join('; ')}` }] };
 }
 
 function isNews(page: Notification, earlier: readonly Notification[]): boolean {

@@ -14,11 +14,13 @@
  * A seed is `untested` if it gives no promise to act on, as when a disk fails too late for any repair. Outliers occur
  * only in the history, and blocks are not judged.
  */
+import { DOCUMENTED_PAGES } from '../../found-seeds.ts';
 import type { Played } from '../play.ts';
 import { drawCase, type Task } from './draw.ts';
 import { keepSilentEdits, trustPlan } from './edits.ts';
 import { followGuides } from './guides.ts';
 import { useWindow } from './maintenance.ts';
+import { expectPages } from './pages.ts';
 import { useTimeLeft } from './time-left.ts';
 import { type Result, Trial } from './trial.ts';
 
@@ -36,7 +38,7 @@ export async function playOperator(seed: number): Promise<Played> {
 	const trial = new Trial(drawCase(seed));
 	const failed = (error: Error): Result => ({ outcome: 'error', detail: error.message.trim() });
 	const { outcome, detail } = await PLAYERS[trial.case.task](trial).catch(failed);
-	const { pages, story } = trial;
+	const pages = seed in DOCUMENTED_PAGES ? expectPages(trial.pages, DOCUMENTED_PAGES[seed]) : trial.pages;
 	const harm = outcome === 'lost' || outcome === 'error' ? [{ rule: outcome, detail }] : [];
-	return { ...pages, findings: [...harm, ...pages.findings], summary: `${outcome}; ${detail}`, trace: story };
+	return { ...pages, findings: [...harm, ...pages.findings], summary: `${outcome}; ${detail}`, trace: trial.story };
 }
