@@ -18,6 +18,8 @@ export interface Stage {
 	readonly needs?: Need | undefined;
 	/** It has the machine to itself: the stages before it end first, and those after it wait. */
 	readonly isAlone?: boolean;
+	/** It deletes and rebuilds dist/. Such stages share one lane, so that they never overlap. */
+	readonly rebuildsDist?: boolean;
 }
 
 export type Stages = Readonly<Record<string, Stage>>;
@@ -72,8 +74,8 @@ export async function runStages(
 	const startedMs = performance.now();
 	const outcomes: Record<string, Outcome> = {};
 	const logs = new Map<string, string[]>();
-	const runAll = async (queue: Iterable<[string, Stage]>): Promise<void> => {
-		for (const [known, stage] of queue) {
+	const runAll = async (group: Iterable<[string, Stage]>): Promise<void> => {
+		for (const [known, stage] of group) {
 			const lines: string[] = [];
 			logs.set(known, lines);
 			output.started(known);
@@ -86,9 +88,12 @@ export async function runStages(
 		}
 	};
 	for (const batch of batchesOf(stages)) {
-		// The lanes share one iterator, so each takes the next stage when it becomes free.
-		const queue = batch.values();
-		await Promise.all(Array.from({ length: lanes }, () => runAll(queue)));
+		// The lanes share one iterator, so each takes the next group of stages when it becomes free.
+		const queue = Map.groupBy(batch, ([known, { rebuildsDist }]) => rebuildsDist || known).values();
+		const runLane = async (): Promise<void> => {
+			for (const group of queue) await runAll(group);
+		};
+		await Promise.all(Array.from({ length: lanes }, runLane));
 	}
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
 	const failed = [...logs].flatMap(([known, lines]) => (outcomes[known]?.ok ? [] : failedTests(lines)));

@@ -8,7 +8,7 @@ import { GPU_TOOLS, LOTUS, SYSTEMD } from '../needs.ts';
 import { REPOSITORY, type Stage, simulations, tests, unitTests } from '../stages.ts';
 
 export interface Harness extends Stage {
-	/** An estimate of its time on two cores, beside another harness. It orders the run, and gives the time left. */
+	/** Its measured time on two cores, beside another harness. It orders the run, and gives the time left. */
 	readonly minutes: number;
 	/** With `--long`, this command replaces the usual one. `$SEED` stands for the drawn seed. */
 	readonly explore?: string;
@@ -34,12 +34,11 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 31 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 57 },
 	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 11 },
-	// Both this stage and `service` rebuild dist/ early in their run, so the order must not start them together.
-	long: { ...tests('test/{long,conformance}/**/*.test.ts'), minutes: 24 },
+	long: { ...tests('test/{long,conformance}/**/*.test.ts'), rebuildsDist: true, minutes: 43 },
 	core: simulator('core', 6),
-	whole: simulator('whole', 48),
+	whole: simulator('whole', 45),
 	native: { command: 'node scripts/test-native.ts --ignored', minutes: 12 },
 	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 16 },
 	interop: {
@@ -47,10 +46,10 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
 		minutes: 8,
 	},
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, minutes: 33 },
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, rebuildsDist: true, minutes: 43 },
 	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 49 },
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
-	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 10 },
+	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 12 },
 	bench: { command: 'node test/long/bench/main.ts --short', isLongOnly: true, minutes: 20 },
 };

@@ -6,17 +6,21 @@ import { LANES } from '../stages.ts';
 import type { Plan, Step } from './plan.ts';
 
 /** A harness that has not ended, with the minutes for which it has run. */
-export interface Unfinished extends Pick<Step, 'minutes' | 'isAlone'> {
+export interface Unfinished extends Pick<Step, 'minutes' | 'isAlone' | 'rebuildsDist'> {
 	readonly ranMinutes: number;
 }
 
-/** The lanes divide the shared work, but cannot divide one harness. One that overruns counts as a minute. */
+/**
+ * The lanes divide the shared work, but cannot divide one harness, or those that rebuild dist/. One that overruns counts
+ * as a minute.
+ */
 export function minutesLeft(unfinished: readonly Unfinished[]): number {
 	const leftOf = ({ minutes, ranMinutes }: Unfinished): number => Math.max(1, minutes - ranMinutes);
 	const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 	const shared = unfinished.filter(({ isAlone }) => !isAlone).map(leftOf);
 	const alone = unfinished.filter(({ isAlone }) => isAlone).map(leftOf);
-	return Math.ceil(Math.max(sum(shared) / LANES, ...shared) + sum(alone));
+	const inOneLane = unfinished.filter(({ rebuildsDist }) => rebuildsDist).map(leftOf);
+	return Math.ceil(Math.max(sum(shared) / LANES, sum(inOneLane), ...shared) + sum(alone));
 }
 
 export class GateOutput extends QuietOutput {

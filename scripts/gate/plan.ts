@@ -25,7 +25,7 @@ export function seedOf(commit: string): number {
 
 /**
  * The harnesses that share the machine come first, from the longest to the shortest, so that the lanes end together.
- * Those that run alone follow in the table's order.
+ * Those that rebuild dist/ run one after the other, so they count as one. Those that run alone follow in the table's order.
  */
 export function planOf(harnesses: Readonly<Record<string, Harness>>, { seed, name }: Choice): Plan {
 	const steps: [string, Step][] = [];
@@ -34,6 +34,8 @@ export function planOf(harnesses: Readonly<Record<string, Harness>>, { seed, nam
 		const exploring = seed === undefined ? undefined : explore?.replace('$SEED', String(seed));
 		if (isChosen) steps.push([known, { ...step, command: exploring ?? step.command }]);
 	}
-	const shared = steps.filter(([, { isAlone }]) => !isAlone).sort(([, a], [, b]) => b.minutes - a.minutes);
+	const distMinutes = steps.reduce((sum, [, step]) => sum + (step.rebuildsDist ? step.minutes : 0), 0);
+	const lengthOf = ({ rebuildsDist, minutes }: Step): number => (rebuildsDist ? distMinutes : minutes);
+	const shared = steps.filter(([, { isAlone }]) => !isAlone).sort(([, a], [, b]) => lengthOf(b) - lengthOf(a));
 	return Object.fromEntries([...shared, ...steps.filter(([, { isAlone }]) => isAlone)]);
 }

@@ -51,6 +51,15 @@ test('everything in test/long belongs to a stage', () => {
 	for (const path of find('test/long/*')) assert.ok(used.join().includes(path), path);
 });
 
+test('the stages that build a release share a lane, which starts first', () => {
+	const builders = find('test/long/**/*.ts').filter((file) => read(file).includes('scripts/release.ts'));
+	const runsBuilder = ({ command, files }) =>
+		builders.some((file) => command.includes(file) || find(files).includes(file));
+	const names = namesOf({}).filter((name) => runsBuilder(GATE[name]));
+	assert.ok(names.every((name) => GATE[name].rebuildsDist));
+	assert.deepEqual(namesOf({}).slice(0, 2), names);
+});
+
 test('only --long or its name runs a long stage', () => {
 	assert.deepEqual(namesOf({ seed: 1 }).toSorted(), Object.keys(HARNESSES).toSorted());
 	assert.ok(!namesOf({}).includes('mutants'));
@@ -127,6 +136,7 @@ test('the time left shares work between two lanes, but cannot divide one harness
 	assert.equal(minutesLeft([of(10), of(10), of(20, 10), of(10), of(5, 0, true)]), 25);
 	assert.equal(minutesLeft([of(40), of(2)]), 40);
 	assert.equal(minutesLeft([of(5, 9)]), 1);
+	assert.equal(minutesLeft([of(10), of(10)].map((one) => ({ ...one, rebuildsDist: true }))), 20);
 });
 
 test("the gate's JSON and its exit code report the outcome of a stage", () => {

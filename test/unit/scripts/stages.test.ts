@@ -57,6 +57,12 @@ test('two lanes run two stages at once between those that run alone, and label t
 	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
 });
 
+test('stages that rebuild dist/ never overlap, although a lane is free', () => {
+	const builder = { command: 'echo begin; sleep 0.3; echo end', rebuildsDist: true };
+	const { stdout } = runTable({ a: builder, b: builder }, [], 2);
+	assert.deepEqual(stdout.match(/^\[.*/gm), ['[a] begin', '[a] end', '[b] begin', '[b] end']);
+});
+
 test('an unhandled rejection fails a simulation, although the runner tracks no promises', (t) => {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
 	t.after(() => rmSync(folder, { recursive: true }));
