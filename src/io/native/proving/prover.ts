@@ -1,41 +1,36 @@
 /**
- * Implements `ProverSlot` with a worker process: `poster-native prove`, or an external prover with its own
- * `ProverDialect`. Each device has its own process, so a fault affects only that device's jobs.
+ * Implements `ProverSlot` with a worker process: `poster-native prove`, or an external prover. Each device has its own
+ * process, so a fault affects only that device's jobs. `NativeChild` starts that process, and replaces it when it exits.
  *
- * A job is one request. The worker answers with `phase` frames and then a `proof`. A running proof cannot be interrupted,
- * so cancelling it usually ends the process, and `NativeChild` starts a new one.
+ * A job is one request, which the worker answers with `phase` frames. It then ends in one of three ways:
+ *
+ * - The worker sends the `proof`.
+ * - The worker refuses the job, or dies. `toSlotError` says whether the job or the slot is to blame.
+ * - The caller aborts. A running proof cannot be interrupted, so `#cancel` usually has to end the process.
+ *
+ * Invariant: a slot takes its next job only when the worker has stopped working on the last one.
  */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
-import { PROOF_BYTES } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type {
 	BuiltInWorker,
 	GpuInfo,
-	GpuKernels,
 	MemoryMode,
-	ProofEngine,
 	ProofJob,
 	ProofOutput,
 	ProofPhase,
 	ProverSlot,
 } from '../../../ports/prover.ts';
-import {
-	booleanField,
-	type FrameHeader,
-	frameError,
-	type NativeFrame,
-	numberField,
-	textField,
-} from '../worker/frame.ts';
+import { booleanField, type FrameHeader, frameError, type NativeFrame, textField } from '../worker/frame.ts';
 import { CANCELLED, type NativeChild, type NativeJob } from '../worker/native-child.ts';
 import { encodeSectorList } from '../worker/sector-list.ts';
 import { lockWaitOf } from './lock-wait.ts';
+import { proveHeader, readGpuInfo, readGpus, readPhase, readProof } from './prove-frames.ts';
 
 /** Time for a worker to cancel a proof before it is killed. A cancel must complete within 1 s. */
 const NATIVE_CANCEL_MS = 500;
 
-/** How a prover program takes and cancels jobs. */
+/** How a prover program takes and cancels jobs. Damocles's external provers have their own (damocles-prover.ts). */
 export interface ProverDialect {
 	/** Builds the request. Rejects with `prover-failed` if that is impossible. */
 	request(job: ProofJob): Promise<{ readonly header: FrameHeader; readonly body: Uint8Array }>;
@@ -43,9 +38,23 @@ export interface ProverDialect {
 	readonly cancels: 'any' | 'unhung' | 'none';
 }
 
+/** Abort code for a hung proof. */
+const HUNG = 'prover-hung';
+
+/** The frame protocol of docs/development/worker-protocol.md. Vanilla proofs are passed in a spool file. */
+const OWN_DIALECT: ProverDialect = {
+	request: async (job) => ({ header: proveHeader(job), body: encodeSectorList(job.statement.sectors) }),
+	cancels: 'unhung',
+};
+
+/** An external prover's process may hold other jobs, so it is always asked to cancel first. */
+export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, cancels: 'any' };
+
 export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	readonly name: string;
+	/** The slot's owner sets this, and each job passes it on. */
 	memory: MemoryMode | undefined;
+	/** This and the next two fields are what the worker said about itself at its last start. */
 	gpu: GpuInfo | undefined;
 	arithmetic: string | undefined;
 	identity: BuiltInWorker['identity'];
@@ -86,11 +95,9 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 
 	/** Keeps what the worker says about itself in `hello`, the header of its `ready` frame. */
 	#recordHello(hello: FrameHeader): void {
-		const { arithmetic, gpuMemory, kernels, version } = hello;
+		const { arithmetic, version } = hello;
 		this.arithmetic = typeof arithmetic === 'string' ? arithmetic : undefined;
-		if (typeof gpuMemory === 'number' && Array.isArray(kernels)) {
-			this.gpu = { memoryBytes: gpuMemory, kernels: kernels.filter(isKernels), ...readCuda(hello) };
-		}
+		this.gpu = readGpuInfo(hello) ?? this.gpu;
 		const device = readGpus(hello).join(', ');
 		// A worker that has lost its GPU lists none. The slot then keeps its identity, and does not turn into a CPU slot.
 		if (device !== '' || this.gpu === undefined) this.identity = { version: String(version), device: device || 'cpu' };
@@ -125,46 +132,36 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	}
 
 	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
-		const answer = Promise.withResolvers<ProofOutput>();
-		/** Resolves if the worker stays alive after a cancel, because the job was not running. */
-		const endedWithoutExit = Promise.withResolvers<void>();
-		// It may reject before it is awaited.
-		answer.promise.catch(() => undefined);
-		const onFrame = (frame: NativeFrame): void => {
-			const type = textField(frame.header, 'type');
-			if (type === 'phase') onPhase(readPhase(frame.header));
-			else if (type === 'proof') answer.resolve(readProof(frame, native.hello));
-			else if (type === 'cancelled') {
-				if (!booleanField(frame.header, 'exits')) endedWithoutExit.resolve();
-			} else throw frameError(`a "${type}" frame in a proof`);
+		const replies = new Replies(onPhase);
+		const listener = {
+			frame: (frame: NativeFrame) => replies.onFrame(frame, native.hello),
+			lost: (cause: PosterError) => replies.onLost(cause),
 		};
-		const onLost = (cause: PosterError): void => {
-			const error = toSlotError(cause);
-			answer.reject(error);
-			// The job failed before the cancel arrived, so the cancel gets no response.
-			if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) endedWithoutExit.resolve();
-		};
-		const native = await this.#open({ frame: onFrame, lost: onLost }, signal);
-		const whenAborted = Promise.withResolvers<void>();
-		const abort = (): void => whenAborted.resolve();
-		signal.addEventListener('abort', abort, { once: true });
+		const native = await this.#open(listener, signal);
+		// It resolves with undefined, so a race against it gives undefined if the signal wins.
+		const aborted = Promise.withResolvers<void>();
+		const onAbort = (): void => aborted.resolve();
+		signal.addEventListener('abort', onAbort, { once: true });
 		try {
-			if (signal.aborted) abort();
-			// Building the request may block on a hung mount.
-			const request = await Promise.race([this.#dialect.request(job), whenAborted.promise]);
+			if (signal.aborted) onAbort();
+			// Building the request may block on a hung mount. The worker has no job yet, so there is nothing to cancel.
+			const request = await Promise.race([this.#dialect.request(job), aborted.promise]);
 			if (request === undefined) throw cancelled(signal);
+
 			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
-			native.send(header, request.body).catch((cause) => answer.reject(toSlotError(cause)));
-			const output = await Promise.race([answer.promise, whenAborted.promise]);
+			native.send(header, request.body).catch((cause) => replies.proof.reject(toSlotError(cause)));
+			const output = await Promise.race([replies.proof.promise, aborted.promise]);
 			if (output !== undefined) return output;
-			await this.#cancel(native, endedWithoutExit.promise, isPosterError(signal.reason, HUNG));
+
+			// The signal has aborted a job that the worker has.
+			await this.#cancel(native, replies.endedWithoutExit.promise, isPosterError(signal.reason, HUNG));
 			throw cancelled(signal);
 		} catch (error) {
 			if (isGpuFallback(error))
 				await this.#awaitOrKill(native, native.exited, 'the worker did not exit after a CPU fallback');
 			throw error;
 		} finally {
-			signal.removeEventListener('abort', abort);
+			signal.removeEventListener('abort', onAbort);
 			native.close();
 		}
 	}
@@ -206,86 +203,37 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	}
 }
 
-/** Abort code for a hung proof. */
-const HUNG = 'prover-hung';
+/** Turns what the worker sends for one job into two promises. */
+class Replies {
+	readonly proof = Promise.withResolvers<ProofOutput>();
+	/** Resolves if the job is over and the process stays alive. A cancel then need not wait for an exit. */
+	readonly endedWithoutExit = Promise.withResolvers<void>();
+	readonly #onPhase: (phase: ProofPhase) => void;
 
-/** The frame protocol of docs/development/worker-protocol.md. Vanilla proofs are passed in a spool file. */
-const OWN_DIALECT: ProverDialect = {
-	request: async (job) => ({ header: proveHeader(job), body: encodeSectorList(job.statement.sectors) }),
-	cancels: 'unhung',
-};
+	constructor(onPhase: (phase: ProofPhase) => void) {
+		this.#onPhase = onPhase;
+		// It may reject before it is awaited.
+		this.proof.promise.catch(() => undefined);
+	}
 
-/** An external prover's process may hold other jobs, so it is always asked to cancel first. */
-export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, cancels: 'any' };
+	onFrame(frame: NativeFrame, hello: FrameHeader): void {
+		const type = textField(frame.header, 'type');
+		if (type === 'phase') this.#onPhase(readPhase(frame.header));
+		else if (type === 'proof') this.proof.resolve(readProof(frame, hello));
+		else if (type !== 'cancelled') throw frameError(`a "${type}" frame in a proof`);
+		// A worker can drop a job that it has not begun, and then does not exit.
+		else if (!booleanField(frame.header, 'exits')) this.endedWithoutExit.resolve();
+	}
 
-function proveHeader(job: ProofJob): FrameHeader {
-	const { statement, spool, stock, blst, mergePadding, kernels, fallback, background } = job;
-	return {
-		type: 'prove',
-		proofType: statement.proofType,
-		minerId: statement.miner,
-		randomness: statement.randomness,
-		spool: spool.path,
-		slots: statement.sectors.map((sector) => spool.slotOf(sector.number)),
-		progress: true,
-		...(stock === true && { stock }),
-		...(blst === true && { blst }),
-		...(mergePadding === true && { mergePadding }),
-		...(kernels !== undefined && { kernels }),
-		...(fallback === false && { fallback }),
-		...(background === true && { background }),
-	};
+	onLost(cause: PosterError): void {
+		const error = toSlotError(cause);
+		this.proof.reject(error);
+		// The worker has refused the job. If a cancel is on its way, that gets no response.
+		if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) this.endedWithoutExit.resolve();
+	}
 }
 
-function readPhase(header: FrameHeader): ProofPhase {
-	const phase = textField(header, 'phase');
-	const state = textField(header, 'state');
-	if (state === 'start') return { phase, state, ...readEngine(header) };
-	if (state === 'progress') return { phase, state, permille: numberField(header, 'permille') };
-	if (state === 'end') return { phase, state, ms: numberField(header, 'ms') };
-	throw frameError(`a phase in the state "${state}"`);
-}
-
-function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofOutput {
-	if (body.length !== PROOF_BYTES) throw frameError(`a proof of ${body.length} bytes`);
-	const phases = header['phases'];
-	if (typeof phases !== 'object' || phases === null) throw frameError('a proof without phases');
-	const gpus = readGpus(hello);
-	const { kernels } = header;
-	// Timings are kept by device, and those of sppark do not apply to other kernels.
-	const suffix = kernels === 'sppark' ? ' (sppark)' : '';
-	return {
-		proof: new Uint8Array(body),
-		phaseMs: Object.fromEntries(Object.keys(phases).map((name) => [name, numberField(phases as FrameHeader, name)])),
-		...(typeof header['peakRssMb'] === 'number' && { peakRssMb: header['peakRssMb'] }),
-		// A GPU worker reports `gpu: false` after a CPU fallback.
-		device: gpus.length > 0 && header['gpu'] !== false ? gpus.join(', ') + suffix : 'cpu',
-		...(isKernels(kernels) && { kernels }),
-		...readEngine(header),
-		...(typeof header['alarm'] === 'string' && { alarm: header['alarm'].slice(0, limits.errorChars) }),
-	};
-}
-
-function readEngine({ engine }: FrameHeader): { readonly engine?: ProofEngine } {
-	return engine === 'own' || engine === 'stock' ? { engine } : {};
-}
-
-function readCuda({ cuda }: FrameHeader): Pick<GpuInfo, 'cuda'> {
-	const { toolkit, driver, capability } = (cuda ?? {}) as Record<string, unknown>;
-	if (typeof toolkit !== 'number' || typeof driver !== 'number' || typeof capability !== 'number') return {};
-	return { cuda: { toolkit, driver, capability } };
-}
-
-function isKernels(name: unknown): name is GpuKernels {
-	return name === 'bellperson' || name === 'sppark';
-}
-
-function readGpus(hello: FrameHeader): string[] {
-	const gpus = hello['gpus'];
-	return Array.isArray(gpus) ? gpus.map(String) : [];
-}
-
-/** The worker exits after this error, so the next job must wait for a new process. */
+/** The GPU has failed, and the library has turned to the CPU. The worker then exits, so the next job must wait for that. */
 function isGpuFallback(error: unknown): boolean {
 	return isPosterError(error, 'prover-failed') && error.meta['code'] === 'gpu-fallback';
 }

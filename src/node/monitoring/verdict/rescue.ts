@@ -1,9 +1,14 @@
 /**
- * Offers a rescue: the command that lets the mesh send a proof which the miner software will miss. It is only advice,
- * because only the operator changes a mode.
+ * Decides whether a page offers a rescue. Outside active mode, the miner software sends the proofs. If it is about to
+ * miss one, the operator can change the miner's mode, so that the mesh sends it instead. We call that a rescue. This
+ * file only builds the advice, because only the operator changes a mode.
  *
- * Invariant: a rescue is offered only if the mesh has shown that it can prove without the miner software, and a
- * member can sign now. Otherwise the page leads with the repair.
+ * A rescue that cannot work would waste the time that a repair needs. So we offer one only if all of this holds:
+ *
+ * 1. The miner software will miss a proof, or skip sectors (`willSoftwareMiss`).
+ * 2. A member can sign now, with the mesh's own sender or with a key borrowed from the full node's wallet.
+ * 3. The mesh would not send the proof anyway (`leavesItToStandby`).
+ * 4. The mesh has shown that it can prove in time without the miner software.
  *
  * Example: f01000 is in shadow mode, and Curio dies during a deadline with 3 partitions. The mesh is healthy and has
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
@@ -20,25 +25,24 @@ import { risksNoPower } from './threats.ts';
 import { isBeyondRescue } from './time-left.ts';
 import { canProveAlone } from './whole-path.ts';
 
-/** `causes` put the miner at risk. `stopping` are the incidents that stop whole proofs. */
+/**
+ * `causes` are the incidents that put the miner at risk. `stopping` are those that stop whole proofs, and not only
+ * some sectors. `fitsWithReserve` says that the proofs fit into the slots if the reserve slots help.
+ */
 export function rescueOf(
 	path: MinerPath,
 	causes: readonly Incident[],
 	stopping: readonly Incident[],
 	fitsWithReserve: boolean,
 ): Verdict['rescue'] {
-	const mode = path.situation.modeOf(path.miner);
-	if (mode === 'active') return undefined;
-	if (!causes.some((cause) => makesSoftwareMiss(path, cause, stopping))) return undefined;
+	if (!willSoftwareMiss(path, causes, stopping)) return undefined;
 	const [signer] = signersOf(path);
-	if (signer === undefined) return undefined;
-	const hasSender = signer.key === 'sender';
-	// A standby mesh sends by itself. It needs a rescue only if both its sender and the miner software fail.
-	const isSoftwareFailing = path.incidents.some((one) => one.code === 'deadline-at-risk' || isCoveredOutage(path, one));
-	if (mode === 'standby' && (hasSender || !isSoftwareFailing)) return undefined;
-	if (!canProveAlone(path, fitsWithReserve) || lacksCapacity(path, causes, stopping)) return undefined;
+	if (signer === undefined || leavesItToStandby(path, signer)) return undefined;
+	const canMeshProve = canProveAlone(path, fitsWithReserve) && !lacksCapacity(path, causes, stopping);
+	if (!canMeshProve) return undefined;
+
 	const state: RescueState = {
-		hasSender,
+		hasSender: signer.key === 'sender',
 		...openProofs(path),
 		...(prefersStandby(path) && { standsBy: true }),
 		...placeOf(path, signer),
@@ -46,20 +50,40 @@ export function rescueOf(
 	return { ...state, command: rescueCommand(path.address, state), advice: rescueAdvice(path.address, state) };
 }
 
+function willSoftwareMiss(path: MinerPath, causes: readonly Incident[], stopping: readonly Incident[]): boolean {
+	// In active mode the mesh sends all proofs, so none depends on the miner software.
+	if (path.situation.modeOf(path.miner) === 'active') return false;
+	return causes.some((cause) => makesSoftwareMiss(path, cause, stopping));
+}
+
+/**
+ * In standby mode the mesh sends a missing proof by itself, as long as its own sender works. If only a borrowed key can
+ * sign, the operator must allow that. It is worth asking only once the miner software is late or down.
+ */
+function leavesItToStandby(path: MinerPath, signer: Signer): boolean {
+	if (path.situation.modeOf(path.miner) !== 'standby') return false;
+	const isSoftwareFailing = path.incidents.some((one) => one.code === 'deadline-at-risk' || isCoveredOutage(path, one));
+	return signer.key === 'sender' || !isSoftwareFailing;
+}
+
 /** True if the fault will make the miner software miss a proof, or skip sectors that the mesh can read. */
 function makesSoftwareMiss(path: MinerPath, cause: Incident, stopping: readonly Incident[]): boolean {
 	// Fee debt stops no proof, and a past loss does not show that anything is still broken.
 	if (risksNoPower(cause) || outlastsCause(cause)) return false;
 	const skipsSectors = cause.component === 'sectors' && path.situation.hasSkipped(path.miner);
-	// For example, the member that Curio calls is down. The other provers work, but get no request.
+	// An adapter is the member through which the miner software requests its proofs from the mesh. While that member is
+	// down, the other provers work, but get no request.
 	const adapters = path.attached().flatMap((software) => software.adapters);
 	const stopsAdapter = cause.component === 'member' && adapters.some(({ member }) => member.name === cause.node);
-	// An alarm has `graceEpochs` if it looks like a restart of the miner software.
+	// An alarm with `graceEpochs` looks like a restart of the miner software, which may not be back in time.
 	const mayBeRestarting = cause.graceEpochs !== undefined;
 	return skipsSectors || stopsAdapter || mayBeRestarting || stopping.includes(cause);
 }
 
-/** A mesh that is too slow for the miner software's requests, or for its shadow proofs, is too slow for a rescue. */
+/**
+ * A rescue uses the slots that now serve the miner software's requests (`capacity` alarms) or make shadow proofs (`plan`
+ * alarms). If they are too slow for those, they are too slow for the rescue.
+ */
 function lacksCapacity(path: MinerPath, causes: readonly Incident[], stopping: readonly Incident[]): boolean {
 	if (causes.some(({ component }) => component === 'capacity')) return true;
 	const planAlarms = path.incidents.filter(({ component }) => component === 'plan');

@@ -1,4 +1,8 @@
-/** Finds the workers of the miner software for `init`, a join and `doctor`. The result has no token. */
+/**
+ * Finds the workers of the miner software, such as the lotus-workers that store a lotus-miner's sectors. The mesh watches
+ * them, but listing them takes an admin token, which a node does not keep. So `init`, a join and `doctor` read the lists
+ * as the operator, and pass them to the node without the token.
+ */
 
 import { join } from 'node:path';
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -19,14 +23,16 @@ export async function findWorkerLists(
 	known: readonly Endpoint[] = [],
 	processes?: readonly MinerProcess[],
 ): Promise<WorkerList[]> {
-	const search = { env, known, processes: processes ?? (await minerProcesses(procFolder(env), PROCESS_NAMES)) };
+	const running = processes ?? (await minerProcesses(procFolder(env), PROCESS_NAMES));
+	const search = { env, known, processes: running };
+	// Each program has its own discovery, and only some can list workers.
 	return (await Array.fromAsync(DISCOVERIES, ({ findWorkers }) => findWorkers?.(search) ?? [])).flat();
 }
 
+/** What `init` says about one list. A worker that only seals does not matter to a proof, so it is left out. */
 export function workersNote({ program, miner, workers }: WorkerList): string[] {
-	const addresses = workers.flatMap(({ address, stores, proofs }) =>
-		stores.length > 0 || proofs?.length ? address : [],
-	);
+	const needed = workers.filter(({ stores, proofs }) => stores.length > 0 || (proofs ?? []).length > 0);
+	const addresses = needed.map(({ address }) => address);
 	if (addresses.length === 0) return [];
 	const { name } = PROGRAMS[program];
 	const where = listText(addresses, 'addresses');
@@ -35,7 +41,7 @@ export function workersNote({ program, miner, workers }: WorkerList): string[] {
 	];
 }
 
-/** The node shares them at its start. */
+/** Writes the lists into a new home. Its node shares them with the mesh when it starts. */
 export async function saveWorkerLists(root: string, lists: readonly WorkerList[]): Promise<void> {
 	if (lists.length > 0) await writeFileAtomic(join(root, WORKERS_FILE), `${JSON.stringify(lists)}\n`, 0o644);
 }

@@ -1,19 +1,24 @@
 /**
- * Predicts when the miner software ("the program") will have the proofs of a deadline, if it is restarted or not. After
- * a restart it warms up, may prove the previous deadline again, and then needs its usual time.
+ * Predicts when the miner software ("the program") will have the proofs of one deadline, above all after an outage.
+ * Two callers need this:
  *
- * The forecast asks how long the program may stay down (`latestReturn`). late-proofs.ts asks how long to wait for a
- * proof afterwards (`lateAfter`). Both keep the "safety margin", the last `limits.marginEpochs` before the close.
+ * - The forecast asks how long the program may stay down: `latestReturn`.
+ * - late-proofs.ts asks how long to wait for the proofs once the program is back: `lateAfter`.
  *
- * Invariant: a restart delays the page for a late proof only as much as it delays the proof, and never beyond the safety
- * margin. A program that is back by `latestReturn` is expected to have its proofs by then.
+ * On an ordinary day, the program begins soon after the challenge, and works for `workEpochs`. After a restart it
+ * goes through these steps instead:
  *
- * Example: a deadline is challenged at 0, opens at 20 and closes at 80. lotus-miner starts at 1, and works for 23 epochs.
+ * 1. It warms up for 4 epochs.
+ * 2. A program that forgets its proofs, as lotus-miner does, proves the previous deadline again if that is still open.
+ *    It abandons this when that deadline closes, which is also when the next one opens.
+ * 3. It works on our deadline for `workEpochs`.
  *
- *     no restart    ready at 24    late at 35
- *     back at 2     ready at 43    late at 48, because it proves the previous deadline again until 20
- *     back at 45    ready at 72    late at 72
- *     back at 50    ready at 77    late at once, because it has overrun
+ * Example: a deadline is challenged at 0, opens at 20 and closes at 80. lotus-miner usually begins at 1, and works for
+ * 23 epochs, so it is ready at 24. If it is back at 2, it warms up until 6, repeats the previous deadline until 20, and
+ * is ready at 43. We then wait until 48. If it is back at 45, it is ready at 72, and we wait no longer than that.
+ *
+ * Invariant: we never wait into the safety margin, the last `limits.marginEpochs` before the close. A program that is
+ * back by `latestReturn` is expected to be ready before that margin.
  */
 import { limits } from '../../../../../domain/limits.ts';
 import { type ProvingSoftware, startEpochsOf } from '../find-software.ts';
@@ -46,6 +51,7 @@ export class Expectation {
 	readonly #usualStart: number;
 	readonly #open: number;
 	readonly #close: number;
+	/** After a restart, the program first proves the previous deadline again (step 2). */
 	readonly #repeatsPrevious: boolean;
 
 	constructor(software: ProvingSoftware, deadline: ExpectedDeadline) {
@@ -57,13 +63,15 @@ export class Expectation {
 		this.workEpochs = Math.max(0, usuallySent - this.#usualStart);
 	}
 
-	/** When the proofs are ready. `returnEpoch` is the end of the program's last outage, which may have hidden a restart. */
+	/**
+	 * The epoch in which the proofs are ready, if the program is back from an outage in `returnEpoch`. Without that
+	 * argument, there was no outage. Any outage counts as a restart here, because we might not have seen one.
+	 */
 	ready(returnEpoch = -Infinity): number {
 		const warmedUp = returnEpoch + WARM_UP_EPOCHS;
-		// After a restart, some programs first prove the previous deadline again. They abandon that at its close, which is
-		// the opening of this one.
 		const doneWithPrevious = this.#repeatsPrevious ? Math.min(warmedUp + this.workEpochs, this.#open) : warmedUp;
-		return Math.max(this.#usualStart, warmedUp, doneWithPrevious) + this.workEpochs;
+		const start = Math.max(this.#usualStart, warmedUp, doneWithPrevious);
+		return start + this.workEpochs;
 	}
 
 	isDelayedBy(returnEpoch: number): boolean {
@@ -71,14 +79,16 @@ export class Expectation {
 	}
 
 	/**
-	 * The last epoch in which the program can return from an outage and still finish before the safety margin. Other
-	 * deadlines may need it to begin this one by `beginBy`.
+	 * The last epoch in which the program can return from an outage and still finish before the safety margin. If
+	 * it has later deadlines to prove too, the caller can demand that it begins this one by the epoch `beginBy`.
 	 */
 	latestReturn({ restarts }: Outage, beginBy = Infinity): number {
 		const latestStart = Math.min(this.#close - limits.marginEpochs - this.workEpochs, beginBy);
-		const latest = Math.max(this.#usualStart, restarts ? latestStart - WARM_UP_EPOCHS : latestStart);
-		// A program that repeats the previous deadline can be busy with it until this one opens. If starting only then is
-		// too late, it must return early enough to finish the repeat first.
+		const warmUpEpochs = restarts ? WARM_UP_EPOCHS : 0;
+		// Coming back before the usual start would gain nothing.
+		const latest = Math.max(this.#usualStart, latestStart - warmUpEpochs);
+		// Repeating the previous deadline delays the program until the opening at most. That does no harm if its work still
+		// fits between the opening and the close. Otherwise it must return early enough to do the work of both deadlines.
 		const fitsAfterOpening = this.#open + this.workEpochs <= this.#close - limits.lastEpochs;
 		return this.#repeatsPrevious && !fitsAfterOpening ? latest - this.workEpochs : latest;
 	}

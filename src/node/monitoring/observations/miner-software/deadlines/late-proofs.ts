@@ -23,7 +23,8 @@ import { startEpochsOf } from '../find-software.ts';
 import type { Watched } from './activity.ts';
 import { Expectation } from './expectation.ts';
 import type { Interruption } from './interruptions.ts';
-import { type Landing, lateEpochsLeft, recentLandings, usualOf } from './usual-time.ts';
+import { type Landing, recentLandings } from './landings.ts';
+import { lateEpochsLeft, slowMargin } from './usual-time.ts';
 
 interface Sources {
 	readonly history: Pick<History, 'get' | 'add'>;
@@ -59,7 +60,7 @@ export class LateProofs {
 		const ordinary = { lateEpoch: usuallyLate, returnEpoch: -Infinity };
 		if (interruption === undefined || landings.length === 0) return ordinary;
 
-		const expectation = this.#expect(watched, open, usualOf(landings, deadline));
+		const expectation = this.#expect(watched, open, slowMargin(landings, deadline));
 		const { from, until, previousUntil, isAnnounced } = interruption;
 		if (!expectation.isDelayedBy(until)) return ordinary;
 		this.#noteDelay(open);

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-	lateEpochsLeft,
-	recentLandings,
-} from '../../../../../../../src/node/monitoring/observations/miner-software/deadlines/usual-time.ts';
+import { recentLandings } from '../../../../../../../src/node/monitoring/observations/miner-software/deadlines/landings.ts';
+import { lateEpochsLeft } from '../../../../../../../src/node/monitoring/observations/miner-software/deadlines/usual-time.ts';
 
 /** Deadline 0 landed with the first margin, deadline 1 with the second, and so on. */
 const lateAt = (margins: readonly number[], deadline = 47): number =>
