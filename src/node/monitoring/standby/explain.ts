@@ -3,8 +3,8 @@
  * own first (soundness.ts). This file tells the operator why, and what ends that. `status`, `claims`, `mode` and the
  * warning share the text.
  *
- * Example: the mesh "sends every proof first, because your miner software was unable to prove. It waits again from the
- * first challenge after epoch 1045".
+ * Example: the mesh "sends the proofs of deadline 7 first, because your miner software was unable to prove. It waits
+ * again from the first challenge after epoch 1045".
  */
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -27,13 +27,16 @@ export function modeRows(sources: Sources): ModeRow[] {
 	});
 }
 
-/** The text follows "the mesh". It is undefined if standby waits in the open deadline, and so in the next one too. */
+/** The text follows "the mesh". It is undefined if standby waits in every deadline that still needs a proof. */
 export function sendsFirstText({ values, members, health }: Sources, miner: ActorId): string | undefined {
 	const { since, cause, address } = soundnessOf(values, members.list(), miner);
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
-	const openChallenge = summary?.deadlines[summary.currentDeadline]?.challenge ?? Infinity;
 	// The software has been sound after the epoch `since`, which is Infinity while the cause lasts.
-	if (since < openChallenge) return undefined;
+	const affected = (summary?.deadlines ?? [])
+		.filter(({ challenge, duePartitions, provenPartitions }) => challenge <= since && provenPartitions < duePartitions)
+		.map(({ index }) => `deadline ${index}`);
+	if (since !== Infinity && affected.length === 0) return undefined;
+	const proofs = since === Infinity ? 'every proof' : `the proofs of ${affected.join(' and ')}`;
 	const program = address === undefined ? 'your miner software' : `your miner software on ${address}`;
 	// After the repair, the text must not sound as if the operator still had to act.
 	const isOrWas = since === Infinity ? 'is' : 'was';
@@ -46,5 +49,5 @@ export function sendsFirstText({ values, members, health }: Sources, miner: Acto
 		disk: ['a storage path has failed or returned'],
 	}[cause];
 	const end = since === Infinity ? repair : `epoch ${since}`;
-	return `sends every proof first, because ${reason}. It waits again from the first challenge after ${end}`;
+	return `sends ${proofs} first, because ${reason}. It waits again from the first challenge after ${end}`;
 }
