@@ -66,8 +66,8 @@ export interface FaultSources extends Needs<'core'> {
 export function lastFault(sources: FaultSources, seen: Observed, before: LastFault | undefined): LastFault | undefined {
 	const failed = new Set(before?.failedPaths);
 	for (const path of sources.health.runningPaths(seen.miner)) {
-		if (path.problem === null) failed.delete(storeKey(placeText(path)));
-		else failed.add(storeKey(placeText(path)));
+		if (path.problem !== null) failed.add(storeKey(placeText(path)));
+		else if (failed.size > 0) failed.delete(storeKey(placeText(path)));
 	}
 	const failedPaths = fitStatement([...failed]);
 	const cause = presentFault(sources, seen);
@@ -95,10 +95,14 @@ function presentFault(sources: FaultSources, seen: Observed): LastFault['cause']
  */
 function mayLackStore({ machines, outage, summary }: Observed): boolean {
 	const running = machines.filter(({ isUp }) => isUp);
-	const dead = machines.filter(({ address }) => !running.some((one) => one.address === address));
-	if (outage === undefined && dead.every(({ stores }) => stores !== null)) return false;
+	const reached = new Set(running.map(({ address }) => address));
+	if (outage === undefined && machines.every(({ address, stores }) => reached.has(address) || stores !== null))
+		return false;
+	// A running machine that has not named its stores may serve any path.
+	if (running.some(({ stores }) => stores === null)) return false;
+	const served = new Set(running.flatMap(({ stores }) => stores ?? []));
 	const readablePaths = (summary?.paths ?? []).filter(({ problem, sectors }) => problem === null && sectors > 0);
-	return readablePaths.some(({ id }) => running.every(({ stores }) => stores?.includes(keyOfStore(id)) === false));
+	return readablePaths.some(({ id }) => !served.has(keyOfStore(id)));
 }
 
 /**

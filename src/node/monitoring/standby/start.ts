@@ -16,6 +16,7 @@ import type { ActorId, WorkId } from '../../../domain/ids.ts';
 import { softwareProves } from '../../../domain/mode.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { ownTurn } from '../../base/runtime/own-turn.ts';
 import { setupsIn } from '../../programs/common/setup.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { History } from '../observations/history/history.ts';
@@ -39,7 +40,7 @@ const UPDATES_PER_EPOCH = 6;
 
 type ComingProofs = NonNullable<SoftwareView['comingProofs']>;
 
-interface Sources extends FaultSources, Needs<'values' | 'roster' | 'tasks'> {
+interface Sources extends FaultSources, Needs<'clock' | 'values' | 'roster' | 'tasks'> {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly chain: Chain;
 	readonly health: FaultSources['health'] & Pick<Health, 'check' | 'summaries'>;
@@ -58,16 +59,18 @@ export function watchStandbyFacts(sources: Sources): void {
 	});
 	const isMeshSlower = meshIsSlower(sources, sources.history);
 	const pauseMs = (): number => core.shortEpochMs() / UPDATES_PER_EPOCH;
-	tasks.onChange('standby-facts', pauseMs, () => {
+	tasks.onChange('standby-facts', pauseMs, async () => {
 		// A node that has just started takes its peers for dead, and lacks what they have seen meanwhile.
 		if (!core.hasSynced(true) || !modes.isKnown || core.epoch() < 0) return;
 		const miners = roster().miners.flatMap((entry) => (softwareProves(modes.of(entry).mode) ? entry.miner : []));
 		const standby = modes.minersIn('standby', roster());
-		modes.software.clear();
-		skipAlarms.clear();
+		for (const miner of modes.software.keys()) if (!standby.includes(miner)) modes.software.delete(miner);
+		for (const miner of skipAlarms.keys()) if (!miners.includes(miner)) skipAlarms.delete(miner);
 		faults.keepOnly(miners);
 		const timelyWork = standby.length > 0 ? core.timelyProofs(Infinity) : [];
 		for (const miner of miners) {
+			// Each miner's facts take a pass over all paths of the site.
+			if (miner !== miners[0]) await ownTurn(sources.clock);
 			const observed = observe(sources, miner);
 			faults.set(miner, lastFault(sources, observed, faults.list().get(miner)) ?? null);
 			// A task of its own, because a look at a skip reads the chain and the disks. After a failed read, it is repeated.
@@ -77,6 +80,7 @@ export function watchStandbyFacts(sources: Sources): void {
 			});
 			const isStandby = standby.includes(miner);
 			if (isStandby) modes.software.set(miner, softwareView(sources, observed, timelyWork));
+			skipAlarms.delete(miner);
 			if (observed.skips.length === 0 || observed.summary === undefined) continue;
 			const timing = isMeshSlower(miner) ? 'too-late' : 'in-time';
 			const situation = { ...observed, summary: observed.summary, program: observed.program.name };

@@ -90,7 +90,7 @@ export function softwareWithout(
 export function canStartSafely(situation: Situation, miner: ActorId): boolean {
 	const machines = situation.probedMachines(miner);
 	const counts = sectorsByStore(summaryOf(situation, miner));
-	const neededStores = machines.flatMap(({ stores }) => stores ?? []).filter((key) => counts.get(key) !== 0);
+	const neededStores = new Set(machines.flatMap(({ stores }) => stores ?? []).filter((key) => counts.get(key) !== 0));
 	const startedFirst = machines.filter(({ proves, workerFor }) => !proves && workerFor === undefined);
 	// A member that has never read a machine's stores says nothing about them.
 	const provers = machines.filter(({ proves, isWorker, stores }) => proves && !isWorker && stores !== null);

@@ -29,10 +29,13 @@ interface Machine extends Pick<SharedMachine, 'address' | 'stores'> {
  * Finds a prover that can start before the other provers without skipping a sector. The machines that do not prove are
  * assumed to run by then, so the prover itself must have all the other `neededStores`.
  */
-export function firstProver<T extends Machine>(machines: readonly T[], neededStores: readonly string[]): T | undefined {
+export function firstProver<T extends Machine>(
+	machines: readonly T[],
+	neededStores: ReadonlySet<string>,
+): T | undefined {
 	const servedStores = new Set(machines.filter(({ proves }) => !proves).flatMap(({ stores }) => stores ?? []));
-	const remainingStores = neededStores.filter((key) => !servedStores.has(key));
-	return machines.find(({ proves, stores }) => proves && remainingStores.every((key) => stores?.includes(key)));
+	const remainingStores = neededStores.difference(servedStores);
+	return machines.find(({ proves, stores }) => proves && remainingStores.isSubsetOf(new Set(stores)));
 }
 
 /**
@@ -42,13 +45,13 @@ export function firstProver<T extends Machine>(machines: readonly T[], neededSto
 export function withStartOrder(
 	outage: Result,
 	machines: readonly SharedMachine[],
-	neededStores: readonly string[],
+	neededStores: ReadonlySet<string>,
 ): Result {
 	const { name, workers, withoutProving } = PROGRAMS[outage.record.program];
 	const down = machines
 		.filter(({ isUp }) => !isUp)
 		.map((machine) => ({ ...machine, proves: machine.provesFor.includes(outage.miner) }));
-	const hasNeededStore = ({ stores }: Machine): boolean => neededStores.some((key) => stores?.includes(key));
+	const hasNeededStore = ({ stores }: Machine): boolean => stores?.some((key) => neededStores.has(key)) ?? false;
 	const provers = down.filter(({ proves }) => proves);
 	const storageOnly = down.filter((machine) => !machine.proves && hasNeededStore(machine));
 	const safeProver = firstProver(down, neededStores);

@@ -28,10 +28,10 @@ type Machines = readonly Pick<SharedMachine, 'isUp' | 'stores'>[];
 interface Unserved {
 	readonly skips: Skips;
 	/** The keys of the unserved stores that have those sectors, or may have them. */
-	readonly stores: readonly string[];
+	readonly stores: ReadonlySet<string>;
 }
 
-const ALL_SERVED: Unserved = { skips: skipsOf(Bitfield.empty), stores: [] };
+const ALL_SERVED: Unserved = { skips: skipsOf(Bitfield.empty), stores: new Set() };
 
 export class UnservedSectors {
 	readonly #ports: Ports;
@@ -53,7 +53,7 @@ export class UnservedSectors {
 		const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
 		const { skips, stores } = await this.#find(miner, [...probedHere, ...probedElsewhere], signal);
 		const hosts = probedHere
-			.filter((machine) => machine.stores?.some((key) => stores.includes(key)))
+			.filter((machine) => machine.stores?.some((key) => stores.has(key)))
 			.map(({ address }) => address);
 		// A dead worker that only serves stores may have been retired. It is a fault only if sectors are lost with it.
 		const faults = result.faults.filter(({ onlyStores, host }) => !onlyStores || hosts.includes(host));
@@ -62,7 +62,7 @@ export class UnservedSectors {
 
 		// If our storage node for those stores is absent too, the whole machine is off, and the two alarms are one fault.
 		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
-		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
+		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.has(storeKey(id)) ? node : []));
 		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
 		return { ...result, faults, unserved: { skips, hosts }, absentHolder: absent?.name };
 	}
@@ -107,5 +107,5 @@ function unservedSectors(
 	});
 	const certain = unionOf(lost.flatMap(({ key, sectors }) => (listed.has(key) ? sectors : [])));
 	const possible = unionOf(lost.map(({ sectors }) => sectors));
-	return { skips: skipsOf(certain, possible), stores: lost.map(({ key }) => key) };
+	return { skips: skipsOf(certain, possible), stores: new Set(lost.map(({ key }) => key)) };
 }

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { lastFault } from '../../../../../src/node/monitoring/standby/last-fault.ts';
+import { UNKNOWN_SETUP } from '../../../../../src/node/programs/common/setup.ts';
+import { storeKey } from '../../../../../src/node/programs/common/workers.ts';
+import { fc } from '../../../../support/seeded.ts';
+
+const id = fc.constantFrom('a', 'b', 'c');
+// An address can repeat, because each member has its own entry for a machine.
+const machine = fc.record({ address: id, isUp: fc.boolean(), stores: fc.option(fc.array(id.map(storeKey))) });
+const path = fc.record({ id: fc.option(id), sectors: fc.nat(2), problem: fc.constantFrom(null, null, 'EIO') });
+const outage = fc.constantFrom(undefined, { certain: Bitfield.empty, count: 1, isDown: false });
+const sources = { core: { epoch: () => 1 }, health: { runningPaths: () => [] }, interruptions: { last: () => {} } };
+
+test('a store is found to be unserved exactly when a search of every machine finds that', () => {
+	const site = fc.record({ machines: fc.array(machine, { maxLength: 4 }), paths: fc.array(path), outage });
+	const property = fc.property(site, ({ machines, paths, outage }) => {
+		const running = machines.filter(({ isUp }) => isUp);
+		const dead = machines.filter(({ address }) => !running.some((one) => one.address === address));
+		const isUnserved = ({ id }) => running.every(({ stores }) => stores && !(id && stores.includes(storeKey(id))));
+		const lacksStore = paths.some((one) => one.problem === null && one.sectors > 0 && isUnserved(one));
+		const expected = lacksStore && (outage !== undefined || dead.some(({ stores }) => stores === null));
+		const seen = { machines, outage, summary: { paths }, skips: [], setup: UNKNOWN_SETUP };
+		assert.equal(lastFault(sources, seen, undefined)?.cause, expected ? 'unreadable' : undefined);
+	});
+	fc.assert(property, { numRuns: 2_000 });
+});
