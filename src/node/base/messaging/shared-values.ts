@@ -67,6 +67,19 @@ export class SharedValues {
 		if (renew) this.#toRenew.set(key, sent);
 	}
 
+	/**
+	 * Sets a value that may need several statements, and retracts the pages that it no longer needs. The first page has
+	 * the plain subject, and the others `subject/001` and so on. So `list` returns an author's pages in their order.
+	 */
+	publishPages<T>(type: ValueType<T>, subject: string, pages: readonly T[]): void {
+		const subjects = pages.map((_, i) => (i === 0 ? subject : `${subject}/${String(i).padStart(3, '0')}`));
+		for (const [i, page] of pages.entries()) this.publish(type, subjects[i] as string, page);
+		const own = this.list(type).filter(
+			(one) => one.author === this.#core.self && one.subject.startsWith(`${subject}/`),
+		);
+		for (const page of own) if (!subjects.includes(page.subject)) this.retract(type, page.subject);
+	}
+
 	/** The key counts towards the author's quota until its statement expires. */
 	retract<T>({ name, epochs }: ValueType<T>, subject: string): void {
 		this.#toRenew.delete(`${name}/${subject}`);

@@ -17,6 +17,7 @@ import { limits } from '../../../domain/limits.ts';
 import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
 import type { Http } from '../../../ports/http.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
+import { pagesOf } from '../../base/messaging/pages.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 
 export const ProofKind = z.enum(['window', 'winning']);
@@ -47,10 +48,12 @@ export const WorkerList = z.object({
 });
 export type WorkerList = z.infer<typeof WorkerList>;
 
+type Values = Pick<SharedValues, 'list' | 'publishPages'>;
+
 /** In a node's home: the readings that `init` has made. */
 export const WORKERS_FILE = 'software-workers.json';
 
-/** The subject is the miner's actor id. */
+/** The subject is the miner's actor id. A long list takes several pages, of which releases up to 0.13 read the first. */
 export const WORKER_LISTS: ValueType<WorkerList> = {
 	name: 'software-workers',
 	schema: WorkerList,
@@ -82,12 +85,15 @@ export function storeKey(id: string): string {
 
 /** The newest list of any member. */
 export function workerListOf(values: Pick<SharedValues, 'list'>, miner: ActorId): WorkerList | undefined {
-	const lists = values.list(WORKER_LISTS).flatMap(({ value }) => (value.miner === miner ? value : []));
-	return lists.sort((a, b) => b.readWallMs - a.readWallMs)[0];
+	const all = values.list(WORKER_LISTS).filter(({ value }) => value.miner === miner);
+	const [newest] = all.toSorted((a, b) => b.value.readWallMs - a.value.readWallMs);
+	// The pages arrive one by one. Until then an older page stands in, or its workers would be forgotten.
+	const pages = all.flatMap(({ author, value }) => (author === newest?.author ? value : []));
+	return pages[0] && { ...pages[0], workers: pages.flatMap(({ workers }) => workers) };
 }
 
 /** Merges a new reading into the shared list, and publishes the result if more than its time has changed. */
-export function shareWorkers(values: Pick<SharedValues, 'list' | 'publish'>, reading: WorkerList): void {
+export function shareWorkers(values: Values, reading: WorkerList): void {
 	const previous = workerListOf(values, reading.miner as ActorId);
 	const list = mergeReading(previous, reading);
 	if (previous !== undefined && isDeepStrictEqual(previous, { ...list, readWallMs: previous.readWallMs })) return;
@@ -95,11 +101,7 @@ export function shareWorkers(values: Pick<SharedValues, 'list' | 'publish'>, rea
 }
 
 /** Records stores that the program's own process has attached since the last reading, as from a retired worker. */
-export function shareLocalStores(
-	values: Pick<SharedValues, 'list' | 'publish'>,
-	previous: WorkerList,
-	ids: readonly string[],
-): void {
+export function shareLocalStores(values: Values, previous: WorkerList, ids: readonly string[]): void {
 	const added = new Set(ids.map(storeKey)).difference(new Set(previous.localStores));
 	if (added.size === 0) return;
 	const localStores = [...previous.localStores, ...added].sort();
@@ -107,14 +109,14 @@ export function shareLocalStores(
 	publish(values, { ...previous, readWallMs: previous.readWallMs + 1, localStores });
 }
 
-/**
- * A shared value has a size limit. A list that exceeds it loses its detached workers first, and its local stores last.
- */
-function publish(values: Pick<SharedValues, 'publish'>, list: WorkerList): void {
+/** One process can list about 6,000 stores. `status` reports any further one as not watched. */
+function publish(values: Values, list: WorkerList): void {
 	const localStores = fitStatement(list.localStores);
-	// The stores go in as the first item only so that their size counts.
-	const workers = fitStatement<unknown>([localStores, ...list.workers]).slice(1) as Worker[];
-	values.publish(WORKER_LISTS, String(list.miner), { ...list, localStores, workers });
+	const workers = list.workers.map((worker) => ({ ...worker, stores: fitStatement(worker.stores) }));
+	// The local stores go in as the first entry only so that their size counts.
+	const [[, ...first] = [], ...others] = pagesOf<unknown>([localStores, ...workers]) as Worker[][];
+	const otherPages = others.map((page) => ({ ...list, localStores: [], workers: page }));
+	values.publishPages(WORKER_LISTS, String(list.miner), [{ ...list, localStores, workers: first }, ...otherPages]);
 }
 
 function mergeReading(previous: WorkerList | undefined, reading: WorkerList): WorkerList {

@@ -11,7 +11,7 @@ const servers = z
 			error: 'expected a URL, an API info string, or { url = URL, token_file = path }',
 		}),
 	)
-	.max(256);
+	.max(1024);
 const SERVERS = 'URLs, { url = URL, token_file = path }, API info strings, or "$NAME" for an environment variable';
 
 /** The options that apply to only one program. */

@@ -12,12 +12,12 @@ const { challenge, open, close } = epochsOf(1);
 const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [0, 2, 4] }, '/old': {} } };
 const TWO: MachineLayout = { name: 'two', roles: ['storage'], disks: { '/b': { 1000: [1, 3, 5] } } };
 const PROBER: MachineLayout = { name: 'prober', roles: ['chain'], hasRecord: true };
+const MINER = { id: 1000, mode: 'standby', partitionSectors: 2, deadlines: { 1: range(6) } } as const;
 
 /** The deadline has three partitions, each with one sector of each machine. */
 async function start(caller: Layout['caller'], machines = [ONE, TWO], more: Partial<Layout> = {}): Promise<World> {
-	const miners = [{ id: 1000, mode: 'standby', partitionSectors: 2, deadlines: { 1: range(6) } }] as const;
 	const times = { epochMs: EPOCH_MS, proveMs: 8 * EPOCH_MS, startEpoch: challenge - 30 };
-	const world = await World.start(layoutOf(machines, { caller, miners, ...times, ...more }));
+	const world = await World.start(layoutOf(machines, { caller, miners: [MINER], ...times, ...more }));
 	await world.epochs(15);
 	return world;
 }
@@ -35,15 +35,45 @@ async function sentByMesh(world: World): Promise<number> {
 test('a restart of Curio between two probes makes standby send first, and any member says why', async () => {
 	using world = await start('curio');
 	await world.runTo(challenge + 5);
+	// Our node started after the challenge of the open deadline, but that one needs no proof.
+	assert.doesNotMatch((await world.machine('two').cli('mode')).stdout, /first/);
 	await world.callers[0].restart();
 	await world.runTo(open);
 	for (const command of ['status', 'claims', 'mode']) {
 		const text = (await world.machine('two').cli(command)).stdout.replaceAll(/\s+/g, ' ');
-		assert.match(text, /sends every proof first, because .* stopped or started.* first challenge after epoch \d+/);
+		assert.match(
+			text,
+			/the proofs of deadline 1 first, because .* stopped or started.* first challenge after epoch \d+/,
+		);
 		assert.doesNotMatch(text, /near the close/);
 	}
 	assert.equal(await sentByMesh(world), 3);
 });
+
+for (const [count, stores, miners] of [
+	[15, 600, 1],
+	[400, 15, 80],
+]) {
+	test(`standby notices a restart of the last of ${count} machines with ${stores} stores`, LONG, async () => {
+		const softwareMachines = range(count).map((i) => ({
+			name: `c${i}`,
+			...(i === 0 && { stores: ['/a', '/b'], proves: 'window' }),
+		}));
+		const others = range(miners - 1).map((i) => ({ id: 1001 + i, mode: 'watch', deadlines: {} }));
+		using world = await start('curio', [ONE, TWO], { softwareMachines, miners: [MINER, ...others] });
+		const { machines } = world.callers[0];
+		for (const one of machines.slice(1)) one.reportedStores = () => range(stores).map((n) => `${one.name}/${n}`);
+		// The node reads the stores again after its start, and must then find the sessions on all of its stored pages.
+		await world.machine('one').restart();
+		await world.runTo(challenge + 2);
+		await world.machine('one').restart();
+		await world.epochs(3);
+		assert.doesNotMatch((await world.machine('two').cli('mode')).stdout, /first/);
+		machines.at(-1).kill();
+		machines.at(-1).start();
+		assert.equal(await sentByMesh(world), 3);
+	});
+}
 
 for (const [witness, caller, two, sent] of sweep(1, [
 	['the start time of Curio', 'curio', TWO, 0],

@@ -16,7 +16,7 @@ import type { RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
-import { fitStatement } from '../../../../base/messaging/bounds.ts';
+import { pagesOf } from '../../../../base/messaging/pages.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
 import type { ProbedWorker, ProbedWorkers } from './machine-workers.ts';
@@ -26,8 +26,10 @@ import { type Server, targetsOf } from './probe.ts';
 /** The pause between two readings of a machine's stores doubles from the first of these times to the second. */
 const FIRST_PAUSE_MS = 30_000;
 const MAX_PAUSE_MS = 300_000;
+/** One machine's entry must fit into one statement. */
+const MAX_STORES = 6_000;
 
-type Ports = Needs<'clock' | 'http' | 'core' | 'values'>;
+type Ports = Needs<'clock' | 'log' | 'http' | 'core' | 'values'>;
 
 export class MachineWatch {
 	readonly #ports: Ports;
@@ -76,7 +78,10 @@ export class MachineWatch {
 	}
 
 	publish(clusters: readonly Cluster[]): void {
-		if (clusters.length + this.#previous().length > 0) this.#ports.values.publish(MACHINES, '', fitStatement(clusters));
+		const parts = clusters.flatMap(({ miners, machines }) =>
+			pagesOf(machines).map((page) => ({ miners, machines: page })),
+		);
+		if (clusters.length + this.#previous().length > 0) this.#ports.values.publishPages(MACHINES, '', pagesOf(parts));
 		this.#clusters = clusters;
 	}
 
@@ -103,7 +108,7 @@ export class MachineWatch {
 
 	#previous(): readonly Cluster[] {
 		const { core, values } = this.#ports;
-		return this.#clusters ?? values.list(MACHINES).find(({ author }) => author === core.self)?.value ?? [];
+		return this.#clusters ?? values.list(MACHINES).flatMap(({ author, value }) => (author === core.self ? value : []));
 	}
 
 	async #storesIfDue(
@@ -112,13 +117,15 @@ export class MachineWatch {
 		target: RpcTarget,
 		signal: AbortSignal,
 	): Promise<string[] | undefined> {
-		const { clock, http } = this.#ports;
+		const { clock, log, http } = this.#ports;
 		const last = this.#storeReadings.get(host);
 		if (last !== undefined && clock.now() < last.dueMs) return undefined;
 		this.#scheduleStoreReading(host, last === undefined ? FIRST_PAUSE_MS : Math.min(2 * last.pauseMs, MAX_PAUSE_MS));
 		const ids = await PROGRAMS[program].readStores?.(target, http, signal).catch(expected);
-		if (isPosterError(ids)) return undefined;
-		return ids?.map(storeKey).sort();
+		if (!ids || isPosterError(ids)) return undefined;
+		if (ids.length > MAX_STORES)
+			log.warn({ host }, `only ${MAX_STORES} stores of this machine are watched; attach the others to another machine`);
+		return ids.map(storeKey).sort().slice(0, MAX_STORES);
 	}
 
 	#scheduleStoreReading(host: string, pauseMs: number): void {

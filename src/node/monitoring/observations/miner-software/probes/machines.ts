@@ -45,7 +45,10 @@ export type SharedMachine = z.infer<typeof SharedMachine>;
 const Cluster = z.object({ miners: z.array(z.int()), machines: z.array(SharedMachine) });
 export type Cluster = z.infer<typeof Cluster>;
 
-/** One entry for each of the author's written records. */
+/**
+ * One entry for each of the author's written records. A long list takes several pages, and a large record then has an
+ * entry on several of them. Earlier releases read those too, because they ignore the subject.
+ */
 export const MACHINES: ValueType<Cluster[]> = {
 	name: 'software-machines',
 	schema: z.array(Cluster),

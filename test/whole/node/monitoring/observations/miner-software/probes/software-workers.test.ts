@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Layout, MachineLayout, SoftwareMachine } from '../../../../../../sim/whole/layout.ts';
+import { type Layout, type MachineLayout, range, type SoftwareMachine } from '../../../../../../sim/whole/layout.ts';
 import type { LotusMiner } from '../../../../../../sim/whole/programs/lotus.ts';
 import { epochsOf } from '../../../../../../sim/whole/steps/deadline-steps.ts';
 import {
@@ -76,6 +76,16 @@ for (const name of ['store', 'gpu']) {
 		assert.deepEqual(await faultsAfterDeadline(world), []);
 	});
 }
+
+test('the last of 200 workers with 60 stores each is watched too', LONG, async () => {
+	const others = range(199).map((i) => ({ name: `w${i}`, stores: range(60).map((n) => `/w${i}/${n}`) }));
+	using world = await start({ softwareMachines: [...others, ...WORKERS] });
+	await world.machine('one').restart();
+	assert.doesNotMatch(await statusOf(world), /not watched/);
+	lotusOf(world).part('store').kill();
+	follow(world, (await expectNext(world, 'critical miner-software-down')).text);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+});
 
 test('a sealing worker and one with empty stores page nobody', async () => {
 	using world = await start({ softwareMachines: WORKERS.filter(({ proves }) => proves !== 'winning') });
