@@ -145,7 +145,8 @@ async function request(
 		if (isPosterError(error, 'alert-timeout'))
 			return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
 		const code = (error as { cause?: { code?: string } }).cause?.code;
-		return `the connection failed${code === undefined ? '' : ` (${code})`}`;
+		const proxy = isPosterError(error) && error.meta['proxy'] ? `, also with ${error.meta['proxy']}` : '';
+		return `the connection failed${code === undefined ? '' : ` (${code})`}${proxy}`;
 	}
 }
 

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { connect } from 'node:net';
+import { connect, createServer as createTcpServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { test } from 'node:test';
-import { fetchReceiver } from '../../../../src/io/params/proxy.ts';
+import { fetchReceiver, fetchThroughProxy } from '../../../../src/io/params/proxy.ts';
 import { gatewaySource } from '../../../../src/io/params/source.ts';
 import { parseConfig } from '../../../../src/node/base/config/config.ts';
 import { httpReceiver } from '../../../../src/node/monitoring/notifications/receivers.ts';
@@ -58,9 +59,52 @@ test('a download uses the proxy of its scheme, except on loopback', async (t) =>
 	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid:443']);
 });
 
-test('a malformed proxy is named without its value', async (t) => {
-	setEnv(t, { HTTPS_PROXY: 'http://user:s3cret@[' });
-	await assert.rejects(download('https://gateway.invalid/'), { message: /^HTTPS_PROXY is not a URL(?!.*s3cret)/ });
+test('with socks5 and socks5h, the proxy resolves the name', async (t) => {
+	const { local } = await proxied(t);
+	const hosts = [];
+	// RFC 1928: no authentication, and then a request with the name's length in its fifth byte.
+	const socks = createTcpServer(async (socket) => {
+		await once(socket, 'data');
+		socket.write(Buffer.from([5, 0]));
+		const [request] = await once(socket, 'data');
+		hosts.push(String(request.subarray(5, 5 + request[4])));
+		socket.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
+		pipeline(socket, connect(Number(new URL(local).port), '127.0.0.1'), socket, () => undefined);
+	}).listen(0, '127.0.0.1');
+	await once(socks, 'listening');
+	t.after(() => socks.close());
+	setEnv(t, {});
+	for (const scheme of ['socks5', 'socks5h']) {
+		process.env.http_proxy = `${scheme}://127.0.0.1:${socks.address().port}`;
+		assert.equal(await download('http://gateway.invalid/ipfs/'), 'parameters');
+	}
+	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid']);
+});
+
+test('NO_PROXY takes ranges of addresses', async (t) => {
+	const { hosts, address } = await proxied(t);
+	t.mock.method(globalThis, 'fetch', async () => new Response('direct'));
+	setEnv(t, { http_proxy: address, no_proxy: 'lan.invalid, 192.0.2.0/25,2001:db8::/48,198.51.100.0/99' });
+	const answerOf = async (host) => (await fetchThroughProxy(`http://${host}/`, {})).text();
+	for (const host of ['192.0.2.7', '[2001:db8::7]']) assert.equal(await answerOf(host), 'direct');
+	const others = ['192.0.2.200', '[2001:db8:1::7]', '198.51.100.7', 'gateway.invalid'];
+	for (const host of others) await answerOf(host);
+	assert.deepEqual(hosts, others);
+});
+
+test('a proxy that is malformed or fails is named as it was set, without its value', async (t) => {
+	const { address } = await proxied(t);
+	for (const [name, value, message] of [
+		['HTTPS_PROXY', 'http://user:s3cret@[', /^HTTPS_PROXY is not a URL(?!.*s3cret)/],
+		['https_proxy', `socks4://user:s3cret@${address}`, /^https_proxy is not a URL(?!.*s3cret)/],
+		['https_proxy', `http://user:s3cret%@${address}`, /^https_proxy is not a URL(?!.*s3cret)/],
+		['https_proxy', `https://user:s3cret@${address}`, /^(?!.*s3cret).* \(https_proxy is set\)$/s],
+	]) {
+		await t.test(value, async (t) => {
+			setEnv(t, { [name]: value });
+			await assert.rejects(download('https://gateway.invalid/'), { message });
+		});
+	}
 });
 
 test('the default sources are on three hosts', (t) => {
@@ -101,4 +145,6 @@ test('a receiver is reached through the proxy, unless it can be reached directly
 	for (const host of [`lan.invalid:${new URL(local).port}`, 'outside.invalid', 'dropped.invalid'])
 		assert.equal(await call(`http://${host}/`), null);
 	assert.deepEqual(hosts, ['outside.invalid', 'dropped.invalid']);
+	process.env.HTTP_PROXY = `socks4://${address}`;
+	assert.equal(await call('http://outside.invalid/'), 'the connection failed, also with HTTP_PROXY');
 });
