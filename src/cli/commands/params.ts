@@ -57,7 +57,9 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 	const testFolder = options.dir === undefined ? config?.proofs.testParameters : undefined;
 	const folder = testFolder ?? folderOf(options, config);
 	const fetched =
-		testFolder === undefined ? await download(options, config, { folder, files }) : requireTestFiles(folder, files);
+		testFolder === undefined
+			? await download(options, config, { folder, files }).catch(offerDirFlag)
+			: requireTestFiles(folder, files);
 	if (options.json)
 		return printJson({ dir: folder, files: fetched.map(({ file, source }) => ({ file: file.name, source })) });
 	const lines = fetched.map(
@@ -96,6 +98,13 @@ function askForFolder(error: unknown, folder: string): never {
 	if (!isPosterError(error) || !hasCode(error.cause, 'EACCES')) throw error;
 	const advice = `If the parameters belong there, repeat the command with ${shellCommand(['--dir', folder])}.`;
 	throw new PosterError(error.code, error.message, { advice, meta: error.meta });
+}
+
+/** The download's own advice names no flag, because `start` and the node's alarms show it too. */
+function offerDirFlag(error: unknown): never {
+	if (!isPosterError(error, 'params-io', 'params-no-space') || error.advice?.includes('--dir')) throw error;
+	const advice = `${error.advice} For another folder, pass --dir, and set [proofs] params to it.`;
+	throw new PosterError(error.code, error.message, { advice, cause: error.cause, meta: error.meta });
 }
 
 /** A node with test parameters never reads the published files, so a download would not help it. */

@@ -10,6 +10,7 @@ const WORDS = {
 	checking: 'Checking',
 	resuming: 'Resuming',
 	fetching: 'Fetching',
+	waiting: 'Waiting for another download of',
 	retrying: 'Waiting for',
 	'next-source': 'Changing source for',
 } as const;

@@ -80,7 +80,7 @@ export function ioError(path: string, error: unknown): unknown {
 	if (error instanceof PosterError || !(error instanceof Error) || !('code' in error)) return error;
 	return new PosterError('params-io', `${path}: ${error.message}`, {
 		cause: error,
-		advice: "Check the folder's permissions and free space, or choose another folder with --dir.",
+		advice: "Check the folder's disk, permissions and free space.",
 		meta: { path, code: String(error.code) },
 	});
 }

@@ -52,12 +52,12 @@ export async function fetchOnStart(
 			signal: options.signal,
 		});
 	} catch (error) {
-		if (isPosterError(error, 'params-io')) {
+		if (isPosterError(error, 'params-io', 'params-no-space')) {
 			const option = testParameters === undefined ? 'params' : 'test_parameters';
 			throw new PosterError(error.code, error.message, {
 				cause: error.cause,
 				meta: error.meta,
-				advice: `The node must download parameters into ${testParameters ?? params}. Create that directory on a writable disk with free space, and give it to the node's user. Or set [proofs] ${option} to another one.`,
+				advice: `The node must download parameters into ${testParameters ?? params}. That directory needs a writable disk with free space, and must belong to the node's user. Or set [proofs] ${option} in the config to another one.`,
 			});
 		}
 		if (!isPosterError(error, 'params-unavailable')) throw error;

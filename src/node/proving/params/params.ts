@@ -1,4 +1,7 @@
-/** Fetches and verifies parameter files. One process at a time may fetch into a folder. */
+/**
+ * Fetches and verifies parameter files. Several machines may share the folder. Each file has a lock, so one of them
+ * downloads it, and the others wait for that file.
+ */
 
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,12 +15,12 @@ import type { ParameterSource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { bytesText } from '../../../text/format.ts';
 import { makeFolder } from '../../base/home/files.ts';
-import { takeLock } from '../../base/home/lock.ts';
+import { type HomeLock, lockHolder, takeLock } from '../../base/home/lock.ts';
 
 /** The progress of one file. */
 export interface ParamsStep extends Omit<FetchStep, 'what'> {
 	readonly file: ParameterFile;
-	readonly what: FetchStep['what'] | 'checking';
+	readonly what: FetchStep['what'] | 'checking' | 'waiting';
 }
 
 export interface ParamsOptions {
@@ -41,7 +44,9 @@ export interface FetchedFile {
 
 /** Parameters are public, and other programs on this machine may share them. */
 const FOLDER_MODE = 0o755;
-const LOCK_NAME = '.poster-fetch.lock';
+/** If the machine that downloads a file dies, another one resumes after this long. */
+const LEASE_MS = 60_000;
+const LOCK_POLL_MS = 1_000;
 
 /** Checks every file, even after one has failed. Rejects only with the signal's reason. */
 export async function verifyParameters(options: ParamsOptions): Promise<readonly ParamsFinding[]> {
@@ -65,24 +70,40 @@ export async function fetchParameters(
 	await makeFolder(folder, FOLDER_MODE).catch((error: unknown) => {
 		throw isPosterError(error, 'file-io') ? ioError(folder, error.cause) : error;
 	});
-	const lock = await takeLock(join(folder, LOCK_NAME), ({ pid }) => inUse(folder, pid)).catch((error: unknown) => {
-		throw isPosterError(error, 'file-io') ? ioError(folder, error.cause) : error;
-	});
-	try {
-		// Another process may have fetched some files before we took the lock.
-		const still = new Set(await missingFiles({ ...options, files: missing }));
-		await requireSpace(folder, [...still]);
-		const fetched: FetchedFile[] = [];
-		for (const file of files) {
+	await requireSpace(folder, missing);
+	const sourceOf = new Map<ParameterFile, string>();
+	for (const file of missing) {
+		const lock = await lockFile(clock, file, options);
+		try {
+			// Another process may have fetched the file before we took the lock.
+			if ((await missingFiles({ ...options, files: [file] })).length === 0) continue;
+			const report = (step: FetchStep): void => onStep({ ...step, file });
 			const path = join(folder, file.name);
-			const source = still.has(file)
-				? await fetchParameterFile(clock, file, { path, sources, onStep: (step) => onStep({ ...step, file }), signal })
-				: null;
-			fetched.push({ file, source });
+			sourceOf.set(file, await fetchParameterFile(clock, file, { path, sources, onStep: report, signal }));
+		} finally {
+			await lock.release();
 		}
-		return fetched;
-	} finally {
-		await lock.release();
+	}
+	return files.map((file) => ({ file, source: sourceOf.get(file) ?? null }));
+}
+
+/** Waits for a download on another machine. One on this machine is an error, because the operator can see and end it. */
+async function lockFile(
+	clock: Clock,
+	file: ParameterFile,
+	{ folder, onStep, signal }: ParamsOptions,
+): Promise<HomeLock> {
+	const path = join(folder, `.${file.name}.lock`);
+	for (;;) {
+		try {
+			return await takeLock(path, ({ pid }) => inUse(folder, pid), { ms: LEASE_MS, clock });
+		} catch (error) {
+			if (isPosterError(error, 'file-io')) throw ioError(folder, error.cause);
+			if (!isPosterError(error, 'params-in-use') || (await lockHolder(path)) !== undefined) throw error;
+		}
+		const done = await downloadedBytes(join(folder, file.name));
+		onStep({ file, what: 'waiting', source: '', reason: '', done, total: file.bytes });
+		await clock.sleep(LOCK_POLL_MS, signal);
 	}
 }
 
@@ -115,16 +136,21 @@ async function problemOf(
 async function requireSpace(folder: string, files: readonly ParameterFile[]): Promise<void> {
 	let needed = limits.paramsSpareBytes;
 	for (const { name, bytes } of files) {
-		const part = await stat(partPath(join(folder, name))).catch(() => undefined);
-		needed += Math.max(0, bytes - (part?.size ?? 0));
+		needed += Math.max(0, bytes - (await downloadedBytes(join(folder, name))));
 	}
 	const { bavail, bsize } = await statfs(folder);
 	const free = bavail * bsize;
 	if (free >= needed) return;
 	throw new PosterError('params-no-space', `${folder} has ${bytesText(free)} free but needs ${bytesText(needed)}`, {
-		advice: 'Free some space, or set --dir and [proofs] params to a folder on another disk.',
+		advice: 'Free some space, or choose a folder on another disk.',
 		meta: { folder, free, needed },
 	});
+}
+
+/** Another machine may have finished the file by now. */
+async function downloadedBytes(path: string): Promise<number> {
+	const found = stat(partPath(path)).catch(() => stat(path));
+	return (await found.catch(() => undefined))?.size ?? 0;
 }
 
 function inUse(folder: string, pid: number): PosterError {

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { type ParameterFile, PUBLISHED_PARAMETERS, parameterFiles } from '../../../../../src/domain/parameters.ts';
 import { folderSource } from '../../../../../src/io/params/source.ts';
-import { lockHome } from '../../../../../src/node/base/home/lock.ts';
+import { lockHome, takeLock } from '../../../../../src/node/base/home/lock.ts';
 import { fetchParameters, verifyParameters } from '../../../../../src/node/proving/params/params.ts';
 import { madeKey, madeParameters } from '../../../../support/parameter-file.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { until } from '../../../../support/until.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-fetch-'));
 after(() => rm(root, { recursive: true, force: true }));
@@ -27,6 +28,8 @@ async function newFolder(...present: readonly number[]): Promise<string> {
 	}
 	return folder;
 }
+
+const lockOf = (folder: string, { name }: ParameterFile): string => join(folder, `.${name}.lock`);
 
 const options = (folder: string, wanted: readonly ParameterFile[] = files) => ({
 	folder,
@@ -88,14 +91,47 @@ test('the folder and its parents are created world-readable', async () => {
 	assert.equal(mode, 0o755 & ~process.umask());
 });
 
-test('only one process fetches into a folder at a time', async () => {
+test('only one process of a machine fetches a file at a time', async () => {
 	const folder = await newFolder();
-	const lock = await lockHome(join(folder, '.poster-fetch.lock'));
+	const lock = await lockHome(lockOf(folder, files[0]));
 	await assert.rejects(fetchParameters(systemClock, [], options(folder)), (error) => {
 		assert.ok(isPosterError(error, 'params-in-use'));
 		assert.equal(error.meta['pid'], process.pid);
 		return true;
 	});
+	await lock.release();
+});
+
+test("a fetch waits for another machine's download of the same file, and resumes it if that machine dies", async (t) => {
+	const source = await newFolder(0, 1);
+	const { entry, bytes } = made[1];
+	const longAgo = new Date(Date.now() - 61_000);
+	const finishes = (folder) => writeFile(join(folder, entry.name), bytes).then(() => rm(lockOf(folder, entry)));
+	const dies = (folder) => utimes(lockOf(folder, entry), longAgo, longAgo);
+	for (const [otherMachine, expected] of [
+		[finishes, null],
+		[dies, source],
+	]) {
+		const folder = await newFolder();
+		await writeFile(lockOf(folder, entry), JSON.stringify({ pid: process.pid, started: 'another-boot 1' }));
+		const clock = { ...systemClock, sleep: t.mock.fn(() => otherMachine(folder)) };
+		const fetched = await fetchParameters(clock, [folderSource(source)], options(folder));
+		assert.deepEqual(
+			fetched.map((file) => file.source),
+			[source, expected],
+		);
+		assert.equal(clock.sleep.mock.callCount(), 1);
+		assert.equal((await readdir(folder)).length, files.length);
+	}
+});
+
+test('the holder of a lease keeps renewing it', async () => {
+	const path = join(await newFolder(), 'lock');
+	const lock = await takeLock(path, assert.fail, { ms: 120, clock: systemClock });
+	for (const renewal of ['a renewal', 'the next one']) {
+		await utimes(path, 0, 0);
+		await until(renewal, async () => (await stat(path)).mtimeMs > 0);
+	}
 	await lock.release();
 });
 
