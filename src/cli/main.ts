@@ -5,10 +5,9 @@
  */
 import nodeModule from 'node:module';
 import { join } from 'node:path';
-import { surviveHangups } from './hangups.ts';
+import { catchHangupsEarly } from './hangups.ts';
 
-// Loading the commands takes long enough for a SIGHUP to arrive.
-if (process.argv.slice(2).find((word) => !word.startsWith('-')) === 'start') surviveHangups();
+catchHangupsEarly();
 const OLDEST_NODE = 24;
 if (Number.parseInt(process.versions.node, 10) < OLDEST_NODE) {
 	process.stderr.write(`error: poster-node needs Node ${OLDEST_NODE} or newer; this is ${process.version}\n`);

@@ -3,6 +3,7 @@
  * the program costs more than most commands. Each file also runs alone with `node --test`.
  */
 import './cli-commands/bad-input.ts';
+import './cli-commands/hangups.ts';
 import './cli-commands/output.ts';
 import './cli-commands/proofs.ts';
 import './cli-commands/roster.ts';

@@ -7,6 +7,7 @@ import type { ComputeState } from '../../node/entry/reports.ts';
 import { phaseText } from '../../text/phases.ts';
 import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
+import { HANGUP } from '../hangups.ts';
 import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
 import { liveText } from '../progress-line.ts';
@@ -19,7 +20,7 @@ export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute'
 }
 
 /** These signals cancel the run. Otherwise the mesh would keep proving after the command exits. */
-const CANCELLING = ['SIGINT', 'SIGTERM'] as const;
+const CANCELLING = ['SIGINT', 'SIGTERM', ...HANGUP];
 /** A healthy mesh claims a partition within this time, so earlier reasons are not worth showing. */
 const CLAIM_MS = 3_000;
 
@@ -40,6 +41,8 @@ export async function compute(options: ComputeOptions): Promise<void> {
 async function run(node: ControlClient, options: ComputeOptions): Promise<ComputeState> {
 	const { deadline, partition, miner, includeFaulty, submit = false } = options;
 	let cancelled = false;
+	// Writing to a closed terminal fails, and must not end the process before it has cancelled the run.
+	process.stderr.on('error', () => undefined);
 	const cancel = (): void => {
 		cancelled = true;
 	};
@@ -51,8 +54,8 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 		for (;;) {
 			const state = await node.get(`/compute/${id}`);
 			if (state.state !== 'running') return state;
-			show?.(state, await waitsOf(node, state));
 			if (cancelled) await node.delete(`/compute/${id}`);
+			else show?.(state, await waitsOf(node, state));
 			await sleep(limits.watchMs);
 		}
 	} finally {

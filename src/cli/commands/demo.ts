@@ -6,6 +6,7 @@ import { openScreen } from '../demo/screen.ts';
 import { summaryText } from '../demo/summary.ts';
 import type { VictimKind } from '../demo/victim-kinds.ts';
 import { EXIT } from '../exit.ts';
+import { HANGUP } from '../hangups.ts';
 import { printResult } from '../output.ts';
 
 export interface DemoCommandOptions {
@@ -17,7 +18,7 @@ export interface DemoCommandOptions {
 export async function demo({ keep = false, kill: victim, json = false }: DemoCommandOptions): Promise<void> {
 	const ending = new AbortController();
 	const interrupt = (): void => ending.abort(new PosterError('demo-interrupted', 'the demo was interrupted'));
-	for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
+	for (const signal of ['SIGINT', 'SIGTERM', ...HANGUP]) process.on(signal, interrupt);
 	const screen = openScreen(json ? process.stderr : process.stdout);
 	const summary = await runDemo({ keep, victim, screen, signal: ending.signal, interrupt });
 	printResult(json, summary, () => summaryText(summary));

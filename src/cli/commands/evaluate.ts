@@ -29,6 +29,7 @@ import {
 } from '../../node/entry/setup.ts';
 import { safeJson } from '../../text/safe-text.ts';
 import { EXIT, usageError } from '../exit.ts';
+import { HANGUP } from '../hangups.ts';
 import { nativeWorker } from '../native-worker.ts';
 import { hostName } from '../new-home.ts';
 import { printResult } from '../output.ts';
@@ -73,7 +74,7 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 /** The first signal ends the steps, and the second one the process. */
 function interruption(): AbortSignal {
 	const stop = new AbortController();
-	for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+	for (const name of ['SIGINT', 'SIGTERM', ...HANGUP]) {
 		process.on(name, () => {
 			if (stop.signal.aborted) process.exit(EXIT.failed);
 			stop.abort(new PosterError('node-stopped', 'interrupted'));

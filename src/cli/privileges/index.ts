@@ -14,6 +14,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { isSeparated, markSeparated, SERVICE_USER } from '../../node/entry/home.ts';
+import { HANGUP } from '../hangups.ts';
 import type { Account } from '../service/account.ts';
 import type { Flags, Grant } from './grant.ts';
 import { asUser, dropPrivileges } from './identity.ts';
@@ -75,7 +76,7 @@ async function monitor(grant: Grant & { readonly owner: Account }): Promise<void
 		// driver.
 		isSupervised(grant) ? [] : ifAllowed('setpriv', '--no-new-privs'),
 	]);
-	process.removeAllListeners('SIGHUP');
+	for (const signal of HANGUP) process.removeAllListeners(signal);
 	const env = { ...process.env, [OWNER_VARIABLE]: String(grant.owner.uid) };
 	const child = startChild([...namespace, ...noSetuid], '../main', process.argv.slice(2), env);
 	// An ext-prover ends with the program that has started it, which the child cannot see.

@@ -7,12 +7,13 @@ import { once } from 'node:events';
 import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { HANGUP } from '../hangups.ts';
 
 export type Outcome =
 	| { readonly value: unknown }
 	| { readonly error: Pick<PosterError, 'code' | 'message' | 'advice' | 'meta'> };
 
-const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGWINCH'] as const;
+const FORWARDED = ['SIGINT', 'SIGTERM', ...HANGUP, 'SIGQUIT', 'SIGWINCH'] as const;
 
 /**
  * Starts a module of this program as root, which it must give up itself. The child gets a session of its own, so

@@ -51,7 +51,7 @@ test('compute follows its run, saves the proofs, and fails if a partition is unp
 });
 
 test('an interrupted compute cancels its run', async (t) => {
-	for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+	for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 		const home = await madeHome();
 		const source = await fakeNode(t, home);
 		source.runs.set('run-1', { ...run, state: 'running' });

@@ -11,6 +11,7 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { keepingNohup } from '../nohup.ts';
 import { BuildEstimate, type BuildProgress, type CargoMessage } from './build-progress.ts';
 import { isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
 
@@ -168,7 +169,7 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	const features = gpu === undefined ? [] : ['--features', gpu];
 	const args = ['build', '--release', '--locked', '-p', 'poster-native', ...features];
 	args.push('--message-format', 'json-render-diagnostics');
-	const cargo = spawn('cargo', args, {
+	const cargo = spawn(...keepingNohup('cargo', args), {
 		cwd: sources,
 		env: { ...process.env, CARGO_TARGET_DIR: target, [NVCC_FLAGS]: flags },
 		stdio: ['ignore', 'pipe', 'pipe'],

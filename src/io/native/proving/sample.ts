@@ -9,6 +9,7 @@ import { actorId, hex32, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { ProofJob } from '../../../ports/prover.ts';
+import { keepingNohup } from '../nohup.ts';
 import { type FrameHeader, numberField, textField } from '../worker/frame.ts';
 
 const run = promisify(execFile);
@@ -35,7 +36,7 @@ export async function makeSample(
 			timeout: limits.nativeAnswerMs + count * SECTOR_MS,
 			maxBuffer: limits.nativeHeaderBytes + count * SECTOR_BYTES,
 		};
-		const { stdout } = await run(file, args, options);
+		const { stdout } = await run(...keepingNohup(file, args), options);
 		const line = JSON.parse(stdout) as FrameHeader;
 		const first = numberField(line, 'sector');
 		const commRs = count > 1 ? (line['commRs'] as readonly string[]) : [textField(line, 'commR')];

@@ -48,8 +48,9 @@ export async function probeStorage<Name extends keyof Probes>(
 		return (await Promise.all(parts.map(probe))).flat() as Value;
 	}
 	const env = { ...process.env, UV_THREADPOOL_SIZE: String(paths.length + EXTRA_THREADS) };
-	// A process that lingers must not hold this one's stderr open.
-	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'] });
+	// A process that lingers must not hold this one's stderr open. It ends by itself, so it needs no signal from the
+	// terminal, and under nohup it must get none.
+	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'], detached: true });
 	const line = Promise.withResolvers<string>();
 	const fail = (cause?: unknown): void =>
 		line.reject(

@@ -10,6 +10,7 @@ import { parseJson } from '../../../codec/json-read.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { keepingNohup } from '../nohup.ts';
 
 const Fault = z.object({ code: z.string(), reason: z.string(), path: z.string().nullable() });
 const Copy = z.union([
@@ -141,7 +142,7 @@ async function run(
 		if (value === true) args.push(`--${name}`);
 		else if (value !== undefined) args.push(`--${name}`, String(value));
 	}
-	const child = spawn(program, [...prefix, command, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
+	const child = spawn(...keepingNohup(program, [...prefix, command, ...args]), { stdio: ['ignore', 'pipe', 'pipe'] });
 	let reason = '';
 	child.on('error', ({ message }) => {
 		reason = message;

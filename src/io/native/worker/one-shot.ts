@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { parseJson } from '../../../codec/json-read.ts';
 import { PosterError } from '../../../domain/errors.ts';
+import { keepingNohup } from '../nohup.ts';
 
 /** Both default to those of this process. */
 export interface OneShotOptions {
@@ -20,7 +21,7 @@ export async function runNative(
 	place: OneShotOptions = {},
 ): Promise<void> {
 	signal?.throwIfAborted();
-	const child = spawn(native, args, { ...place, stdio: ['ignore', 'pipe', 'pipe'] });
+	const child = spawn(...keepingNohup(native, args), { ...place, stdio: ['ignore', 'pipe', 'pipe'] });
 	const end = (): void => void child.kill('SIGKILL');
 	signal?.addEventListener('abort', end, { once: true });
 	let failure: { reason?: unknown; advice?: unknown } | undefined;
