@@ -85,7 +85,7 @@ const PULL = wire.tuple(
 		/** Nodes for which the responder has a newer record. */
 		records: wire.set(wire.node, limits.rosterPeers),
 		/** Holdings known already; null when not asked for. */
-		holdings: wire.nullable(wire.list(HOLDINGS_VERSION, limits.holdingsKnown)),
+		holdings: wire.nullable(wire.list(HOLDINGS_VERSION, limits.pullHoldings)),
 		challenges: wire.set(CHALLENGE_PULL, limits.openChallenges, ({ key }) => key),
 	},
 	{

@@ -114,7 +114,7 @@ function cachedLookup(pages: Pages): SectorSet['intersect'] {
 	};
 }
 
-/** Applies a HOLD statement. Returns true if its author gained sectors. */
+/** Applies a HOLD statement. Returns true if its author gained sectors. The roster bounds the number of statements. */
 export function onHoldings(state: Uses<'roster' | 'holdings'>, statement: StatementOf<'hold'>): boolean {
 	const { envelope } = statement;
 	const { miner } = envelope.body;
@@ -128,8 +128,7 @@ export function onHoldings(state: Uses<'roster' | 'holdings'>, statement: Statem
 		ignore(state, 'stale-holdings');
 		return false;
 	}
-	const isFull = previous === undefined && state.holdings.statements.size >= limits.holdingsKnown;
-	if (isFull || totalRunsWith(state, envelope.from, envelope.body) > limits.holdingsRuns) {
+	if (totalRunsWith(state, envelope.from, envelope.body) > limits.holdingsRuns) {
 		ignore(state, 'too-many-holdings');
 		return false;
 	}

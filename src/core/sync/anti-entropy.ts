@@ -17,11 +17,11 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AgedStatement, EventOf } from '../api.ts';
 import { newerExtensions } from '../extensions/index.ts';
-import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted, scaleByHealth } from '../membership/index.ts';
+import { beginCatchUp, connectedPeers, noteSyncCompleted, scaleByHealth } from '../membership/index.ts';
 import { emit, isReached, jitter, setTimer, wakeSync } from '../runtime/index.ts';
 import { buildDigest, hashOf, openChallenges } from './digest.ts';
 import { isQuiet, ownRecord } from './heartbeat.ts';
-import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
+import { buildPull, isEmptyPull, missingHoldings, missingStatements, truncatePull } from './pull.ts';
 import type { Partner, SyncContext, Uses } from './state.ts';
 
 /** Timeout of a digest exchange or pull. It grows while this node is slow. */
@@ -206,13 +206,7 @@ export function onPullAsked(state: SyncContext, { request, pull }: EventOf<'pull
 	for (const listed of pull.challenges) {
 		for (const statement of missingStatements(state, listed, open.get(listed.key) ?? [])) addIfItFits(statement);
 	}
-	if (pull.holdings !== null) {
-		const theirs = new Map(pull.holdings.map((listed) => [`${listed.node}/${listed.miner}`, listed]));
-		for (const [key, statement] of state.holdings.statements) {
-			const listed = theirs.get(key);
-			if (listed === undefined || isNewer(statement.envelope, listed)) addIfItFits(statement);
-		}
-	}
+	if (pull.holdings !== null) for (const statement of missingHoldings(state, pull.holdings)) addIfItFits(statement);
 	for (const listed of pull.extensions ?? []) {
 		for (const statement of newerExtensions(state, listed)) addIfItFits(statement);
 	}

@@ -81,13 +81,37 @@ export function truncatePull(state: Runtime, peer: NodeId, pull: Pull): Pull {
 	return { ...pull, challenges: kept.sort((a, b) => (a.key < b.key ? -1 : 1)), extensions };
 }
 
-function holdingsVersions(state: Uses<'holdings'>): Pull['holdings'] {
-	return [...state.holdings.statements.values()].slice(0, limits.holdingsKnown).map(({ envelope }) => ({
-		node: envelope.from,
-		miner: envelope.body.miner,
-		incarnation: envelope.incarnation,
-		sequence: envelope.sequence,
-	}));
+/**
+ * There is one HOLD for each storage member and miner, so a large mesh has more than a pull can list. The pull then
+ * lists consecutive ones in the order of their keys, from a start that changes with each round, and wraps around.
+ */
+function holdingsVersions(state: SyncContext): Pull['holdings'] {
+	const all = state.holdings.statements.values();
+	const round = Math.floor(state.now / limits.syncMs);
+	const start = all.length < limits.pullHoldings ? 0 : jitter(state.config.self, 'holdings', round, all.length);
+	return rotate(all, start)
+		.slice(0, limits.pullHoldings)
+		.map(({ envelope }) => ({
+			node: envelope.from,
+			miner: envelope.body.miner,
+			incarnation: envelope.incarnation,
+			sequence: envelope.sequence,
+		}));
+}
+
+/** The HOLD statements that the requester lacks. A full list speaks only for the range of keys that it spans. */
+export function missingHoldings(state: Uses<'holdings'>, listed: NonNullable<Pull['holdings']>): readonly Statement[] {
+	const theirs = new Map(listed.map((version) => [`${version.node}/${version.miner}`, version]));
+	const keys = [...theirs.keys()];
+	const [first = '', last = ''] = [keys[0], keys.at(-1)];
+	const isSpanned = (key: string): boolean => (first < last ? first < key && key < last : first < key || key < last);
+	return [...state.holdings.statements].flatMap(([key, statement]) => {
+		const version = theirs.get(key);
+		const isMissing = version
+			? isNewer(statement.envelope, version)
+			: listed.length < limits.pullHoldings || isSpanned(key);
+		return isMissing ? statement : [];
+	});
 }
 
 export function isEmptyPull({ roster, records, holdings, challenges, extensions = [] }: Pull): boolean {

@@ -80,8 +80,8 @@ export const protocolLimits = {
 	/** Size of a pull response. The requester pulls again for the rest. */
 	pullAnswerBytes: 2 * 1024 * KIB,
 	pullAnswerStatements: 4096,
-	/** Stored HOLD statements, one per member and miner. */
-	holdingsKnown: 8192,
+	/** HOLD statements that one pull lists. A node that knows more lists a different range of them each time. */
+	pullHoldings: 8192,
 	/** Runs in all HOLD statements of one member, enough for eight miners in the worst case. */
 	holdingsRuns: 512 * KIB,
 	/** Key and data of an extension statement. With the envelope they fit `gossipBytes`. */

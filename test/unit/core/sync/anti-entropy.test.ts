@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Statement } from '../../../../src/codec/mesh/envelope.ts';
-import { type Digest, encodePull, type Pull } from '../../../../src/codec/mesh/sync.ts';
+import { type Digest, decodePull, encodePull, type Pull } from '../../../../src/codec/mesh/sync.ts';
 import type { Effect, EffectOf, Event } from '../../../../src/core/api.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';
 import { SYNC_TIMEOUT_MS } from '../../../../src/core/sync/anti-entropy.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
+import { buildPull } from '../../../../src/core/sync/pull.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import {
 	actorId,
@@ -135,7 +136,7 @@ function crowded(): { readonly bench: CoreBench; readonly theirs: Digest } {
 			acknowledged: true,
 		});
 	}
-	for (let i = 0; i < limits.holdingsKnown; i++) {
+	for (let i = 0; i < limits.pullHoldings; i++) {
 		const envelope = { from: bench.id('other'), incarnation: 1, sequence: i, body: { miner: actorId(i) } };
 		bench.state.holdings.statements.set(`${envelope.from}/${i}`, { envelope } as never);
 	}
@@ -170,6 +171,32 @@ test('an oversized pull is truncated, starting at a different challenge each tim
 		}
 	}
 	assert.ok(rounds > 1);
+});
+
+test('a node learns more holdings than one pull can list, and is sent none that it has', () => {
+	const [full, empty] = [0, 1].map(() => new CoreBench({ self: ['prover'], store: ['storage'] }));
+	const miners = Array.from({ length: 2 * limits.pullHoldings }, (_, i) => ({ miner: actorId(1000 + i) }));
+	const roster = { ...full.state.roster.roster, version: 2, miners };
+	for (const bench of [full, empty]) bench.give({ type: 'roster', roster, hash: hex32('12'.repeat(32)) });
+	const from = full.id('store');
+	for (const { miner } of miners) {
+		const envelope = { from, incarnation: 1, sequence: miner, kind: 'hold', body: { miner, sectors: Bitfield.empty } };
+		full.state.holdings.statements.set(`${from}/${miner}`, { envelope, raw: new Uint8Array(150) });
+	}
+	const known = empty.state.holdings.statements;
+	for (let round = 0; known.size < miners.length; round++) {
+		assert.ok(round < 20, `${known.size} are known`);
+		empty.state.now += limits.syncMs;
+		const pull = decodePull(encodePull(buildPull(empty.state, buildDigest(full.state))));
+		for (const statement of answerOf(full.state, pull)) {
+			const key = `${from}/${statement.envelope.body.miner}`;
+			assert.ok(!known.has(key));
+			known.set(key, statement);
+		}
+	}
+	known.delete(`${from}/${MINER}`);
+	empty.receive('store', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } }, 100);
+	assert.equal(known.size, miners.length, 'the table takes a further statement');
 });
 
 test('unconfirmed challenges do not displace confirmed ones from the digest', () => {
