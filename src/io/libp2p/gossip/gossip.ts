@@ -85,7 +85,7 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		// the default mesh delivery threshold penalizes peers on a quiet topic.
 		scoreParams: { IPColocationFactorWeight: 0 },
 	});
-	return guarded(create, {
+	return guarded((components) => limitAdvertised(create(components)), {
 		watch: options.watch,
 		opened: (stream, connection) => {
 			const counter = new EntryCounter(GOSSIP_RPC_BYTES);
@@ -93,6 +93,31 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 			watchFrames(stream, connection, counter, options.watch);
 		},
 	});
+}
+
+/** The part of gossipsub's private message cache that `limitAdvertised` uses. */
+interface MessageCache {
+	get(id: Uint8Array): { readonly data?: Uint8Array } | undefined;
+	getGossipIDs(topics: Set<string>): Map<string, Uint8Array[]>;
+}
+
+/**
+ * gossipsub advertises up to 5,000 recent messages per topic, and sends all that a peer asks for in one frame. That peer
+ * would drop either frame, or ban us for its size. The library has no option for this. So each topic advertises only
+ * its newest messages, as many as fill a third of a frame. Anti-entropy delivers the others.
+ */
+function limitAdvertised(pubsub: GossipSub): GossipSub {
+	const { mcache } = pubsub as unknown as { mcache: MessageCache };
+	const recentIds = mcache.getGossipIDs.bind(mcache);
+	const newest = (ids: Uint8Array[]): Uint8Array[] => {
+		let bytes = 0;
+		return ids.slice(0, GOSSIP_RPC_ENTRIES / 3).filter((id) => {
+			bytes += mcache.get(id)?.data?.byteLength ?? 0;
+			return bytes <= GOSSIP_RPC_BYTES / 3;
+		});
+	};
+	mcache.getGossipIDs = (topics) => new Map([...recentIds(topics)].map(([topic, ids]) => [topic, newest(ids)]));
+	return pubsub;
 }
 
 /**

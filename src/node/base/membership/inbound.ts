@@ -28,7 +28,8 @@ export const AUTHOR_STATEMENTS = { perSecond: 100, burst: 4 * 1024 } as const;
 export const STATEMENT_RUNS = 256;
 /**
  * Rate limit per relaying member: twice `RELAYED_MESSAGES`, with a burst for the backlog that builds while this node
- * is paused. More traffic is a replay, and each statement costs a signature check.
+ * is paused. More traffic is a replay, and each statement costs a signature check. It counts messages, as the relay
+ * itself does, so an honest relay never exceeds it. The quota `gossip-bytes` bounds their size.
  */
 export const RELAY_STATEMENTS = { perSecond: 600, burst: 4_500 } as const;
 
@@ -103,8 +104,7 @@ export class Inbound {
 		if (quota === undefined) return this.#drop('ignore', 'not-member');
 		if (this.#options.quarantined(sha256Hex(raw))) return this.#drop('ignore', 'quarantined');
 		const direct = relay === envelope.from;
-		const cost = costOf(envelope);
-		if (delivery === 'gossip' && !direct && this.#quotas.get(relay)?.forwarded.take(cost) === false) {
+		if (delivery === 'gossip' && !direct && this.#quotas.get(relay)?.forwarded.take(1) === false) {
 			return this.#drop('flood', 'relay-quota');
 		}
 		// Verify first, so that a forged statement is not charged to its claimed author.
@@ -112,7 +112,7 @@ export class Inbound {
 			return this.#drop('reject', 'signature');
 		}
 		// Enclosed refusals were already charged to the result's author.
-		if (delivery === 'gossip' && !(direct ? quota.direct : quota.relayed).take(cost)) {
+		if (delivery === 'gossip' && !(direct ? quota.direct : quota.relayed).take(costOf(envelope))) {
 			return this.#drop(direct ? 'flood' : 'ignore', 'quota');
 		}
 		if (envelope.kind === 'res') {
@@ -145,7 +145,7 @@ export class Inbound {
 	}
 }
 
-/** The quota cost in units of an ordinary statement. Enclosed signatures and large bitfields cost extra. */
+/** The cost to its author's quota, in units of an ordinary statement. Enclosed signatures and large bitfields cost extra. */
 function costOf(envelope: Envelope): number {
 	if (envelope.kind === 'res') return 1 + envelope.body.refusals.length;
 	let runs = 0;

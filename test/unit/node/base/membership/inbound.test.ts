@@ -158,6 +158,13 @@ test('the relay rate stays within the quota of the receiving peers', () => {
 	assert.ok(RELAY_STATEMENTS.burst >= RELAYED_MESSAGES.burst + RELAYED_MESSAGES.perSecond * stalledSeconds);
 });
 
+test('a relay that stays within its number of messages is not banned, however scattered their sectors', () => {
+	const { take } = quota();
+	const sectors = Bitfield.of(Array.from({ length: 4 * STATEMENT_RUNS }, (_, i) => 2 * i));
+	const raw = statement(author, { body: { miner: actorId(1000), sectors } });
+	for (let i = 0; i < RELAYED_MESSAGES.burst; i++) assert.notEqual(take(raw, stranger.id), 'flood');
+});
+
 test("enclosed refusals are charged to the result's author and not to the holders", () => {
 	const { take, events } = quota();
 	const refusal = statement(stranger, {
