@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/json-rpc.ts';
-import type { Http, Post, Posted } from '../ports/http.ts';
+import { type Http, type Post, type Posted, ResponseTooLarge } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
 import { MINER_API, type RpcApi } from './miner-api.ts';
 import { errorText } from './ports.ts';
@@ -79,7 +79,7 @@ export class RpcClient {
 	}
 }
 
-/** Rejects with `adapter-unreachable` or the signal's reason. */
+/** Rejects with `adapter-unreachable`, the signal's reason, or `adapter-protocol` if the response is too large. */
 export async function postJson(
 	options: Omit<Post, 'maxBytes'> & { readonly maxBytes?: number | undefined },
 	signal: AbortSignal,
@@ -90,7 +90,10 @@ export async function postJson(
 		return await http.post({ ...options, maxBytes, timeoutMs }, signal);
 	} catch (error) {
 		signal.throwIfAborted();
-		throw new PosterError('adapter-unreachable', `cannot reach ${new URL(options.url).origin}: ${errorText(error)}`, {
+		const { origin } = new URL(options.url);
+		if (error instanceof ResponseTooLarge)
+			throw new PosterError('adapter-protocol', `${origin} has answered, but ${error.message}`, { cause: error });
+		throw new PosterError('adapter-unreachable', `cannot reach ${origin}: ${errorText(error)}`, {
 			advice: 'Check that your miner software is running and listens on this address.',
 		});
 	}

@@ -7,6 +7,7 @@
  */
 import type { CommittedSector } from '../../codec/mesh/manifest.ts';
 import type { VanillaRequest } from '../../codec/mesh/vanilla.ts';
+import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -87,7 +88,9 @@ export class ProxySource implements VanillaSource {
 			this.#freshUntilMs = this.#clock.now() + PROXY_LIST_MS;
 			this.#problems = [];
 		} catch (error) {
-			this.#freshUntilMs = this.#clock.now() + limits.compatRetryMs;
+			// A server that starts is soon back. An answer that we cannot use, such as a huge one, would only repeat.
+			const pauseMs = isPosterError(error, 'adapter-protocol') ? PROXY_LIST_MS : limits.compatRetryMs;
+			this.#freshUntilMs = this.#clock.now() + pauseMs;
 			this.#problems = [{ path: this.#rpc.label, kind: 'unavailable', reason: errorText(error) }];
 		}
 	}

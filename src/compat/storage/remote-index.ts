@@ -11,8 +11,10 @@ import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { ResponseTooLarge } from '../../ports/http.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import { SEALED_FILES, UPDATE_FILES } from './remote-reader.ts';
 
@@ -81,7 +83,7 @@ export class RemoteIndex {
 		yieldToEventLoop: () => Promise<void> = setImmediate,
 		...trackedMiners: readonly ActorId[]
 	): Promise<void> {
-		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
+		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes).catch(explainSize);
 		const { miners, stores } = await parseEntries(text, this.#ignored, yieldToEventLoop, trackedMiners);
 		// `parseEntries` takes an error response for an empty index. A full decode tells them apart, and throws the error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
@@ -104,6 +106,14 @@ export class RemoteIndex {
 		this.#entriesByMiner = miners;
 		this.#holdings = holdings;
 	}
+}
+
+function explainSize(error: unknown): never {
+	if (!isPosterError(error) || !(error.cause instanceof ResponseTooLarge)) throw error;
+	const message = `the sector index is too large to read, with over 4 million sectors: ${error.message}`;
+	throw new PosterError(error.code, message, {
+		advice: 'Run a storage node on each machine that has sectors, and remove storage.proxy from config.toml.',
+	});
 }
 
 async function parseEntries(

@@ -149,7 +149,7 @@ export const operatorLimits = {
 	 * deadline itself. A miner without its own prover then has as long again for a proof that skips the sectors.
 	 */
 	lotusYieldMs: 1_200_000,
-	/** Maximum size of a `StorageList` response. A million sectors take 55 MB. */
+	/** Maximum size of a `StorageList` response. A million sectors take 55 MB. A larger index needs storage nodes. */
 	proxyListBytes: 256 * KIB * KIB,
 	/**
 	 * WindowPoSt calls from Curio that the mesh works on at once. That many full partitions fit in

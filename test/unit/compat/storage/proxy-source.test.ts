@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PROXY_LIST_MS, ProxySource } from '../../../../src/compat/storage/proxy-source.ts';
+import { ResponseTooLarge } from '../../../../src/ports/http.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+
+test('a sector index that is too large is reported as such, and is not asked for again at once', async (t) => {
+	const clock = new ManualClock();
+	const post = t.mock.fn(() => Promise.reject(new ResponseTooLarge('the response exceeds 9 bytes')));
+	const source = new ProxySource({ href: 'http://127.0.0.1:1', label: 'curio' }, assert.fail, clock, undefined, {
+		post,
+	});
+	await source.holdings(1000);
+	clock.advance(PROXY_LIST_MS - 1);
+	const { problems } = await source.holdings(1000);
+	assert.match(problems[0].reason, /index is too large .* Run a storage node on each machine/);
+	assert.equal(post.mock.callCount(), 1);
+});
