@@ -34,13 +34,13 @@ export const fixText = shown(FIX_CHARS);
 export const wallMs = z.int().min(0).max(8.64e15);
 
 /**
- * The first entries, as many as fit into one shared value. They are measured as JSON, which is longer than the CBOR
- * that is sent, and so leaves room for a header.
+ * The first entries, as many as fit into one shared value or into `maxBytes`. They are measured as JSON, which is
+ * longer than the CBOR that is sent, and so leaves room for a header.
  */
-export function fitStatement<T>(entries: readonly T[]): T[] {
+export function fitStatement<T>(entries: readonly T[], maxBytes: number = limits.extensionBytes): T[] {
 	let totalBytes = 0;
 	return entries.filter((entry) => {
 		totalBytes += Buffer.byteLength(JSON.stringify(entry));
-		return totalBytes <= limits.extensionBytes;
+		return totalBytes <= maxBytes;
 	});
 }

@@ -62,6 +62,11 @@ export function fixOf(group: Group): string {
 	return joinFixes(fix, `Afterwards, check ${similar} with \`poster-node alerts show --all\`, which prints each fix.`);
 }
 
+/** Only some codes have a title for several incidents. A member with a later release can report an unknown code. */
+export function pluralTitleOf({ code }: Incident): ((count: number) => string) | undefined {
+	return Object.hasOwn(TEXTS, code) ? TEXTS[code as Code].many : undefined;
+}
+
 /**
  * The incident that stands for the group in a message. That is its cause, unless several incidents have the cause's
  * code, as when three members are down. The result is then a copy with one title and one fix for them all.
@@ -70,8 +75,7 @@ export function leadOf(group: Group): Incident {
 	const { cause } = group;
 	const alike = alikeIn(group);
 	if (alike.length === 1) return cause;
-	// A member with a later release can report a code that has no texts here.
-	const pluralTitle = Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
+	const pluralTitle = pluralTitleOf(cause);
 	if (pluralTitle === undefined) return cause;
 	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort(compareNames);
 	const names = alike.flatMap(({ node }) => node ?? []).sort(compareNames);

@@ -27,7 +27,7 @@ import { coarseDuration, compareNames, countOf, powerText } from '../../../text/
 import { minersText } from '../../../text/lists.ts';
 import { withSudo, withSudoIn } from '../../../text/sudo.ts';
 import { isEvent, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
-import { fixOf, sectorsOf } from '../alarms/group.ts';
+import { fixOf, pluralTitleOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, jointRescueAdvice, STANDBY_TEXT, shownState, type Verdict } from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
@@ -92,10 +92,10 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 /**
  * True if the lead has been rewritten to stand for all incidents of its code, as when three members are down. It then
  * has one title and one fix for them all (`leadOf` in alarms/group.ts). A lead that has replaced an earlier one
- * also has a title, and is treated alike (`headingOf` in draft.ts).
+ * also has a title (`headingOf` in draft.ts). If its code has no plural, as for three dead disks, that names only itself.
  */
 function standsForGroup(lead: Incident): boolean {
-	return lead.title !== undefined;
+	return lead.id === REMINDER_ID || (lead.title !== undefined && pluralTitleOf(lead) !== undefined);
 }
 
 function repairOf(lead: Incident, consequences: readonly Incident[]): string {

@@ -10,6 +10,7 @@
 
 import { createHmac } from 'node:crypto';
 import { shorten } from '../../../text/fix.ts';
+import { fitStatement } from '../../base/messaging/bounds.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Verdict } from '../verdict/api.ts';
 import { bodyLines, FIX_LABEL, type Notification, notificationText } from './notification.ts';
@@ -38,6 +39,8 @@ interface Format {
 
 /** The longest texts that the services accept, or less. Some count characters, which take at least a byte each. */
 const TEXT_BYTES = { pagerDutySummary: 1_024, discord: 1_990, weCom: 2_048, others: 4_096 };
+/** The JSON of a plain webhook. It leaves room below 100 KB for the lists' keys and commas. */
+const PLAIN_BYTES = 96_000;
 /**
  * DingTalk, WeCom and Telegram's groups allow 20 messages a minute, and a Discord channel 30. The others allow one a
  * second.
@@ -94,19 +97,29 @@ const VERDICT_FIELDS: readonly (keyof Verdict)[] = [
 const pick = <T extends object>(value: T, keys: readonly (keyof T)[]): object =>
 	Object.fromEntries(keys.filter((key) => key in value).map((key) => [key, value[key]]));
 
+/**
+ * Many receivers refuse a body of over 100 KB, and the two lists of a large outage take several times that. So they are
+ * shortened, and the body counts what they lack. The text and the figures still cover everything.
+ */
 function plain(notification: Notification, { network, wallMs }: FormatContext): readonly WebhookRequest[] {
 	const { status, incident, consequences = [], verdicts = [] } = notification;
 	const body = {
 		status,
 		...pick(incident, INCIDENT_FIELDS),
-		consequences: consequences.map((one) => pick(one, INCIDENT_FIELDS)),
-		verdicts: verdicts.map((one) => pick(one, VERDICT_FIELDS)),
 		network,
 		startsAt: timestamp(incident.sinceWallMs),
 		endsAt: status === 'firing' ? null : timestamp(wallMs),
 		text: notificationText(notification),
 	};
-	return [{ body }];
+	const roomBeside = (...parts: object[]): number => PLAIN_BYTES - Buffer.byteLength(JSON.stringify(parts));
+	const allVerdicts = verdicts.map((one) => pick(one, VERDICT_FIELDS));
+	const sentVerdicts = fitStatement(allVerdicts, roomBeside(body));
+	const allConsequences = consequences.map((one) => pick(one, INCIDENT_FIELDS));
+	const sentConsequences = fitStatement(allConsequences, roomBeside(body, sentVerdicts));
+	const unlisted = verdicts.length - sentVerdicts.length + consequences.length - sentConsequences.length;
+	return [
+		{ body: { ...body, consequences: sentConsequences, verdicts: sentVerdicts, ...(unlisted > 0 && { unlisted }) } },
+	];
 }
 
 /**

@@ -318,3 +318,14 @@ test('a flood of other alarms pushes out none that counts sectors', async () => 
 	await fixture.run(2);
 	assert.equal(fixture.shown().filter(({ code }) => code === 'sectors-at-risk').length, 400);
 });
+
+test('after the disk in the headline is repaired, a reminder still names each of the others', async () => {
+	const fixture = await AlertsFixture.settled();
+	const paths = ['/mnt/1', '/mnt/2', '/mnt/3', '/mnt/4'];
+	fixture.alarms.disks = paths.map((path) => lostDisk(path));
+	await fixture.nextMessages();
+	const others = paths.filter((path) => path !== fixture.last[0].incident.subject);
+	fixture.alarms.disks = others.map((path) => lostDisk(path));
+	assert.deepEqual(await fixture.nextMessages(limits.alertRepeatEpochs + 20), ['critical storage-unavailable']);
+	assert.deepEqual([...new Set(notificationText(fixture.last[0]).match(/\/mnt\/\d/g))].sort(), others);
+});

@@ -53,6 +53,14 @@ test('each chat service gets its own format, with a word for its keyword filter'
 	}
 });
 
+test('a plain webhook stays below 100 KB, and counts the consequences that it does not list', async (t) => {
+	const consequences = Array.from({ length: 500 }, (_, i) => firing(`/mnt/${i}`, 'x '.repeat(200)).incident);
+	const [{ body }] = await sent(t, '/hook', { ...firing(), consequences });
+	assert.ok(JSON.stringify(body).length < 100_000 && body.consequences.length > 100);
+	assert.equal(body.consequences.length + body.unlisted, 500);
+	assert.match(body.text, /and 499 more/);
+});
+
 test('PagerDuty pages again when a warning turns critical, and a resolve ends both alerts', async (t) => {
 	const critical = firing();
 	const warning = { ...critical, incident: { ...critical.incident, severity: 'warning' } };
