@@ -133,6 +133,7 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 			[...numbers].map((number) => ({ number, replicaEpoch: inputs.replicaEpochs[number] ?? 0 })),
 		terminationEpoch: async (_miner: number, sector: number) =>
 			inputs.terminations[sector] ?? Promise.reject(new PosterError('chain-rpc', 'method not found')),
+		head: async () => head(),
 		deadlines: async () => [],
 		qualityAdjustedPower: async () => 0n,
 		partitions: async (_miner: number, index: number) => ++inputs.partitionCalls && (deadlines[index] ?? []),

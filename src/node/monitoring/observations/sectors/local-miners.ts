@@ -187,7 +187,9 @@ export class LocalMiners {
 
 	#watch(miner: ActorId): MinerWatch {
 		if (!this.follows(miner)) throw notFollowed(miner);
-		const watch = this.#watches.get(miner) ?? new MinerWatch(this.#ports, miner);
+		const otherLiveSectors = (): number =>
+			[...this.#watches].reduce((sum, [id, { report }]) => sum + (id === miner ? 0 : (report?.summary.live ?? 0)), 0);
+		const watch = this.#watches.get(miner) ?? new MinerWatch(this.#ports, miner, otherLiveSectors);
 		this.#watches.set(miner, watch);
 		return watch;
 	}

@@ -113,8 +113,11 @@ export class MinerWatch {
 	#unlisted = Bitfield.empty;
 	/** When `checkUnlisted` last started a check. */
 	#unlistedCheckedAt = Number.NEGATIVE_INFINITY;
+	/** The live sectors of the other miners that this node follows. */
+	readonly #otherLiveSectors: () => number;
 
-	constructor(ports: WatchPorts, miner: ActorId) {
+	constructor(ports: WatchPorts, miner: ActorId, otherLiveSectors: () => number) {
+		this.#otherLiveSectors = otherLiveSectors;
 		this.#ports = ports;
 		this.#reader = new MinerReader(ports.chain, miner);
 		this.#records = new LossRecords(ports.values, ports.members.self, miner);
@@ -254,7 +257,7 @@ export class MinerWatch {
 			...shareAlarms(summary.miner, members.miners().length, unindexed).map((risk) => unindexedAlarm(situation, risk)),
 			...(skipAlarm ? [skipAlarm] : []),
 			...(summary.faulty > 0 ? [faultAlarm(situation, state, faults)] : []),
-			...precheckAlarms(situation),
+			...precheckAlarms(situation, summary.live + this.#otherLiveSectors()),
 		];
 	}
 

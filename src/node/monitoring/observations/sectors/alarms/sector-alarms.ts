@@ -193,19 +193,17 @@ function terminationText({ faulty, termination }: Faults): string {
 	return `Without a recovery, the chain terminates ${faulty.size === 1 ? 'it' : 'the first'} on ${date}${termination.isExact ? '' : ' or earlier'}.`;
 }
 
-export function precheckAlarms({
-	summary: { miner, live, precheck, provingPeriod },
-	epochMs,
-	mode,
-}: MinerSectors): ReportedAlarm[] {
+/** The miners share the rate, so the advice needs `allLive`: the live sectors of all that this chain node follows. */
+export function precheckAlarms({ summary, epochMs, mode }: MinerSectors, allLive: number): ReportedAlarm[] {
+	const { miner, live, precheck, provingPeriod } = summary;
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
 	// Outside active mode, pre-checks pause while the miner software reads, so they need a higher rate.
 	const usableMs = provingPeriod * epochMs * (softwareProves(mode) ? 1 - PAUSE_SHARE : 1);
-	const rate = Math.ceil((live * MINUTE_MS) / usableMs);
+	const rate = Math.ceil((allLive * MINUTE_MS) / usableMs);
 	const facts = {
 		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,
-		advice: `Raise precheck.sectors_per_minute on the chain nodes and run \`poster-node reload\` there: ${miner} alone needs more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
+		advice: `Raise precheck.sectors_per_minute on the chain nodes and run \`poster-node reload\` there: ${countOf(allLive, 'live sector')} in all need more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
 		miner,
 		count: behind,
 	};

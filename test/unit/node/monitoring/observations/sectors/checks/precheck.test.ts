@@ -4,6 +4,7 @@ import { Bitfield } from '../../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../../src/domain/errors.ts';
 import { Precheck } from '../../../../../../../src/node/monitoring/observations/sectors/checks/precheck.ts';
 import { PrecheckCursors } from '../../../../../../../src/node/monitoring/observations/sectors/checks/precheck-cursors.ts';
+import { MINER as MINER_QUERY } from '../../../../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { EPOCH_MS, localMiners, MINER, partition } from '../../../../../../support/local-miners.ts';
 
 const PERIOD = 2880;
@@ -82,7 +83,9 @@ test('a pre-check that cannot keep up continues where it stopped, across restart
 	const [alarm] = await run('chain-2', SLOW, 2 * PERIOD + 60);
 	assert.equal(checked.get(MINER).size >= live - 600, true, `${checked.get(MINER).size} of ${live}`);
 	assert.partialDeepStrictEqual(alarm, { code: 'precheck-behind', subject: 'f01000' });
-	assert.match(alarm.facts.advice, /needs more than 20\./);
+	assert.match(alarm.facts.advice, /need more than 20\./);
+	await miners.ask(MINER_QUERY, { miner: MINER + 1, fresh: true });
+	assert.match((await miners.pass(1))[0].facts.advice, /need more than 40\./, 'a second miner shares the rate');
 	assert.deepEqual(await run('chain-2', FAST, 2 * PERIOD + 900), []);
 	assert.equal(miners.report().summary.precheck.checked, live);
 });
