@@ -13,12 +13,14 @@ import { epoch, type NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isNewer, publish } from '../membership/index.ts';
 import {
+	clearAlarm,
 	del,
 	derived,
 	ignore,
 	isEpochReached,
 	keys,
 	put,
+	raiseAlarm,
 	SortedMap,
 	type StatementOf,
 	writeStatement,
@@ -90,12 +92,20 @@ const dataBytes = derived((statements: readonly StatementOf<'ext'>[]) =>
 	statements.reduce((sum, { envelope }) => sum + envelope.body.data.length, 0),
 );
 
-/** Sets this node's value for a key. The caller keeps its type within a share of the author quota. */
+const OVER_QUOTA = {
+	reason: `A member can share ${limits.authorExtensions} values or ${limits.authorExtensionBytes / 2 ** 20} MiB with the mesh, and this one has more.`,
+	advice: 'Give it fewer miners with `poster-node roster set`, and restart it.',
+};
+
+/** Sets this node's value for a key. Most values are about one miner, so hundreds of miners can exceed the quota. */
 export function publishExtension(state: Uses<'identity' | 'roster' | 'extensions'>, extension: Extension): void {
 	const previous = extensionsOf(state, state.config.self).get(extension.key)?.envelope.body;
 	// If the new value expired first, a peer that missed it would spread the previous value again.
 	const expires = epoch(Math.max(extension.expires, previous?.expires ?? 0));
-	onExtension(state, { envelope: publish(state, { kind: 'ext', body: { ...extension, expires } }), raw: null });
+	const statement = { envelope: publish(state, { kind: 'ext', body: { ...extension, expires } }), raw: null };
+	if (onExtension(state, statement)) clearAlarm(state, 'task-failed', `share/${extension.key}`);
+	else if (reasonToIgnore(state, statement) === 'too-many-extensions')
+		raiseAlarm(state, 'task-failed', `share/${extension.key}`, OVER_QUOTA);
 }
 
 const firstExpiry = derived((statements: readonly StatementOf<'ext'>[]) =>

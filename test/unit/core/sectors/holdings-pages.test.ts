@@ -156,6 +156,12 @@ test('an extension of an unknown type is stored and synced until it expires', ()
 	assert.deepEqual(storedKeys(reader), []);
 });
 
+test('a node raises an alarm for a value that exceeds its own quota', () => {
+	const store = member('store');
+	for (let i = 0; i <= limits.authorExtensions; i++) store.give({ type: 'publish-extension', ...unknownType(i).body });
+	assert.deepEqual(store.state.alarms.keys(), [`task-failed/share/${unknownType(limits.authorExtensions).body.key}`]);
+});
+
 test('each author has its own quota, and its extensions are deleted when it leaves the roster', () => {
 	const reader = member('reader');
 	for (let i = 0; i <= limits.authorExtensions; i++) reader.receive('store', unknownType(i), NOW);

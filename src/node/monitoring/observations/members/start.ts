@@ -10,6 +10,7 @@ import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import type { ProverSlot } from '../../../../ports/prover.ts';
 import { publishedRoles } from '../../../base/config/resolve/roles.ts';
 import { queryFlag, serve, withQuery } from '../../../base/control/routes.ts';
+import { fitStatement } from '../../../base/messaging/bounds.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { fullNodesOf } from '../../../proving/chain/chain-settings.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
@@ -57,7 +58,7 @@ export async function startInventory(
 			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
 			...(machine() && { machine: machine() }),
 			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
-			droppedPaths: node.workers.local?.dropped.slice(0, limits.riskAlarms) ?? [],
+			droppedPaths: fitStatement(node.workers.local?.dropped ?? [], limits.extensionBytes / 4),
 		});
 	// The state of an adapter changes outside the core and wakes no task, so a node with adapters polls.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);

@@ -35,8 +35,11 @@ const REHEARSAL_SPREAD = 8;
 export const REHEARSAL_PATIENCE_EPOCHS = 3;
 /** After an alarm, the pause before a retry grows up to this many times the duration of the failed attempt. */
 const REHEARSAL_BACKOFF = 4;
-/** Outcomes in the evidence for one miner, so that it fits one statement. */
-const REHEARSAL_OUTCOMES = 400;
+/**
+ * Outcomes in the evidence for one miner. A prover has one of 112 bytes for each storage node, and a few for its slots,
+ * so they fit one statement. A missing outcome makes the verdict unknown.
+ */
+const REHEARSAL_OUTCOMES = 500;
 
 export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' | 'roster'> {
 	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs' | 'overload'>;

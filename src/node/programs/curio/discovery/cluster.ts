@@ -25,8 +25,6 @@ const NAME_ADDRESS =
 
 const LISTEN = { flags: ['listen'], variables: ['CURIO_LISTEN'] };
 const DEFAULT_LISTEN = '0.0.0.0:12300';
-/** The most that `miner_software.api` takes. */
-const MAX_MACHINES = 256;
 
 const Info = CurioInfo.omit({ Unschedulable: true });
 
@@ -86,11 +84,10 @@ export async function findCurioCluster(
 	if (secret === undefined)
 		findings.notes.push(`Sectors on other Curio machines cannot be read without StorageRPCSecret. ${SAVE_LAYER}`);
 	const others = await otherMachines(first, findings);
-	// The machines that run WindowPoSt come first, so that they stay if the list is cut to `MAX_MACHINES`.
 	const machines = [first, ...others].sort((a, b) => Number(b.proves) - Number(a.proves));
 	await noteUnknownStores(machines, findings);
 	return {
-		api: machines.slice(0, MAX_MACHINES).map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
+		api: machines.map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
 		miners: [...new Set(machines.flatMap(({ miners }) => miners))],
 		admin: secret && { ...first.target, token: clusterToken(secret, 'admin') },
 	};
