@@ -12,6 +12,7 @@ import { foreignBootstrap } from '../base/membership/foreign-bootstrap.ts';
 import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
+import { Demand } from '../monitoring/demand.ts';
 import { softwareAnnouncement } from '../monitoring/notifications/announced-work.ts';
 import { watchLastEpochProofs } from '../monitoring/observations/full-node/last-epoch-proofs.ts';
 import { History } from '../monitoring/observations/history/history.ts';
@@ -129,7 +130,8 @@ export async function runNode(
 
 	// Peers draw conclusions from a query that a node does not answer, so these features start before the network.
 	const members = new MemberDirectory(node);
-	const sectors = tasks.optional('health', () => startHealth(node, { directory: members, chain, storage }));
+	const demand = new Demand(node);
+	const sectors = tasks.optional('health', () => startHealth(node, { directory: members, chain, storage, demand }));
 	const health = sectors?.health ?? idleHealth(node, members);
 	tasks.optional('compute', () => startCompute(node, health, chain));
 	const repair = await tasks.optional('repair', () => startRepair(node, health, storage));
@@ -207,7 +209,7 @@ export async function runNode(
 		chainError: follower?.error,
 		storeStalledMs: loop.stalledMs(),
 	});
-	const monitors = startMonitoring(node, { members, health, history, modes }, ownStatus);
+	const monitors = startMonitoring({ ...node, demand }, { members, health, history, modes }, ownStatus);
 
 	// Operations.
 	tasks.optional('recovery', () => startRecovery(node, health, chain));
@@ -215,7 +217,7 @@ export async function runNode(
 	tasks.optional('backup', () => startBackup(node));
 	const claims = tasks.optional('claims', () => startClaims(node, monitors, requests));
 	if (blocks && claims)
-		await tasks.optional('dashboard', () => startDashboard(node, { ...monitors, health, blocks }, claims));
+		await tasks.optional('dashboard', () => startDashboard(node, { ...monitors, health, blocks, demand }, claims));
 	// `status` warns if the node was told to join one mesh, but its home belongs to another.
 	const diagnoseWrongMesh = () => foreignBootstrap(node.home, node.roster(), options.joinAddresses);
 	await tasks.optional('status', () =>
@@ -241,7 +243,7 @@ export async function runNode(
 			}),
 		);
 	membershipRoutes(node);
-	eventRoute(node.control, node);
+	eventRoute(node.control, node, () => void demand.read());
 
 	// The tasks end before the components that they use.
 	stack.use(tasks);

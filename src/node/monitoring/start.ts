@@ -5,6 +5,8 @@
  * This file also hands a few facts back to an earlier stage: whether a fault was retested, the operator's acks and
  * mutes, and this node's receivers. docs/development/architecture.md says why, under "Where monitoring turns back".
  *
+ * While nobody reads a member's results, its passes end after the alarms (demand.ts).
+ *
  * Invariant: every report reads the result of the last pass, and changes nothing. If that pass has failed or is too
  * old, every verdict is "unknown".
  *
@@ -12,15 +14,17 @@
  * keep throwing, dead-man.ts pages after about three minutes.
  */
 import { minerAddress } from '../../codec/chain/address.ts';
+import { ALARMS, rowOf } from '../../domain/alarms.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Needs } from '../base/node-base.ts';
 import { overloadPauseMs } from '../base/runtime/pace.ts';
 import { type Incident, isNotifiable } from './alarms/incident.ts';
-import { MeshAlarms } from './alarms/mesh-alarms.ts';
+import { MeshAlarms, type MeshStatus } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
 import { StallRelay } from './alarms/relay.ts';
 import { DeadMan } from './dead-man.ts';
+import { type Demand, OPEN_INCIDENTS } from './demand.ts';
 import type { Alerts, AlertsReport, Status } from './notifications/alerts.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
 import type { Verdict } from './verdict/api.ts';
@@ -31,7 +35,9 @@ import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
-type MonitoringNeeds = NotificationNeeds & Needs<'mesh'>;
+type MonitoringNeeds = NotificationNeeds & Needs<'mesh'> & { readonly demand: Demand };
+
+const ABOUT_PROOFS: ReadonlySet<string | null> = new Set(['proof', 'capacity']);
 
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
@@ -66,20 +72,23 @@ function startStages(
 	state: () => OwnState,
 	{ deadMan, situation }: { readonly deadMan: DeadMan; readonly situation: Situations },
 ): Stages {
-	const { clock, core, tasks, values, roster } = node;
+	const { clock, core, tasks, values, roster, demand } = node;
 	const { self } = core;
 	// A removed member is disconnected before it gets the new roster, so its own copy still lists it.
 	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self) && !node.mesh.isRefused();
 	const observe = observations(node, observers, state);
 	const meshAlarms = new MeshAlarms({ self, clock, values });
 	const relay = new StallRelay(node, () => alerts.notified());
-	const verdicts = new PacedJudge(new Judge(node), node, (mesh) => ({
+	const judge = new Judge(node);
+	const verdicts = new PacedJudge(judge, node, (mesh) => ({
 		...situation(mesh.incidents),
 		inRoster: isInRoster(),
 		synced: core.hasSynced(true),
 	}));
-	/** The result of the last pass. Undefined before the first one, during each, and after one that threw. */
+	/** The result of the last pass. Undefined before the first one, during each, after one that threw, and at rest. */
 	let status: Status | undefined;
+	/** The result of the last pass's alarms stage. */
+	let mesh: MeshStatus | undefined;
 	const current = (): Status | undefined => (deadMan.isExpired ? undefined : status);
 	const latest = (): Status => current() ?? fail();
 	const alerts: Alerts = startNotifications(node, {
@@ -92,13 +101,13 @@ function startStages(
 
 	const notifies = (): boolean => alerts.notified().length > 0;
 
-	const pass = (): void => {
-		// If this pass throws, no old "safe" may be left behind. `notify` is then skipped too, which stops the heartbeat.
-		status = undefined;
-		alerts.silences.sync();
+	const updateAlarms = (): MeshStatus => {
 		let snapshot: Situation | undefined;
-		const mesh = meshAlarms.update({
-			...observe(),
+		const observed = observe();
+		return meshAlarms.update({
+			...observed,
+			// Only the miners' reports show whether an alarm about proofs is over. The provers and submitters raise it too.
+			alarms: observed.alarms.filter(({ code }) => !demand.isResting || !ABOUT_PROOFS.has(ALARMS[code].component)),
 			// A node that the members refuse cannot tell which of them are down.
 			...(!isInRoster() && { peers: [] }),
 			relayed: relay.list(),
@@ -109,6 +118,19 @@ function startStages(
 				return isRetested(incident, snapshot);
 			},
 		});
+	};
+	const pass = (): void => {
+		// If this pass throws, no old "safe" may be left behind. `notify` is then skipped too, which stops the heartbeat.
+		status = undefined;
+		void demand.update();
+		alerts.silences.sync();
+		mesh = updateAlarms();
+		if (demand.isResting) {
+			alerts.rest();
+			deadMan.judged();
+			deadMan.notified();
+			return;
+		}
 		const judgment = verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) });
 		status = { ...mesh, ...judgment };
 		meshAlarms.excuseMuted(alerts.silences.apply(status));
@@ -124,10 +146,17 @@ function startStages(
 	};
 	const passPauseMs = (): number => limits.alertTickMs + (notifies() ? 0 : overloadPauseMs(node));
 	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
+	node.queries.handle(OPEN_INCIDENTS, () => status?.incidents.filter((one) => rowOf(one)?.isUnshared) ?? []);
+	demand.resume = tasks.guard('verdict', (open) => {
+		updateAlarms();
+		meshAlarms.backdate(open);
+		judge.resume(open);
+		pass();
+	});
 
 	// A node that cannot write its store cannot publish either, so it sends that incident to the members directly.
 	const ownStall = () =>
-		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));
+		(status ?? mesh)?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));
 	const relayPauseMs = (): number => (ownStall() ? limits.storeRelayMs : limits.alertTickMs);
 	const isStalling = (): boolean =>
 		state().storeStalledMs > 0 || node.alarms.list().some(({ code }) => code === 'store-stalled');

@@ -11,9 +11,11 @@ const CONTROL_KEEP_ALIVE_MS = 15_000;
 /** Events buffered for a slow `/events` client before it is disconnected. */
 export const CONTROL_QUEUED_EVENTS = 1024;
 
+/** `onListening` is called with each keep-alive, so that the node knows that it has a listener. */
 export function eventRoute(
 	{ routes, closing }: ControlServer,
 	{ hub, clock }: { readonly hub: Pick<EventHub, 'subscribe'>; readonly clock: Clock },
+	onListening?: () => void,
 ): void {
 	const open = new Set<() => void>();
 	closing.addEventListener('abort', () => {
@@ -39,6 +41,7 @@ export function eventRoute(
 			const unsubscribe = hub.subscribe((event) => send(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`));
 			const keepAlive = (): void => {
 				send(': keep-alive\n\n');
+				onListening?.();
 				cancel = clock.after(CONTROL_KEEP_ALIVE_MS, keepAlive);
 			};
 			let cancel = clock.after(CONTROL_KEEP_ALIVE_MS, keepAlive);

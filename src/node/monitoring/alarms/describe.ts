@@ -61,8 +61,10 @@ export function incidentsOf(
 	});
 }
 
+export type Start = Pick<Incident, 'id' | 'sinceWallMs'>;
+
 /** `incidentsOf` dates each incident anew. This gives those that were already open their original start. */
-export function keepStarts(incidents: readonly Incident[], before: readonly Incident[]): Incident[] {
+export function keepStarts(incidents: readonly Incident[], before: readonly Start[]): Incident[] {
 	const starts = new Map(before.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
 	return incidents.map((incident) => ({ ...incident, sinceWallMs: starts.get(incident.id) ?? incident.sinceWallMs }));
 }

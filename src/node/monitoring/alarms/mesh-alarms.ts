@@ -32,7 +32,7 @@ import { PROFILE } from '../observations/members/profile.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, type Absent, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
-import { incidentsOf, keepStarts } from './describe.ts';
+import { incidentsOf, keepStarts, type Start } from './describe.ts';
 import { brokenBy, endingOf, membersAtFault } from './faults.ts';
 import { type Incident, incidentSchema, mergeIncidents, truncateFairly } from './incident.ts';
 import { Recurrence } from './recurrence.ts';
@@ -187,6 +187,11 @@ export class MeshAlarms {
 	 */
 	excuseMuted(incidents: readonly Incident[]): void {
 		this.#recurrence.excuse(incidents.filter(({ silenced }) => silenced?.kind === 'mute'));
+	}
+
+	/** Gives this node's incidents the starts that another member has seen. */
+	backdate(starts: readonly Start[]): void {
+		this.#own = keepStarts(this.#own, starts);
 	}
 
 	/** Brings `#own` and `#impending` up to date. */

@@ -91,7 +91,7 @@ interface Channel {
 export class Alerts {
 	readonly silences: Silences;
 	readonly #options: AlertsOptions;
-	readonly #journal: Journal;
+	#journal: Journal;
 	#channels: readonly Channel[] = [];
 	#config: AlertsOptions['config'];
 	/** When the next heartbeat is due. A new heartbeat URL resets it, so that it is called at once. */
@@ -210,6 +210,11 @@ export class Alerts {
 	isWaiting(): boolean {
 		const isHeartbeatNear = this.#heartbeatMs - this.#options.clock.now() <= limits.refreshMs;
 		return this.#channels.some(({ notifier }) => notifier?.isBusy ?? isHeartbeatNear);
+	}
+
+	/** Replaces `notify` while the node rests. It will not see the open incidents end, so it must not date their ends. */
+	rest(): void {
+		this.#journal = new Journal(this.#options);
 	}
 
 	/** Call this after each pass of the earlier stages. Calls may overlap, so that a slow receiver delays no other. */

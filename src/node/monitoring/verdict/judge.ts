@@ -16,6 +16,7 @@ import type { Delays } from '../alarms/delays.ts';
 import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
 import { withGrace } from '../alarms/urgency.ts';
+import type { OpenIncident } from '../demand.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, type DecisionContext, decide } from './decide.ts';
 import { withoutJoiningMembers } from './joining-members.ts';
@@ -56,9 +57,20 @@ export class Judge {
 	#lastEpoch = { epoch: Number.NaN, atMs: 0 };
 	/** By miner address. An entry is dropped by the first judgment in which the miner has no `missingEvidence`. */
 	#unknownSince = new Map<string, UnknownSince>();
+	/** After a rest, the incidents that were open elsewhere. The next judgment takes their starts. */
+	#inherited: readonly OpenIncident[] = [];
 
 	constructor(ports: Needs<'clock' | 'alarms' | 'metrics'>) {
 		this.#ports = ports;
+	}
+
+	/** Call this after a rest. An alarm that is open on a chain node has already waited there, and does not wait again. */
+	resume(open: readonly OpenIncident[]): void {
+		const minersWith = (code: string): string[] => open.filter((one) => one.code === code).map((one) => one.subject);
+		const longAgo = { sinceMs: -Infinity, otherCauseSinceMs: -Infinity };
+		this.#unknownSince = new Map(minersWith('verdict-unknown').map((miner) => [miner, longAgo]));
+		this.#plan.resume(minersWith('plan-does-not-fit'));
+		this.#inherited = open;
 	}
 
 	judge(observed: Situation & Pick<DecisionContext, 'inRoster' | 'synced'>, delays: Delays): Judgment {
@@ -106,6 +118,7 @@ export class Judge {
 		const stakesOf: Judgment['stakesOf'] = (miner, some) =>
 			decisions.find(({ verdict }) => verdict.miner === miner)?.stakesOf(some.map(({ id }) => id));
 		this.#last = { verdicts, incidents, stakesOf };
+		this.#inherited = [];
 		for (const miner of new Set([...last.verdicts, ...verdicts].map((verdict) => verdict.miner)))
 			this.#setGauges(miner);
 		return this.#last;
@@ -123,7 +136,7 @@ export class Judge {
 		this.#ports.alarms.replace(code, byMiner);
 		const alarms = [...byMiner].map(([miner, facts]): Alarm => alarmOf(code, miner, facts));
 		const reporter = members.find(({ self }) => self)?.name ?? 'this node';
-		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), this.#last.incidents);
+		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), [...this.#last.incidents, ...this.#inherited]);
 	}
 
 	/** Updates `#unknownSince`, and returns an alarm for each miner that has lacked evidence for too long. */

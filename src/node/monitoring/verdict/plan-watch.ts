@@ -44,8 +44,14 @@ export class PlanWatch {
 	#cached: CachedPlan = { key: '', untilMs: 0, misfits: new Map(), onReserve: new Set() };
 	/** When each miner's plan stopped fitting, by address. It is reset to now while the members have not settled. */
 	#misfitSinceMs = new Map<string, number>();
-	/** The result of the last update. A raised alarm stays while its misfit lasts, even if a member restarts. */
-	#raised = new Map<string, Facts<'plan-does-not-fit'>>();
+	/** The miners with an alarm. It stays while its misfit lasts, even if a member restarts. */
+	#raised = new Set<string>();
+
+	/** After a rest: takes over the miners that have an alarm on another member. */
+	resume(raised: readonly string[]): void {
+		this.#raised = new Set(raised);
+		this.#misfitSinceMs.clear();
+	}
 
 	/** Returns the facts of `plan-does-not-fit`, by miner. A member counts as starting for `startMs`. */
 	update(
@@ -67,7 +73,7 @@ export class PlanWatch {
 			if (this.#raised.has(miner) || now - since >= delayMs) raised.set(miner, factsOf(situation, miner, alarming));
 		}
 		this.#misfitSinceMs = sinceMs;
-		this.#raised = raised;
+		this.#raised = new Set(raised.keys());
 		return raised;
 	}
 

@@ -37,6 +37,8 @@ export interface DashboardOptions extends Needs<'clock' | 'log' | 'http'> {
 	readonly address: string | undefined;
 	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
 	readonly file: string;
+	/** Each request for data waits for this. */
+	readonly beforeRead?: () => Promise<void>;
 	readonly reports: () => Reports;
 	readonly summaries: () => readonly MinerSummary[];
 	/** Rejects if no chain node answers. */
@@ -81,7 +83,7 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 }
 
 function dashboardApp(
-	{ clock, log, reports, summaries, deadline, history, blocks }: DashboardOptions,
+	{ clock, log, beforeRead, reports, summaries, deadline, history, blocks }: DashboardOptions,
 	token: string,
 ): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
@@ -96,7 +98,10 @@ function dashboardApp(
 		context.header('x-content-type-options', 'nosniff');
 		return next();
 	});
-	app.use('/api/*', bearerAuth({ token }));
+	app.use('/api/*', bearerAuth({ token }), async (_context, next) => {
+		await beforeRead?.();
+		return next();
+	});
 	const serveCached = <Path extends keyof DashboardApi>(
 		path: Path,
 		build: () => DashboardApi[Path],

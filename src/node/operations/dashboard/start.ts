@@ -9,6 +9,7 @@ import { serve } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
+import type { Demand } from '../../monitoring/demand.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { readDeadline } from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { Monitors } from '../../monitoring/start.ts';
@@ -22,7 +23,7 @@ export async function startDashboard(
 	node: Needs<
 		'home' | 'config' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'
 	>,
-	monitors: Monitors & { readonly health: HealthMonitor; readonly blocks: Blocks },
+	monitors: Monitors & { readonly health: HealthMonitor; readonly blocks: Blocks; readonly demand: Demand },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
@@ -42,6 +43,7 @@ export async function startDashboard(
 		clock,
 		log,
 		http: node.http,
+		beforeRead: () => monitors.demand.read(),
 		reports: () => ({
 			claims: claims(false),
 			nodes: members.report().nodes,

@@ -164,10 +164,15 @@ export class HealthMonitor implements Health, Stores {
 	 * then pauses in proportion to that wait.
 	 */
 	async pollWithBackoff(signal: AbortSignal): Promise<void> {
-		const { clock, members } = this.ports;
+		const { clock } = this.ports;
 		const startedMs = clock.now();
-		await Promise.all(members.miners().map((miner) => this.poll(miner, signal, BUSY_CHAIN_MS).catch(expected)));
+		await this.pollAll(signal);
 		await clock.sleep(Math.min(BACKOFF * (clock.now() - startedMs), BUSY_CHAIN_MS), signal);
+	}
+
+	async pollAll(signal: AbortSignal): Promise<void> {
+		const miners = this.ports.members.miners();
+		await Promise.all(miners.map((miner) => this.poll(miner, signal, BUSY_CHAIN_MS).catch(expected)));
 	}
 
 	/** If no chain node answers, the last report stays. */

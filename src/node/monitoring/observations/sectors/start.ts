@@ -22,6 +22,7 @@ import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
+import type { Demand } from '../../demand.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import { isJoining, type MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
@@ -46,6 +47,8 @@ export interface HealthParts {
 	readonly chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined;
 	/** Undefined without the storage role. */
 	readonly storage: Storage | undefined;
+	/** Without it, the node never rests. */
+	readonly demand?: Demand;
 }
 
 export interface SectorWatch {
@@ -74,7 +77,7 @@ export function startHealth(
 		| 'notices'
 		| 'control'
 	>,
-	{ directory, chain, storage }: HealthParts,
+	{ directory, chain, storage, demand }: HealthParts,
 ): SectorWatch {
 	const { settings, clock, log, core, tasks, queries } = node;
 	const members = minerMembers(node, directory);
@@ -89,7 +92,10 @@ export function startHealth(
 		signal: tasks.signal,
 	};
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
-	const health = new HealthMonitor({ ...node, members }, local);
+	// A resting node watches no miner, so it fetches no reports and drops those that it has.
+	const miners = (): readonly ActorId[] => (demand?.isWanted === false ? [] : members.miners());
+	const health = new HealthMonitor({ ...node, members: { ...members, miners } }, local);
+	if (demand) demand.fetchReports = () => health.pollAll(tasks.signal);
 	const damage = new DamageStore(node.store);
 	const storedCopies =
 		storage && new SectorHealth({ ...node, reader: storage.vanilla, source: storage.source, damage }, queries);
