@@ -15,6 +15,8 @@ export const healthLimits = {
 	 * reports.
 	 */
 	riskAlarms: 32,
+	/** Runs of sector numbers that the miner software's index lacks. This many fit in its shared setup. */
+	unindexedRuns: 5_000,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */
 	inventoryBytes: 1024 * KIB,
 	/** Sectors per check request, at about 90 bytes each. */

@@ -19,8 +19,6 @@ import type { Clock } from '../../../ports/clock.ts';
 import { ownTurn } from '../../base/runtime/own-turn.ts';
 import type { MeshPath, ProgramSetup, SetupPorts } from '../common/setup.ts';
 
-/** This many runs of consecutive sector numbers fit in the shared setup. Each run takes two entries of `bounds`. */
-const UNINDEXED_RUNS = 5_000;
 /** A member's holdings can only be read by range. */
 const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 /** The pause between two readings while the index is wrong. It lets the mesh's scan catch up with a move of Lotus's own. */
@@ -114,7 +112,7 @@ export class LotusIndex {
 		this.#misplaced = misplaced;
 		const undeclared = [...index.stores.keys()].filter((id) => onDisk.get(id)?.intersect(unfindable).size);
 		this.found = {
-			unindexed: Bitfield.ofBounds(unfindable.bounds.slice(0, 2 * UNINDEXED_RUNS)),
+			unindexed: Bitfield.ofBounds(unfindable.bounds.slice(0, 2 * limits.unindexedRuns)),
 			undeclared: undeclared.slice(0, limits.riskAlarms),
 		};
 		await this.#findRemoteSectors(miner, signal);
@@ -140,7 +138,9 @@ export class LotusIndex {
 			if (this.#mustProveAny(miner, sectors.subtract(local)) === false) continue;
 			this.hasRemoteSectors = true;
 			const { bounds } = unionOf(remoteStores.map(([, indexed]) => indexed)).subtract(local);
-			this.remoteSectors = Bitfield.ofBounds(bounds.slice(0, 2 * UNINDEXED_RUNS - this.found.unindexed.bounds.length));
+			this.remoteSectors = Bitfield.ofBounds(
+				bounds.slice(0, 2 * limits.unindexedRuns - this.found.unindexed.bounds.length),
+			);
 			return;
 		}
 		this.hasRemoteSectors = false;

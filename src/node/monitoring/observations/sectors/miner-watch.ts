@@ -245,6 +245,7 @@ export class MinerWatch {
 	): readonly ReportedAlarm[] {
 		const { members, skipAlarms } = this.#ports;
 		const skipAlarm = skipAlarms?.get(state.miner);
+		const isPartial = this.#unindexedCache?.unindexed.sectors.runCount === limits.unindexedRuns;
 		const situation = {
 			summary,
 			copies: this.copies,
@@ -254,7 +255,9 @@ export class MinerWatch {
 		};
 		return [
 			...this.#riskAlarms(situation, risks),
-			...shareAlarms(summary.miner, members.miners().length, unindexed).map((risk) => unindexedAlarm(situation, risk)),
+			...shareAlarms(summary.miner, members.miners().length, unindexed).map((risk) =>
+				unindexedAlarm(situation, risk, isPartial),
+			),
 			...(skipAlarm ? [skipAlarm] : []),
 			...(summary.faulty > 0 ? [faultAlarm(situation, state, faults)] : []),
 			...precheckAlarms(situation, summary.live + this.#otherLiveSectors()),

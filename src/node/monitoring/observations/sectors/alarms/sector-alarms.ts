@@ -91,14 +91,21 @@ export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'s
 	};
 }
 
-/** The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. */
-export function unindexedAlarm(situation: MinerSectors, risk: Shared<UnindexedRisk>): Alarm<'sectors-at-risk'> {
+/**
+ * The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. With
+ * `isPartial`, the list of such sectors has reached its limit, so there may be more.
+ */
+export function unindexedAlarm(
+	situation: MinerSectors,
+	risk: Shared<UnindexedRisk>,
+	isPartial: boolean,
+): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
 	// Only the figures of an ordinary risk apply. Its cause and its fix are replaced below.
 	const { step: _step, code: _error, ...figures } = facts;
 	const { node = '', path } = risk.place ?? {};
 	const store = `${path ?? 'a storage path'} on ${node}`;
-	const sectors = `${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors})`;
+	const sectors = `${isPartial ? 'at least ' : ''}${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors})`;
 	const unlisted = {
 		reason: `Your miner software no longer lists ${store}, so it will skip ${sectors} that are still there.`,
 		advice: `If your miner software reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
 import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import {
 	readDeadline,
@@ -168,4 +169,16 @@ test('with 40 miners, few alarms count all sectors of a dead enclosure at once, 
 	assert.deepEqual(await countsAfter(1), enclosure);
 	other.scan({ path: '/z', sectors: [62] });
 	assert.deepEqual(await countsAfter(RISK_DELAY_EPOCHS + 2), { ...enclosure, 'f01000 other (other paths)': 2 });
+});
+
+test('the alarms count all sectors that the miner software will skip, or say that there are more', async () => {
+	const sectors = Array.from({ length: 60 }, (_, sector) => 2 * sector);
+	const store = holder('s1', ...sectors.map((sector) => ({ path: `/${sector}`, sectors: [sector] })));
+	const miners = localMiners({ 20: [partition(sectors)] }, [store]);
+	miners.inputs.mode = 'watch';
+	for (const length of [60, limits.unindexedRuns]) {
+		miners.members.unindexed = () => ({ sectors: Bitfield.of(Array.from({ length }, (_, i) => 2 * i)), paths: [] });
+		const { facts } = (await miners.pass(1)).at(-1);
+		assert.deepEqual([facts.count, facts.reason.includes('at least')], [60 - limits.riskAlarms, length > 60]);
+	}
 });
