@@ -29,6 +29,7 @@ import { outageOf } from '../observations/miner-software/probes/outages.ts';
 import { skipAlarm } from '../observations/miner-software/skips/skip-alarm.ts';
 import { SkipWatch } from '../observations/miner-software/skips/skip-watch.ts';
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
+import { staleDates } from '../observations/miner-software/stale-dates.ts';
 import type { ReportedAlarm } from '../observations/sectors/alarms/sector-alarms.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import { sendsFirstText } from './explain.ts';
@@ -58,6 +59,7 @@ export function watchStandbyFacts(sources: Sources): void {
 		isExplained: (miner, challenge) => explainsSkips(values, members.list(), miner, challenge),
 	});
 	const isMeshSlower = meshIsSlower(sources, sources.history);
+	const nextRedate = staleDates(sources);
 	const pauseMs = (): number => core.shortEpochMs() / UPDATES_PER_EPOCH;
 	tasks.onChange('standby-facts', pauseMs, async () => {
 		// A node that has just started takes its peers for dead, and lacks what they have seen meanwhile.
@@ -67,6 +69,9 @@ export function watchStandbyFacts(sources: Sources): void {
 		for (const miner of modes.software.keys()) if (!standby.includes(miner)) modes.software.delete(miner);
 		for (const miner of skipAlarms.keys()) if (!miners.includes(miner)) skipAlarms.delete(miner);
 		faults.keepOnly(miners);
+		const redate = nextRedate();
+		for (const [miner, fault] of faults.list())
+			if (fault.endEpoch !== null) faults.set(miner, { ...fault, endEpoch: redate(fault.endEpoch) });
 		const timelyWork = standby.length > 0 ? core.timelyProofs(Infinity) : [];
 		for (const miner of miners) {
 			// Each miner's facts take a pass over all paths of the site.

@@ -75,6 +75,20 @@ for (const [count, stores, miners] of [
 	});
 }
 
+for (const fault of sweep(1, ['a machine of Curio restarts', 'a disk fails and returns'])) {
+	test(`if ${fault} while our full node is behind, that counts as after the challenge`, SWEPT, async () => {
+		using world = await start('curio');
+		await world.runTo(challenge - 4);
+		const resume = await world.chain.fullNodes[0].stall();
+		await world.runTo(challenge + 1);
+		const repair = fault.includes('disk') ? await inject(world, 'disk-unmounted /b') : undefined;
+		await (repair ? world.epochs(2).then(repair) : world.callers[0].restart());
+		await world.epochs(3);
+		resume();
+		assert.equal(await sentByMesh(world), 3);
+	});
+}
+
 for (const [witness, caller, two, sent] of sweep(1, [
 	['the start time of Curio', 'curio', TWO, 0],
 	['the session of lotus-miner', 'lotus', TWO, 0],

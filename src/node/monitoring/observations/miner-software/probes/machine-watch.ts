@@ -19,6 +19,7 @@ import type { MinerSoftware } from '../../../../base/config/resolve/miner-softwa
 import { pagesOf } from '../../../../base/messaging/pages.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
+import { type Redate, staleDates } from '../stale-dates.ts';
 import type { ProbedWorker, ProbedWorkers } from './machine-workers.ts';
 import { type Cluster, MACHINES, type SharedMachine, storeKey } from './machines.ts';
 import { type Server, targetsOf } from './probe.ts';
@@ -33,6 +34,7 @@ type Ports = Needs<'clock' | 'log' | 'http' | 'core' | 'values'>;
 
 export class MachineWatch {
 	readonly #ports: Ports;
+	readonly #nextRedate: () => Redate;
 	/** By host: when its stores are read next. */
 	readonly #storeReadings = new Map<string, { readonly pauseMs: number; readonly dueMs: number }>();
 	/** The previous round's list. Undefined in the first round, which takes the list of the previous run. */
@@ -40,6 +42,7 @@ export class MachineWatch {
 
 	constructor(ports: Ports) {
 		this.#ports = ports;
+		this.#nextRedate = staleDates(ports);
 	}
 
 	/** `servers` are this round's answers, in the order of the record's `api`. */
@@ -77,7 +80,12 @@ export class MachineWatch {
 		return [...(await Promise.all(servers.map(describeServer))), ...workers.flatMap(describeWorker)];
 	}
 
-	publish(clusters: readonly Cluster[]): void {
+	publish(found: readonly Cluster[]): void {
+		const redate = this.#nextRedate();
+		const clusters = found.map(({ miners, machines }) => ({
+			miners,
+			machines: machines.map((one) => redated(one, redate)),
+		}));
 		const parts = clusters.flatMap(({ miners, machines }) =>
 			pagesOf(machines).map((page) => ({ miners, machines: page })),
 		);
@@ -96,12 +104,11 @@ export class MachineWatch {
 		const hasSameSession = session !== undefined && session === before.session;
 		const isFirstRound = this.#clusters === undefined;
 		const hasGap = isFirstRound && isUp && !hasSameSession;
-		// The epoch is -1 until a starting node has learned it. What we saw until then gets the first real epoch.
 		return {
 			...before,
 			isUp,
-			failedEpoch: hasChanged || before.failedEpoch === -1 ? epoch : before.failedEpoch,
-			...((hasGap || before.watchedEpoch === -1) && { watchedEpoch: epoch }),
+			failedEpoch: hasChanged ? epoch : before.failedEpoch,
+			...(hasGap && { watchedEpoch: epoch }),
 			...(session !== undefined && { session }),
 		};
 	}
@@ -133,6 +140,12 @@ export class MachineWatch {
 	}
 }
 
+function redated({ failedEpoch, watchedEpoch, ...machine }: SharedMachine, redate: Redate): SharedMachine {
+	const watched = watchedEpoch !== undefined && { watchedEpoch: redate(watchedEpoch) };
+	return { ...machine, failedEpoch: failedEpoch === null ? null : redate(failedEpoch), ...watched };
+}
+
+/** `publish` replaces the -1 with the current epoch. */
 function newMachine(address: string): SharedMachine {
 	return { address, isUp: true, provesFor: [], stores: null, failedEpoch: null, watchedEpoch: -1 };
 }
