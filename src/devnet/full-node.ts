@@ -9,6 +9,7 @@ import { messageCid, signingBytes } from '../codec/chain/message.ts';
 import type { CidText } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { SignedMessage } from '../domain/message.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';
 import { resolve } from './actor/apply.ts';
@@ -33,6 +34,11 @@ export interface FullNodeOptions extends Omit<ChainOptions, 'verify'> {
 	readonly keys: readonly Key[];
 }
 
+/** Lotus passes a new head to its mpool only after this long (`HeadChangeCoalesceMinDelay`). */
+const MPOOL_LAG_MS = 2_000;
+/** Tests jump over idle epochs with more null rounds than this. */
+const MAX_REAL_NULLS = 3;
+
 export class FullNode {
 	readonly chain: Chain;
 	/** The mpool from which blocks are built. */
@@ -41,19 +47,25 @@ export class FullNode {
 	readonly options: FullNodeOptions;
 	readonly #verifier: Verifier;
 	readonly #log: Log;
+	readonly #clock: Pick<Clock, 'now'>;
 	readonly #keys: ReadonlyMap<string, Key>;
 	readonly #deletedKeys = new Set<string>();
 	/** The mpools of the full nodes that relay no messages, by index. */
 	readonly #isolatedPools = new Map<number, MessagePool>();
 	readonly #listeners = new Set<HeadListener>();
+	#headAtMs = -Infinity;
 	#isHeadPartial = false;
 	#pendingAtPartial: ReturnType<MessagePool['pending']> = [];
 	/** Tail of the queue of head changes. */
 	#queue: Promise<unknown> = Promise.resolve();
 
-	constructor(ports: { readonly verifier: Verifier; readonly log: Log }, options: FullNodeOptions) {
+	constructor(
+		ports: { readonly verifier: Verifier; readonly log: Log; readonly clock: Clock },
+		options: FullNodeOptions,
+	) {
 		this.#verifier = ports.verifier;
 		this.#log = ports.log;
+		this.#clock = ports.clock;
 		this.options = options;
 		this.#keys = new Map(options.keys.map((key) => [key.address, key]));
 		this.chain = new Chain({ ...options, verify: (statement, proof) => ports.verifier.verifyPost(statement, proof) });
@@ -69,6 +81,17 @@ export class FullNode {
 	get wholeHead(): TipSetNode {
 		const { head } = this.chain;
 		return (this.#isHeadPartial && head.parent) || head;
+	}
+
+	/**
+	 * The tipset on which gas is estimated. Lotus takes its mpool's, which lags behind the head. We imitate that only
+	 * after null rounds, because a deadline can then have opened well after that tipset.
+	 */
+	get mpoolHead(): TipSetNode {
+		const { head } = this.chain;
+		const nulls = head.height - 1 - (head.parent?.height ?? head.height);
+		const isLagging = nulls > 0 && nulls <= MAX_REAL_NULLS && this.#clock.now() - this.#headAtMs < MPOOL_LAG_MS;
+		return (isLagging && head.parent) || head;
 	}
 
 	/** Shows the next tipset without messages. The next head change replaces it, as a further block of its epoch does. */
@@ -213,6 +236,7 @@ export class FullNode {
 
 	#adopt(node: TipSetNode): HeadEvent {
 		this.statistics.addPruned(this.chain.adopt(node));
+		this.#headAtMs = this.#clock.now();
 		for (const pool of this.#pools()) pool.applied(node);
 		return { type: 'apply', node };
 	}

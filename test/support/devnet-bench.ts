@@ -105,7 +105,7 @@ export class Bench {
 		this.worker = genesis.workers.get(this.minerId)?.address ?? '';
 		this.faucet = genesis.faucet.address;
 		this.node = new FullNode(
-			{ verifier: options.judge ?? this.verifier, log: this.log },
+			{ verifier: options.judge ?? this.verifier, log: this.log, clock: { now: () => 0 } },
 			{
 				seed,
 				networkName: 'bench',

@@ -28,7 +28,7 @@ const QUEUED_TIPSETS = 20;
 
 /**
  * Fills in the gas limit, fee cap and premium where they are zero. `at` selects only the prices: the message always
- * runs at the head. Throws `RpcError`.
+ * runs at the mpool's head. Throws `RpcError`.
  */
 export async function estimateGas(
 	node: FullNode,
@@ -89,7 +89,7 @@ export async function tryNext(node: FullNode, message: Message, at: TipSetNode, 
 }
 
 async function estimateLimit(node: FullNode, message: Message, pool: MessagePool): Promise<number> {
-	const at = node.chain.head;
+	const at = node.mpoolHead;
 	const world = await withPending(node, message, at, pool);
 	let applied: Applied;
 	try {

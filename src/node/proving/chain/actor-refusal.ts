@@ -14,6 +14,14 @@ export function actorRefusal(error: unknown): ActorRefusal | undefined {
 	return reason === undefined ? undefined : { exit: Number(exit), reason };
 }
 
+/**
+ * True if the full node has tried a proof in an epoch before `open`. Lotus estimates on its mpool's tipset, which gets each
+ * head 2 to 6 s late (chain/messagepool/provider.go). After a null round at the opening, that is still before it.
+ */
+export function isBeforeOpening(error: unknown, open: number): boolean {
+	return Number(/invalid deadline \d+ at epoch (\d+)/.exec(actorRefusal(error)?.reason ?? '')?.[1]) < open;
+}
+
 /** Forest may give only the exit code. */
 export function isOutOfGas(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && /out ?of ?gas|exit code: 7,/i.test(error.message);

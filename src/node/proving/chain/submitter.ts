@@ -24,7 +24,7 @@ import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';
-import { actorRefusal, isLostRace, isOutOfGas } from './actor-refusal.ts';
+import { actorRefusal, isBeforeOpening, isLostRace, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
@@ -301,7 +301,8 @@ export class Submitter {
 
 	/**
 	 * Estimates a proof's gas. A full node that is too busy to estimate can still accept a message, so after a timeout we
-	 * predict the gas instead, with a fee cap that covers twice the base fee.
+	 * predict the gas instead, with a fee cap that covers twice the base fee. We do the same while its mpool has not
+	 * seen the opening, because a retry would cost standby its lead over the miner software.
 	 *
 	 * The prediction starts from `gasLimit`, which comes from the core's gas model. To correct that model, we take the
 	 * miner's last estimate for a plain proof, which neither skips nor recovers, plus a margin of 25%. Whatever that
@@ -317,8 +318,13 @@ export class Submitter {
 			if (this.#options.isOptimistic(work) && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
 			return { gas };
 		} catch (error) {
-			if (!isPosterError(error, 'chain-timeout')) throw error;
-			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'gas estimation timed out; predicting the gas');
+			const isMpoolBehind = head.height >= work.open && isBeforeOpening(error, work.open);
+			if (isPosterError(error, 'chain-timeout'))
+				this.#ports.log.warn(
+					{ error, code: error.code, work: work.id },
+					'gas estimation timed out; predicting the gas',
+				);
+			else if (!isMpoolBehind) throw error;
 			const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(work.miner) ?? {};
 			const gas = {
 				limit: gasLimit + Math.max(0, Math.ceil(limit * 1.25) - limits.postGas),
