@@ -16,6 +16,14 @@ import { limits } from './limits.ts';
  */
 export type StandbyTurn = 'first' | 'usual' | 'last';
 
+/** lotus-miner sends no sooner than 4 epochs after the opening, which is 56 before the close. */
+const FIRST_FROM_EPOCHS = 56;
+
+/** True if `--before-close` leaves the miner software no time to send a batch that the mesh has proven whole. */
+export function isSetToSendFirst(beforeCloseEpochs: number): boolean {
+	return beforeCloseEpochs >= FIRST_FROM_EPOCHS;
+}
+
 /** The first epoch in which the mesh may send. */
 export function standbySendEpoch(
 	{ open, close }: { readonly open: number; readonly close: number },

@@ -23,6 +23,7 @@ import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { forecastWarnings } from '../forecast-warnings.ts';
 import { commandToPaste, deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
+import { standbyText } from '../render/status.ts';
 import { editRoster, readMesh, requireUpgradedMembers } from '../roster-edit.ts';
 import { type Borrowing, borrowKeys } from './roster-borrow.ts';
 
@@ -210,8 +211,7 @@ export function describeMode(row: ModeRow): string {
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
 		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		standby:
-			sendsFirst ?? `sends what your miner software has not landed, from ${beforeCloseEpochs} epochs before the close`,
+		standby: sendsFirst ?? standbyText(beforeCloseEpochs ?? limits.standbyEpochs),
 		active: 'sends every proof',
 	};
 	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;

@@ -15,6 +15,7 @@ Modes:
 Examples:
   poster-node mode
   poster-node mode f01000 standby --before-close 15
+  poster-node mode f01000 standby --before-close 59    send before the miner software can
   poster-node mode all active
   poster-node mode f01000 active --borrow    rescue a deadline of a miner that has no sender`;
 

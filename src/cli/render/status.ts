@@ -5,7 +5,9 @@
  * similar rows share a line, and each topic gets only a few lines.
  */
 
+import { limits } from '../../domain/limits.ts';
 import type { MinerMode } from '../../domain/mode.ts';
+import { isSetToSendFirst } from '../../domain/standby.ts';
 import { type AdapterRow, type Connection, groupsOf, type StatusReport, severityOf } from '../../node/entry/reports.ts';
 import { countOf, duration, epochText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
@@ -103,16 +105,27 @@ function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief
 	if (modes.some(({ known }) => known === false)) return ['not known until this node has synced with a peer'];
 	// Shadow mode without a prover can only watch, and is shown as that.
 	const shown = inScope(modes, scope).map((row) => ({ ...row, mode: row.onlyWatched ? 'watch' : row.mode }));
-	const groups = groupRows(shown, ({ mode }) => mode);
-	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ')];
+	const isEarly = (row: (typeof shown)[number]): boolean => (row.beforeCloseEpochs ?? 0) > limits.standbyEpochs;
+	const nameOf = (row: (typeof shown)[number]): string =>
+		isEarly(row) ? `${row.mode} from ${row.beforeCloseEpochs} epochs before the close` : row.mode;
+	const groups = groupRows(shown, nameOf);
+	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${nameOf(rows[0])}`).join(', ')];
 	return groups.map((rows) => {
 		const text = `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}`;
 		if (chainNodes === 0) return `${text}, which has no effect without a chain node`;
+		if (isEarly(rows[0])) return `${text}, so the mesh ${standbyText(rows[0].beforeCloseEpochs ?? 0)}`;
 		// The Standby line says what the mesh does instead.
 		if (sendsFirstLines(rows).length > 0) return text;
 		if (rows.every((row) => row.onlyWatched)) return `${text}, until the mesh has a prover`;
 		return `${text}${MODES[rows[0].mode]}`;
 	});
+}
+
+/** What standby does with this setting of `--before-close`. The text follows "the mesh". */
+export function standbyText(epochs: number): string {
+	const usual = `what your miner software has not landed, from ${Math.min(epochs, limits.standbyEpochs)} epochs before the close`;
+	if (isSetToSendFirst(epochs)) return `sends each fully proven batch first, and otherwise ${usual}`;
+	return `sends ${usual}${epochs > limits.standbyEpochs ? `, or from ${epochs} for a fully proven batch` : ''}`;
 }
 
 /** Standby normally waits for the miner software's proof. This gives one line for each reason why it does not now. */

@@ -3,8 +3,8 @@
  * own first (soundness.ts). This file tells the operator why, and what ends that. `status`, `claims`, `mode` and the
  * warning share the text.
  *
- * Example: the mesh "sends the proofs of deadline 7 first, because your miner software was unable to prove. It waits
- * again from the first challenge after epoch 1045".
+ * Example: the mesh "tries to send the proofs of deadline 7 first, because your miner software was unable to prove.
+ * That ends with the first challenge after epoch 1045".
  */
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -49,5 +49,5 @@ export function sendsFirstText({ values, members, health }: Sources, miner: Acto
 		disk: ['a storage path has failed or returned'],
 	}[cause];
 	const end = since === Infinity ? repair : `epoch ${since}`;
-	return `sends ${proofs} first, because ${reason}. It waits again from the first challenge after ${end}`;
+	return `tries to send ${proofs} first, because ${reason}. That ends with the first challenge after ${end}`;
 }

@@ -16,6 +16,7 @@ import { z } from 'zod';
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
+import { isSetToSendFirst } from '../../../../../domain/standby.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 import type { Program } from '../../../../programs/common/program.ts';
 import { MinerNotes, noteType } from '../miner-notes.ts';
@@ -75,12 +76,13 @@ export class StandbyWatch {
 
 	/**
 	 * Begins the miner's outage if the mesh has to step in for the open deadline, and ends it if the software proves that
-	 * deadline alone. The mesh normally sends `beforeCloseEpochs` before the close. While it distrusts the software, it
-	 * "sends first", without that wait.
+	 * deadline alone. The mesh normally sends `beforeCloseEpochs` before the close. It "sends first" if that leaves the
+	 * software no time, or while it distrusts the software.
 	 */
 	#check({ view, program, interruption }: Watched, beforeCloseEpochs: number): void {
 		const hasFailedProbe = outageOf(this.#node.values, view.miner) !== undefined;
-		this.#followProbes(view.miner, hasFailedProbe);
+		const isAlwaysFirst = isSetToSendFirst(beforeCloseEpochs);
+		this.#followProbes(view.miner, hasFailedProbe, isAlwaysFirst);
 		const seen = this.#seen.get(view.miner) ?? { standbyEpoch: view.epoch };
 		this.#seen.set(view.miner, seen);
 		if (view.epoch - seen.standbyEpoch < MODE_CHANGE_EPOCHS) return;
@@ -95,7 +97,7 @@ export class StandbyWatch {
 		// The mesh may share the software's key, so a message of the software can look like ours. It cannot be ours before
 		// it is the mesh's time to send.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
-		const sendsFirst = this.#node.core.sendsFirst(challenge);
+		const sendsFirst = isAlwaysFirst || this.#node.core.sendsFirst(challenge);
 		const posts = isLate || sendsFirst ? meshPosts(this.#node.core, miner) : [];
 		const sentByMesh = posts.filter(({ item, message }) => item.close === close && message).map(({ item }) => item);
 		const isPosted = ({ partition }: { partition: number }): boolean => posted?.has(partition) === true;
@@ -115,11 +117,14 @@ export class StandbyWatch {
 		this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
 	}
 
-	/** Once a probe has seen the outage too, the alarm ends as soon as the probes pass again. */
-	#followProbes(miner: ActorId, hasFailedProbe: boolean): void {
+	/**
+	 * Once a probe has seen the outage too, the alarm ends as soon as the probes pass again. So does any other if the mesh
+	 * is always first, because the software can then never prove a deadline alone.
+	 */
+	#followProbes(miner: ActorId, hasFailedProbe: boolean, isAlwaysFirst: boolean): void {
 		const outage = this.#outages.list().get(miner);
 		if (outage && hasFailedProbe) this.#outages.set(miner, { ...outage, isProbed: true });
-		else if (outage?.isProbed) this.#outages.set(miner, null);
+		else if (outage?.isProbed || isAlwaysFirst) this.#outages.set(miner, null);
 	}
 
 	/**

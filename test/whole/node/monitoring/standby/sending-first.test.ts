@@ -1,0 +1,40 @@
+/** Standby with `--before-close 59`, which sends every whole batch at the opening. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Layout, range } from '../../../../sim/whole/layout.ts';
+import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { complete, expectAmong, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
+import { World } from '../../../../sim/whole/world.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
+
+const { challenge, open, close } = epochsOf(1);
+
+async function start(caller: Layout['caller'], more: Partial<Layout> = {}): Promise<World> {
+	const one = { ...complete('one'), hasRecord: true, proveMs: 8_000, disks: { '/a': { 1000: range(4) } } };
+	const miners = [{ id: 1000, mode: 'standby', partitionSectors: 2, deadlines: { 1: range(4) } }] as const;
+	const times = { epochMs: 4_000, proveMs: 32_000, startEpoch: challenge - 10 };
+	const world = await World.start(layoutOf([one], { caller, miners, ...times, ...more }));
+	await world.epochs(2);
+	await world.machine('one').cli('mode', 'f01000', 'standby', '--before-close', '59');
+	return world;
+}
+
+for (const caller of sweep(1, ['lotus', 'curio', 'damocles'] as const)) {
+	test(`a null round at the opening costs no lead, and a healthy ${caller} gets no alarm`, SWEPT, async () => {
+		using world = await start(caller, { nullRounds: [open] });
+		await world.runTo(open + 3);
+		assert.ok(world.chain.hasLanded(1000, 1));
+		for (const command of ['status', 'mode'])
+			assert.match((await world.machine('one').cli(command)).stdout, /sends each fully proven batch first/);
+		await world.runTo(close + 5);
+		assert.deepEqual(world.notifications, []);
+	});
+}
+
+test('the death of the miner software still pages', LONG, async () => {
+	using world = await start('lotus');
+	world.callers[0].kill();
+	await expectAmong(world, 'critical miner-software-down');
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(1000), []);
+});
