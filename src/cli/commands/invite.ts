@@ -9,6 +9,7 @@
 import { basename } from 'node:path';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { isLoopback } from '../../io/libp2p/connections/addresses.ts';
 import { openHome } from '../../node/entry/home.ts';
 import {
 	createInvitation,
@@ -21,6 +22,7 @@ import {
 } from '../../node/entry/roster.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
+import { unreachableNotes } from '../other-machines.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
 import { type MeshState, readMesh } from '../roster-edit.ts';
@@ -48,8 +50,9 @@ async function invite(options: InviteOptions): Promise<void> {
 	const mesh = await readMesh(home);
 	const nodeAddresses = (await mesh.node?.get('/status'))?.addresses ?? [];
 	// A loopback address helps only on this machine, so it comes last.
-	const loopbackRank = (text: string): number => Number(/^\/ip(4\/127\.|6\/::1\/)/.test(text));
+	const loopbackRank = (text: string): number => Number(isLoopback(text));
 	const addresses = [...address, ...nodeAddresses.toSorted((a, b) => loopbackRank(a) - loopbackRank(b))];
+	if (!json) for (const note of unreachableNotes(addresses)) printRemark(note);
 	const isManual = out !== undefined && Object.keys(ticketFlags).length === 0;
 	if (!isManual) return createTicket(options, mesh, addresses);
 	if (addresses.length === 0) {

@@ -14,6 +14,7 @@ import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Role, type Roster, type RosterPeer } from '../../domain/roster.ts';
 import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
+import { isLoopback } from '../../io/libp2p/connections/addresses.ts';
 import {
 	type Config,
 	type ConfigSource,
@@ -52,6 +53,7 @@ import { foreignBootstrap, loadRoster, ownEntry } from '../../node/entry/roster.
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
 import { hasOwnConfig } from '../new-home.ts';
+import { unreachableNotes } from '../other-machines.ts';
 import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../output.ts';
 import { becomeOwner, showConfiguredPaths } from '../privileges/index.ts';
 import { openLine } from '../progress-line.ts';
@@ -106,10 +108,15 @@ function announce({ json }: StartCommandOptions, home: Home, { addresses, contro
 /** The command for a further machine starts it in the same way as this one. */
 export function runningText({ identity, paths }: Home, addresses: readonly string[], isService = false): string {
 	const lines = [`Node ${identity.id} is running.`, ...addresses.map((address) => `  ${address}`)];
-	// The first address is the one that another machine is most likely to reach.
 	if (addresses.length > 0 && existsSync(paths.operatorKey)) {
+		// The first address is the one that another machine is most likely to reach.
+		const reachable = addresses.find((address) => !isLoopback(address));
 		const command = startCommandFor(isService ? SERVICE_HOME : paths.root);
-		lines.push('To add a machine, run this on it:', `  ${command} --bootstrap ${addresses[0]}`);
+		lines.push(
+			...unreachableNotes(addresses),
+			reachable ? 'To add a machine, run this on it:' : 'To add a node on this machine, run this with another --home:',
+			`  ${command} --bootstrap ${reachable ?? addresses[0]}`,
+		);
 	}
 	return lines.join('\n');
 }

@@ -1,20 +1,32 @@
-/** Lets several nodes share a machine without a flag. */
+/** Chooses the listen addresses for a new config, so that neither a shared machine nor a LAN without IPv4 needs a flag. */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { isHostOnly } from '../../../io/libp2p/connections/addresses.ts';
 import { DEFAULT_PORT } from '../../base/config/values/peer-address.ts';
 
 /** Below the ephemeral range, where an outgoing connection could take the port before a restart. */
 const FALLBACK_PORTS = [14_101, 24_101] as const;
 const TRIES = 8;
 
-/** Returns undefined if the default port is free. The choice is random, so that nodes that join together differ. */
-export async function freeListenAddress(): Promise<string[] | undefined> {
-	if (await isFree(DEFAULT_PORT)) return undefined;
-	for (let attempt = 0; attempt < TRIES; attempt++) {
-		const port = randomInt(...FALLBACK_PORTS);
-		if (await isFree(port)) return [`/ip4/0.0.0.0/tcp/${port}`];
-	}
-	return undefined;
+/** Returns undefined if the default suits this machine. */
+export async function freeListenAddress(interfaces = networkInterfaces()): Promise<string[] | undefined> {
+	const port = await freePort();
+	const own = Object.values(interfaces).flatMap((all = []) =>
+		all.filter(({ internal, scopeid }) => !internal && !scopeid),
+	);
+	const reachable = own.filter(({ address }) => !isHostOnly(`/ip4/${address}/`));
+	// A machine with IPv4 stays off IPv6, where its address is often public, and its firewall may have no rules.
+	const hasOnlyIpv6 = reachable.length > 0 && reachable.every(({ family }) => family === 'IPv6');
+	if (hasOnlyIpv6) return [`/ip6/::/tcp/${port}`, `/ip4/0.0.0.0/tcp/${port}`];
+	return port === DEFAULT_PORT ? undefined : [`/ip4/0.0.0.0/tcp/${port}`];
+}
+
+/** If the default is taken, the choice is random, so that nodes that join together differ. */
+async function freePort(): Promise<number> {
+	const ports = [DEFAULT_PORT, ...Array.from({ length: TRIES }, () => randomInt(...FALLBACK_PORTS))];
+	for (const port of ports) if (await isFree(port)) return port;
+	return DEFAULT_PORT;
 }
 
 function isFree(port: number): Promise<boolean> {

@@ -18,6 +18,7 @@ import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
+import { isLoopback } from '../../../../io/libp2p/connections/addresses.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { bytes } from '../../../base/messaging/bounds.ts';
 import { query } from '../../../base/messaging/fields.ts';
@@ -161,7 +162,8 @@ export class Links {
 	async #describe({ id, name: node, site }: MemberView, fault: Fault): Promise<LinkFacts> {
 		const { core, mesh, roster } = this.#parts;
 		const self = core.nameOf(core.self);
-		const addresses = await mesh.addressesOf(id);
+		const known = await mesh.addressesOf(id);
+		const addresses = known.filter((address) => !isLoopback(address));
 		const { peers } = roster();
 		if (fault === 'blocked') {
 			const named = addresses.slice(0, NAMED_ADDRESSES).join(' or ') || 'the listen address';
@@ -171,7 +173,10 @@ export class Links {
 				// large mesh: in a small one all members stay connected, and notice it at once.
 				...(isLargeMesh(peers) && { code: 'stream-not-connected' }),
 				reason: `${self} cannot connect to ${node}, although its heartbeats arrive through other members`,
-				advice: `Allow connections from ${self} to ${named} of ${node} in the firewall, and check the route. If that address is wrong, correct [network] announce on ${node}.`,
+				advice:
+					addresses.length === 0 && known.length > 0
+						? `Only a loopback address of ${node} is known. Set its [network] listen to an address that ${self} can reach, such as "/ip6/::/tcp/4101" on a network with only IPv6, and restart it.`
+						: `Allow connections from ${self} to ${named} of ${node} in the firewall, and check the route. If that address is wrong, correct [network] announce on ${node}.`,
 			};
 		}
 		const ownSite = peers.find((peer) => peer.id === core.self)?.site ?? site;

@@ -28,6 +28,8 @@ async function adminApi(api: Endpoint | undefined, findings: Findings): Promise<
 export async function attach(findings: Findings): Promise<Attachment> {
 	const apis = await Promise.all((findings.get('minerApis') ?? [undefined]).map((api) => adminApi(api, findings)));
 	const isLocal = apis.every(({ href }) => isLoopback(new URL(href).hostname));
+	// lotus-miner calls back over the protocol by which we reach it. A listener on [::] takes IPv4 too.
+	const listen = apis.some(({ href }) => new URL(href).hostname.startsWith('[')) ? '[::]:4160' : '0.0.0.0:4160';
 	const remote =
 		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
 	const others = `This node registers only with the lotus-miner of ${findings.origin('minerApis')}. Add the others to lotus_worker.api_info in its config.toml.`;
@@ -36,7 +38,7 @@ export async function attach(findings: Findings): Promise<Attachment> {
 	const entries = apis.map(({ href, token }) => `${token}:${href}`);
 	return {
 		sections: {
-			lotus_worker: { api_info: entries, ...(repos && { repos }), ...(!isLocal && { listen: '0.0.0.0:4160' }) },
+			lotus_worker: { api_info: entries, ...(repos && { repos }), ...(!isLocal && { listen }) },
 		},
 		steps: [
 			...(isLocal ? [] : [remote]),

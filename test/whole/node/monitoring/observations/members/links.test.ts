@@ -77,7 +77,11 @@ test('a firewall between the adapter and the only WinningPoSt prover is critical
 	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];
 	using world = await startHealthy(machines, { caller: 'curio', hasWinning: true, epochMs: 4000 });
 	await inject(world, 'chain-prover-firewall chain prover');
-	await expectNext(world, 'critical member-unreachable');
+	// This is all that a member has on a LAN with only IPv6, if it listens on IPv4.
+	world.network.get(world.machine('chain').id).mesh.addressesOf = async () => ['/ip4/127.0.0.1/tcp/4101'];
+	const { text } = await expectNext(world, 'critical member-unreachable');
+	assert.match(text, /loopback address of prover is known\. Set its \[network\] listen/);
+	assert.doesNotMatch(text, /127\.0\.0\.1/);
 	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), false);
 });
 
