@@ -31,7 +31,7 @@ export async function joinByAddress(options: JoinOptions & CommonOptions, signal
 	if (roles.includes('submitter') && !roles.includes('chain')) {
 		throw usageError('a submitter needs the chain role', 'Use --roles chain,submitter.');
 	}
-	const survey = await surveyMachine(options, process.env, paths.config);
+	const survey = await surveyMachine({ ...options, roles }, process.env, paths.config);
 	if (roles.includes('storage')) await surveyMiner(survey);
 	const machine = await checkMachine(options, survey, roles);
 

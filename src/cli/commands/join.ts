@@ -76,7 +76,8 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
 	// An operator may run one command line with `--gpus all` on every machine. It must not fail on those that are no
 	// provers and have no GPU.
 	const ignoresGpus = options.gpus === 'all' && !invitation.roles.includes('prover');
-	const survey = await surveyMachine(ignoresGpus ? { ...options, gpus: [] } : options, process.env, file);
+	const flags = { ...options, roles: invitation.roles, ...(ignoresGpus && { gpus: [] }) };
+	const survey = await surveyMachine(flags, process.env, file);
 	if (options.name !== undefined || options.roles !== undefined) {
 		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
 	}

@@ -57,7 +57,7 @@ export function* checkPeers(nodes: readonly NodeRow[], foreign?: StatusReport['f
 	if (foreign !== undefined) yield warn(foreign.reason, foreign.advice);
 	const peers = nodes.filter(({ self }) => !self);
 	const up = nodes.filter(({ state }) => state !== 'down');
-	const fix = 'Start that node. If it runs, check its --bootstrap address and the firewalls between the machines.';
+	const fix = 'Start that node. If it runs, check its bootstrap address and the firewalls between the machines.';
 	if (peers.length > 0 && up.length === nodes.length) yield ok(`all ${nodes.length} members are up`);
 	for (const { name } of peers.filter(({ state }) => state === 'down'))
 		yield { ...warn(`${name} is unreachable`, fix), alarm: { code: 'member-down', subject: name } };

@@ -65,7 +65,7 @@ function mergeVerdicts(group: readonly Verdict[]): Verdict {
  */
 function safeSummary(group: readonly Verdict[]): string {
 	const [first, ...others] = group.filter(({ miner, reason }) => reason.includes(miner));
-	const more = others.length === 0 ? '' : ` Add --all for the reason of ${namesOf(others)}.`;
+	const more = others.length === 0 ? '' : ` \`poster-node status --all\` has the reason of ${namesOf(others)}.`;
 	const ability = group.some(({ independent }) => independent)
 		? 'The mesh does not check the miner software of those that prove without it.'
 		: 'The mesh can prove them.';

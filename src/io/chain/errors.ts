@@ -59,7 +59,7 @@ export function mostInformative(all: readonly unknown[]): unknown {
 
 export function wrongNetwork(url: string, found: string, network: string): PosterError {
 	return new PosterError('chain-network', `the full node at ${url} is on ${found}, but the roster is for ${network}`, {
-		advice: `Check chain.url and --home: this node needs a full node on ${network}. If every full node of the mesh is on ${found}, see docs/setup.md#change-the-network.`,
+		advice: `Check chain.url and the home: this node needs a full node on ${network}. If every full node of the mesh is on ${found}, see docs/setup.md#change-the-network.`,
 		meta: { url, found, network },
 	});
 }

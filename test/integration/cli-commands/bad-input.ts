@@ -6,6 +6,7 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { program } from '../../../src/cli/program.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';
 import { CLI_MAIN, residentCli as cli } from '../../support/cli.ts';
 import { SENDER } from '../../support/founder.ts';
@@ -77,16 +78,36 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[(home) => ['roster', 'set', 'nobody', '--home', home, '--slots', '2'], 3, /no peer nobody\n.*op/],
 	[(home) => ['roster', 'set', 'op', '--home', home, '--slots', '65'], 2, /integer from 0 to 64/],
 	[(home) => ['roster', 'invite', '--home', home, '--out', join(root, 'x')], 2, /needs a bootstrap address/],
+	[() => ['evaluate', '--from', join(root, 'broken')], 1, /storage\.json.*\n.*--storage/],
+	[(home) => ['start', '--home', home, '--config', join(root, 'too-big.toml')], 1, /\n.*set \[proofs\] params/],
+	[() => ['params', 'fetch', '--for', 'verify', '--home', newHome(), '--dir', '/dev/null/x'], 1, /\n.*pass --dir/],
+	[(home) => ['params', 'verify', '--home', home, '--config', join(root, 'orphan.toml')], 1, /\n.*is mounted/],
 ];
 
-test('bad input gives an exit code, a reason and advice, without a stack trace', async () => {
+/** The flags in the advice that the typed command lacks. A flag inside a quoted command belongs to that command. */
+function foreignFlags(line: readonly string[], stderr: string): string[] {
+	const typed = line.reduce((parent, word) => parent.commands.find((one) => one.name() === word) ?? parent, program());
+	const flags = stderr.replace(/`.*?`|poster-node .*/g, '').match(/(?<= )--[a-z-]+/g) ?? [];
+	return flags.filter((flag) => flag !== '--help' && !typed.options.some(({ long }) => long === flag));
+}
+
+test('bad input gives an exit code, a reason and advice that fits the command, without a stack trace', async () => {
 	const home = await madeHome();
+	await mkdir(join(root, 'broken'));
+	await writeFile(join(root, 'broken/storage.json'), '{"StoragePaths": [{"Path": 1}]}');
+	// /proc has no free space.
+	await writeFile(
+		join(root, 'too-big.toml'),
+		'[prover]\n[proofs]\nfetch_on_start = true\nparams = "/proc"\nsources = ["/none"]',
+	);
+	await writeFile(join(root, 'orphan.toml'), 'extends = "/none/config.toml"');
 	for (const [args, code, names] of refused) {
 		const line = args(home);
 		const result = await cli(...line);
 		assert.equal(result.code, code, `${line.join(' ')}: ${result.stderr}`);
 		assert.match(result.stderr, names);
 		assert.doesNotMatch(result.stderr, /\n {4}at /, line.join(' '));
+		assert.deepEqual(foreignFlags(line, result.stderr), [], result.stderr);
 		assert.equal(result.stdout, '');
 	}
 });

@@ -5,7 +5,7 @@
  * A pid says nothing about a holder on another machine, or in another container. So a lock in a shared directory is
  * also a lease: its holder keeps updating the file's time, and the others respect it until that time is too old.
  */
-import { link, readFile, rename, rm, stat, utimes } from 'node:fs/promises';
+import { link, lutimes, readFile, rename, rm, stat } from 'node:fs/promises';
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
@@ -66,7 +66,7 @@ export async function takeLock(path: string, inUse: InUse, lease?: Lease): Promi
 function keepRenewing(path: string, { ms, clock }: Lease): () => void {
 	const renew = (): void => {
 		const now = new Date(clock.wallMs());
-		utimes(path, now, now).catch(() => undefined);
+		lutimes(path, now, now).catch(() => undefined);
 		cancel = clock.after(ms / RENEWALS_PER_LEASE, renew);
 	};
 	let cancel = clock.after(0, renew);

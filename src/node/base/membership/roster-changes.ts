@@ -103,7 +103,7 @@ export function withoutMiner(roster: Roster, miner: ActorId): Roster {
 			const others = miners.flatMap((id) => (id === miner ? [] : minerAddress(id))).join();
 			return others
 				? `Run \`poster-node roster set ${name} --miners ${others}\`.`
-				: `${name} has no other miner: run \`poster-node roster remove ${name}\`, or give it other --miners.`;
+				: `${name} has no other miner: run \`poster-node roster remove ${name}\`, or assign it other miners.`;
 		});
 		const names = assignedPeers.map(({ name }) => name).join(', ');
 		throw new PosterError('roster-miner-used', `${minerAddress(miner)} is still assigned to ${names}`, {

@@ -20,7 +20,7 @@ import { addFleet } from './fleet.ts';
 import { readPath } from './read-path.ts';
 
 export const STORAGE_ADVICE =
-	'Correct the file or its permissions, name the directories with --storage, or leave storage out of --roles.';
+	'Correct the file or its permissions, name the directories with --storage, or give this machine no storage role.';
 
 export interface SourceFlags {
 	readonly from?: readonly string[];

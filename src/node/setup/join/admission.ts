@@ -54,7 +54,10 @@ export function admission(parts: AdmissionParts): GuestHandler {
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
 				log.warn({ peer: request.id, error }, 'this node refused to admit a machine');
-				return encodeCbor({ code: error.code, message: error.message, advice: error.advice ?? REINVITE });
+				// The advice of these errors names flags of the operator's commands, which the joining command lacks.
+				const isForOperator = ['key-missing', 'key-bad', 'roster-duplicate'].includes(error.code);
+				const advice = isForOperator ? REINVITE : (error.advice ?? REINVITE);
+				return encodeCbor({ code: error.code, message: error.message, advice });
 			} finally {
 				release();
 			}

@@ -27,7 +27,7 @@ export async function readLayer(file: string): Promise<Table> {
 	const bytes = await readSmallFile(file, limits.configFileBytes, mounts);
 	if (bytes !== undefined) return parseLayer(decodeText(bytes), file);
 	throw new PosterError('config-missing', `${file} does not exist`, {
-		advice: `Pass --config, or build the file from the examples in ${EXAMPLES} (they hold only the roles). A backup also has the file: see docs/backup.md#restore-one-file.`,
+		advice: `Check the path, or build the file from the examples in ${EXAMPLES} (they hold only the roles). A backup also has the file: see docs/backup.md#restore-one-file.`,
 		meta: { file },
 	});
 }
@@ -54,7 +54,7 @@ export async function withBases(layer: Table, file: string): Promise<{ table: Ta
 		const bytes = await readSmallFile(baseFile, limits.configFileBytes, mounts);
 		if (bytes === undefined) {
 			throw new PosterError('config-path', `the shared config ${baseFile} does not exist`, {
-				advice: `Check that it is mounted, and check --conf-dir or \`extends\` in ${layers.at(-1)?.file}.`,
+				advice: `Check that it is mounted, or correct its path on the command line or in \`extends\` of ${layers.at(-1)?.file}.`,
 			});
 		}
 		const base = parseLayer(decodeText(bytes), baseFile);

@@ -1,4 +1,5 @@
 /** Finds a running Curio, and through it the machines and storage paths of its cluster (curio `cmd/curio/rpc/rpc.go`). */
+
 import { networkInterfaces } from 'node:os';
 import { clusterToken } from '../../../../compat/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
@@ -12,6 +13,7 @@ import { probeStorage } from '../../../../io/native/storage/probe-storage.ts';
 import { listText } from '../../../../text/lists.ts';
 import { apiInfo } from '../../../base/config/schema/fields.ts';
 import { fromEnv } from '../../../base/config/values/environment.ts';
+import type { Search } from '../../common/discovery.ts';
 import type { Endpoint, Findings } from '../../common/findings.ts';
 import { type MinerProcess, serversOf, settingOf } from '../../common/processes.ts';
 import { CurioInfo } from '../info.ts';
@@ -70,7 +72,7 @@ function hrefOf(address: string): string {
 /** Returns undefined, and adds a note, if no Curio answers at these addresses. */
 export async function findCurioCluster(
 	addresses: readonly string[],
-	findings: Findings,
+	{ findings, isFirstNode }: Search,
 ): Promise<CurioCluster | undefined> {
 	const secret = findings.get('clusterSecret');
 	const token = secret && clusterToken(secret, 'read');
@@ -81,7 +83,8 @@ export async function findCurioCluster(
 		findings.notes.push(`Skipped Curio's API and the sectors on its other machines: ${first.message}. ${advice}`);
 		return undefined;
 	}
-	if (secret === undefined)
+	// A machine that joins reads only its own disks, and `start` has no --from.
+	if (secret === undefined && isFirstNode)
 		findings.notes.push(`Sectors on other Curio machines cannot be read without StorageRPCSecret. ${SAVE_LAYER}`);
 	const others = await otherMachines(first, findings);
 	const machines = [first, ...others].sort((a, b) => Number(b.proves) - Number(a.proves));

@@ -17,7 +17,7 @@ export async function askApi(search: Search): Promise<void> {
 	const savedLayers = findings.all('software').find(({ program }) => program === 'curio');
 	const addresses = curioAddresses(env, processes);
 	if (savedLayers === undefined && addresses.length === 0) return;
-	const cluster = await findCurioCluster(addresses, findings);
+	const cluster = await findCurioCluster(addresses, search);
 	if (cluster === undefined) return;
 	const { api, miners, admin } = cluster;
 	// Curio prefers this variable to its layers (`resolveChainAPIInfo` in its deps package).

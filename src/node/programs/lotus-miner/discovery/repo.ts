@@ -97,7 +97,7 @@ async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignF
 	}
 	if (endpoint !== undefined) return { origin: repo, fullNodes: [endpoint] };
 	if (config.api === undefined && config.chainstore === undefined) return undefined;
-	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or pass --full-node.`);
+	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or name another full node.`);
 	return { origin: repo };
 }
 
