@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -185,9 +185,12 @@ test('a node that knows only the handshake with a key ends the wait, unless anot
 test('an interrupted wait keeps only its identity, and the flags decide the printed command', async (t) => {
 	const host = await startHost(t);
 	const home = join(host.root, 'new');
+	// A prover needs no storage paths, so a list of them that it cannot read is no error.
+	await writeFile(join(host.root, 'storage.json'), '{"StoragePaths": [{"Path": 1}]}');
+	const env = { ...process.env, ...NOTHING_TO_DISCOVER, LOTUS_MINER_PATH: host.root };
 	const interrupted = async (...flags) => {
 		const args = [CLI_MAIN, 'start', '--json', '--home', home, '--bootstrap', host.addresses[0], ...flags];
-		const child = spawn(process.execPath, args, { env: { ...process.env, ...NOTHING_TO_DISCOVER } });
+		const child = spawn(process.execPath, args, { env });
 		t.after(() => child.kill());
 		const exit = once(child, 'exit');
 		await until('it prints or ends', () => child.stdout.readableLength > 0 || child.exitCode !== null);
