@@ -17,6 +17,8 @@ export interface Choice {
 const MOST_IMPORTERS = 8;
 /** The number of similar tests in each round. The limit keeps a file that no test runs from running the whole suite. */
 const ROUNDS = [3, 3, 6];
+/** A test with real processes is slow, so it needs more similarity for the same rank. */
+const SLOW_WEIGHT = 0.8;
 const IN_PROCESS = 'test/{unit,whole,sim,stories,compliance}/**/*.test.ts';
 const WITH_PROCESSES = 'test/{integration,e2e}/**/*.test.ts';
 const BROWSER_CODE = 'src/node/operations/dashboard/page';
@@ -55,36 +57,19 @@ function importersOf(path: string): readonly string[] {
 	return [...imports].filter(([, names]) => names.some(isWithin)).map(([file]) => file);
 }
 
-/** The number of leading folders that a test's place in the mirror has in common with a source path. */
-function sharedFolders(test: string, path: string): number {
-	const folders = path.split('/').slice(1);
-	return test
-		.split('/')
-		.slice(2)
-		.findIndex((name, index) => name !== folders[index]);
-}
-
-/** The tests of CI, the most promising first. Those with real processes count for less, because they are slow. */
+/** The tests of CI that can run the path, the most promising first. A test with real processes can run any code. */
 function similarTests(path: string): readonly string[] {
 	const users = new Set([path]);
 	for (const user of users) for (const importer of importersOf(user)) users.add(importer);
-	const inProcess = find(IN_PROCESS).filter((file) => users.has(file));
-	const tests = [...inProcess, ...find(WITH_PROCESSES)];
-	const textOf = (file: string): string => `${file} ${read(file).replace(/^import [^;]*/gm, '')}`;
-	const texts = tests.map(textOf);
-	const scores = similarities(codeIn(path).map(textOf).join(), texts);
-	const importers = importersOf(path);
-	const nearby = importers.length > MOST_IMPORTERS ? [path] : [path, ...importers];
-	const names = nearby.map((file) => basename(file, '.ts'));
-	const weightOf = (file: string, text: string): number => {
-		const isNamesake = names.includes(basename(file, '.test.ts'));
-		// The file of a command or an alarm often has its name, which the tests then quote.
-		const quotesName = names.some((name) => text.includes(`'${name}'`));
-		const nearness = inProcess.includes(file) ? 1.5 + sharedFolders(file, path) / 2 : 1;
-		return nearness * (isNamesake ? 3 : 1) * (quotesName ? 1.5 : 1);
-	};
+	const tests = [...find(IN_PROCESS).filter((file) => users.has(file)), ...find(WITH_PROCESSES)];
+	const textOf = (file: string): string => read(file).replace(/^import [^;]*/gm, '');
+	const byText = similarities(codeIn(path).map(textOf).join(), tests.map(textOf));
+	// Tests are often named after a folder of the file, or after a file that uses it.
+	const importers = importersOf(path).map((file) => basename(file));
+	const byName = similarities([path, ...(importers.length > MOST_IMPORTERS ? [] : importers)].join(), tests);
+	const weightOf = (file: string): number => (matchesGlob(file, IN_PROCESS) ? 1 : SLOW_WEIGHT);
 	return tests
-		.map((file, index) => ({ file, score: scores[index] * weightOf(file, texts[index]) }))
+		.map((file, index) => ({ file, score: (byText[index] + byName[index] / 2) * weightOf(file) }))
 		.sort((a, b) => b.score - a.score)
 		.map(({ file }) => file);
 }

@@ -3,13 +3,16 @@
  * alarm codes and the phrases of its messages. The measure is the cosine of TF-IDF vectors, as in a text search.
  */
 
+/** Only the start of a word counts, so that "evaluate" matches "evaluation". */
+const STEM_LETTERS = 6;
+
 /** The words of a text and its pairs of adjacent words. `isLate` and `is-late` give the same terms. */
 function termsOf(text: string): ReadonlySet<string> {
-	const words = (text.match(/[A-Za-z][a-z]+/g) ?? []).map((word) => word.toLowerCase());
+	const words = (text.match(/[A-Za-z][a-z]+/g) ?? []).map((word) => word.slice(0, STEM_LETTERS).toLowerCase());
 	return new Set([...words, ...words.slice(1).map((word, index) => `${words[index]} ${word}`)]);
 }
 
-/** Returns a score for each of `texts`. A higher one is more similar to `subject`. */
+/** Returns a score for each of `texts`. The one that is most similar to `subject` gets 1. */
 export function similarities(subject: string, texts: readonly string[]): readonly number[] {
 	const documents = texts.map(termsOf);
 	const counts = new Map<string, number>();
@@ -17,5 +20,7 @@ export function similarities(subject: string, texts: readonly string[]): readonl
 	const weightOf = (terms: ReadonlySet<string>): number =>
 		terms.values().reduce((sum, term) => sum + Math.log(texts.length / (counts.get(term) ?? 1)) ** 2, 0);
 	const wanted = termsOf(subject);
-	return documents.map((terms) => weightOf(terms.intersection(wanted)) / Math.sqrt(weightOf(terms)));
+	const scores = documents.map((terms) => weightOf(terms.intersection(wanted)) / Math.sqrt(weightOf(terms)));
+	const best = Math.max(...scores);
+	return scores.map((score) => score / best || 0);
 }
