@@ -93,3 +93,9 @@ test('ten machines prove a block and a deadline without their bootstrap node and
 		assert.ok(report[figure] > 0, figure);
 	assert.ok(Number.isFinite(report.recoveredEpochs));
 });
+
+test('provers of unequal speed share a deadline, and its time is compared with the best schedule', async (t) => {
+	const report = await rehearse(t, '--slots 2x3,1x6 --partitions 5');
+	assert.partialDeepStrictEqual(report, { ok: true, partitions: 5, bestMs: 6000 });
+	assert.ok(report.ms >= report.bestMs && report.proofsStarted >= 5);
+});

@@ -23,7 +23,7 @@
  *     {"ok","snark","sectorSize","miners","indexedSectors","partitions","provenSectors","skipped","missed","recovered",
  *      "stageMs":{},"peakRssMb":{},"eventLoopP99Ms","idleCallsPerEpoch","targets":[],"failures":[]}
  *
- * disk.ts, fleet.ts and machines.ts describe the other forms, and main.test.ts runs a small version of each.
+ * disk.ts, fleet.ts, machines.ts and slots.ts describe the other forms, and main.test.ts runs a small version of each.
  */
 
 import { execFile } from 'node:child_process';
@@ -43,6 +43,7 @@ import { type Options, parseOptions, USAGE } from './options.ts';
 import { FIRST_PERIOD } from './plan.ts';
 import { prepare } from './prepare.ts';
 import { makeReport, note, type Results, reportText, SNARK_NOTICE } from './report.ts';
+import { rehearseSlots } from './slots.ts';
 import { TURN_METER_OPTION } from './turn-meter.ts';
 
 async function rehearse(folder: string, options: Options, results: Results, signal: AbortSignal) {
@@ -123,10 +124,12 @@ async function runMiners(folder: string, options: Options, signal: AbortSignal) 
 	return report;
 }
 
-async function runMachines(folder: string, options: Options, signal: AbortSignal) {
-	const report = emptyReport(options);
+/** These forms fill in their own report. */
+async function runOtherForm(folder: string, options: Options, signal: AbortSignal) {
+	const [report, run] =
+		options.machines > 0 ? [emptyReport(options), rehearseMachines] : [{ ok: false }, rehearseSlots];
 	try {
-		await raceSignal(rehearseMachines(folder, options, report, signal), signal);
+		await raceSignal(run(folder, options, report, signal), signal);
 		note(report.ok ? 'Passed: every sector is proven.' : `Failed: ${JSON.stringify(report)}`);
 		return report;
 	} catch (error) {
@@ -148,7 +151,8 @@ async function main() {
 	note(`Files of this run: ${scratch.path}`);
 	const interrupt = new AbortController();
 	onEnd(() => interrupt.abort(new Error('Interrupted.')));
-	const report = await (options.machines > 0 ? runMachines : runMiners)(scratch.path, options, interrupt.signal);
+	const isOtherForm = options.machines > 0 || options.provers.length > 0;
+	const report = await (isOtherForm ? runOtherForm : runMiners)(scratch.path, options, interrupt.signal);
 	if (options.keep || !report.ok) console.log(`Logs, homes and proofs are kept in ${scratch.path}`);
 	// fs.rm would start millions of unlink calls at once.
 	else await promisify(execFile)('rm', ['-rf', scratch.path]);

@@ -5,6 +5,7 @@ import { DEVNET_SECTORS } from '../../../src/devnet/genesis.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
 import { fleetMiners } from '../../support/fleet.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
+import { parseProvers } from '../../support/slot-fleet.ts';
 import { ZERO_SECTORS } from '../../support/zero-sectors.ts';
 
 export const USAGE = `npm run rehearsal -- [options]
@@ -21,13 +22,16 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
   --machines N           N nodes, a dead server and 4 miners with faulty sectors: resume all nodes at once, measure the
                          idle mesh, starve it, kill the bootstrap node and a quarter of the machines, and prove a block
                          and a deadline with the DHT alone; needs \`ss\` and 200 MB of memory per machine
+  --slots NxS,NxS…       one prover for each term, with N slots whose stand-in SNARKs take S seconds: time a deadline
+                         of 2 KiB sectors, and compare it with the best possible schedule
   --miners N             with --fleet: miners (default 40)
   --paths N              with --fleet: storage paths, on up to four nodes (default 400)
   --idle-seconds N       with --fleet: duration of the four idle epochs; with --machines: of the measurement
                          and of the starvation (default 120)
   --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
   --sectors N            sectors that are indexed but not due (default 1300000); with --fleet, all (default 6500000)
-  --partitions N         partitions in the deadline (default 4, 1 with --snark real, 8 with --fleet)
+  --partitions N         partitions in the deadline (default 4, 1 with --snark real, 8 with --fleet,
+                         28 with --slots)
   --partition-sectors N  sectors per partition (default: a full partition)
   --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 2, as rust-fil-proofs seals;
                          1 with --fleet)
@@ -42,6 +46,7 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
 Exit code 1 means that the rehearsal failed, 2 that an option is invalid. A missed performance target is no failure.`;
 
 const MACHINES_OPTIONS = /^--(machines|idle-seconds|rows-to-discard|delay-ms|dir|keep|json|help)\b/;
+const SLOTS_OPTIONS = /^--(slots|partitions|dir|keep|json|help)\b/;
 
 export type Options = ReturnType<typeof parseOptions>;
 
@@ -54,6 +59,7 @@ export function parseOptions(args: string[]) {
 			'lose-disk': { type: 'boolean', default: false },
 			fleet: { type: 'boolean', default: false },
 			machines: { type: 'string' },
+			slots: { type: 'string' },
 			miners: { type: 'string' },
 			paths: { type: 'string' },
 			'idle-seconds': { type: 'string' },
@@ -85,8 +91,10 @@ export function parseOptions(args: string[]) {
 	if (fleet && (real || loseDisk || size !== '32GiB'))
 		throw new Error('--fleet cannot be combined with --snark real, --lose-disk or --size 64GiB.');
 	const machines = values.machines === undefined ? 0 : integer('machines', 0, 10, 400);
-	const foreign = args.find((arg) => arg.startsWith('--') && !MACHINES_OPTIONS.test(arg));
-	if (machines > 0 && foreign !== undefined) throw new Error(`--machines cannot be combined with ${foreign}.`);
+	for (const [form, allowed] of Object.entries({ machines: MACHINES_OPTIONS, slots: SLOTS_OPTIONS })) {
+		const foreign = args.find((arg) => arg.startsWith('--') && !allowed.test(arg));
+		if (form in values && foreign !== undefined) throw new Error(`--${form} cannot be combined with ${foreign}.`);
+	}
 	const stray = (['miners', 'paths', 'idle-seconds'] as const).find(
 		(name) => !fleet && machines === 0 && values[name] !== undefined,
 	);
@@ -124,6 +132,8 @@ export function parseOptions(args: string[]) {
 		json,
 		help,
 		machines,
+		provers: values.slots === undefined ? [] : parseProvers(values.slots),
+		...(values.slots !== undefined && { partitions: integer('partitions', 28, 1, 200) }),
 		// Each miner has one partition, with a sector per storage node. Six machines store nothing.
 		...(machines > 0 && { miners: 4, partitions: 4, partitionSectors: machines - 6 }),
 	} as const;
