@@ -11,7 +11,6 @@ import { limits } from '../../domain/limits.ts';
 const VARIABLES = ['HTTPS_PROXY', 'HTTP_PROXY'] as const;
 /** Go never sends these through a proxy. */
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
-
 const SCHEMES = ['http:', 'https:', 'socks:', 'socks5:'];
 
 export async function fetchThroughProxy(url: string | URL, init: RequestInit): Promise<Response> {
@@ -21,7 +20,8 @@ export async function fetchThroughProxy(url: string | URL, init: RequestInit): P
 	const agent = new EnvHttpProxyAgent({ httpProxy, httpsProxy, noProxy: variable('NO_PROXY') });
 	return fetchWith(agent, url, init).catch((error: Error) => {
 		init.signal?.throwIfAborted();
-		const proxy = spelling(httpsProxy && new URL(url).protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
+		const usesHttpProxy = httpProxy !== '' && (httpsProxy === '' || new URL(url).protocol === 'http:');
+		const proxy = spelling(usesHttpProxy ? 'HTTP_PROXY' : 'HTTPS_PROXY');
 		const cause = error.cause instanceof Error ? error.cause : error;
 		throw new PosterError('params-source-failed', `${cause.message} (${proxy} is set)`, { cause, meta: { proxy } });
 	});
@@ -44,9 +44,8 @@ async function fetchWith(dispatcher: Dispatcher, url: string | URL, init: object
 }
 
 function mayUseProxy(url: string | URL): boolean {
-	const { hostname, protocol } = new URL(url);
-	const isSet = protocol === 'https:' ? VARIABLES.some(variable) : variable('HTTP_PROXY') !== '';
-	return isSet && !LOOPBACK.test(hostname) && !isInExcludedRange(hostname.replace(/^\[|\]$/g, ''));
+	const { hostname } = new URL(url);
+	return VARIABLES.some(variable) && !LOOPBACK.test(hostname) && !isInExcludedRange(hostname.replace(/^\[|\]$/g, ''));
 }
 
 /** undici reads the names and addresses in NO_PROXY, but not a range such as 10.0.0.0/8. */

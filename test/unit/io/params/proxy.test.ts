@@ -63,14 +63,15 @@ test('with socks5 and socks5h, the proxy resolves the name', async (t) => {
 	const { local } = await proxied(t);
 	const hosts = [];
 	// RFC 1928: no authentication, and then a request with the name's length in its fifth byte.
-	const socks = createTcpServer(async (socket) => {
+	const serve = async (socket) => {
 		await once(socket, 'data');
 		socket.write(Buffer.from([5, 0]));
 		const [request] = await once(socket, 'data');
 		hosts.push(String(request.subarray(5, 5 + request[4])));
 		socket.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
 		pipeline(socket, connect(Number(new URL(local).port), '127.0.0.1'), socket, () => undefined);
-	}).listen(0, '127.0.0.1');
+	};
+	const socks = createTcpServer((socket) => void serve(socket)).listen(0, '127.0.0.1');
 	await once(socks, 'listening');
 	t.after(() => socks.close());
 	setEnv(t, {});
