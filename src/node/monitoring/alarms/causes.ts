@@ -133,7 +133,9 @@ const endangersSamePower: Relation = (effect, cause, delays) => {
 	// A storage node can read through the miner software, and that path is a URL. Its failure shows only when it is next
 	// used, which may be long after the software has stopped.
 	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
-	return isCostly && (beganTogether(effect, cause, delays) || isProxy);
+	// If the software's lost machine is a known member, it does not explain the disks of another member.
+	const isElsewhere = cause.component === 'caller-process' && cause.node && effect.node && cause.node !== effect.node;
+	return isCostly && (isProxy || (beganTogether(effect, cause, delays) && !isElsewhere));
 };
 
 /** Rule 3, for two incidents of one component. Neither really causes the other, so `byPreference` chooses the cause. */

@@ -13,6 +13,7 @@ import type { Needs } from '../../../../base/node-base.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import type { Health, Stores } from '../../sectors/api.ts';
+import { sectorsByStore } from './machine-workers.ts';
 import { probedMachines, type SharedMachine, storeKey, unservedStores } from './machines.ts';
 import { type Skips, skipsOf } from './outages.ts';
 import type { Result } from './software-alarms.ts';
@@ -79,7 +80,12 @@ export class UnservedSectors {
 		const byStoreId = await this.#ports.health.stores(miner, signal);
 		const listed = new Map([...byStoreId].map(([id, sectors]) => [storeKey(id), sectors]));
 		const partitions = this.#ports.health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
-		const result = unservedSectors(machines, listed, partitions);
+		const { skips, stores } = unservedSectors(machines, listed, partitions);
+		// The sectors that no node lists include those of other faults. The stores' last known sizes keep them out of the
+		// count.
+		const sizes = sectorsByStore(summary);
+		const most = stores.values().reduce((sum, key) => sum + (sizes.get(key) ?? Infinity), 0);
+		const result = { skips: { ...skips, count: Math.min(skips.count, most || Infinity) }, stores };
 		this.#results.set(miner, { inputs, result });
 		return result;
 	}
