@@ -66,10 +66,17 @@ function neededWorkers(list: WorkerList | undefined, sectors: Sectors): Worker[]
 	});
 }
 
+/** Every verdict needs these counts, and a miner can have thousands of paths. So each list of paths is counted once. */
+const SECTOR_COUNTS = new WeakMap<object, ReadonlyMap<string, number>>();
+
 /** By `storeKey`. Several storage nodes may list the same store. */
 export function sectorsByStore(summary: Sectors): ReadonlyMap<string, number> {
+	const paths = summary?.paths ?? [];
+	const known = SECTOR_COUNTS.get(paths);
+	if (known !== undefined) return known;
 	const sectorCounts = new Map<string, number>();
-	for (const { id, sectors } of summary?.paths ?? []) {
+	SECTOR_COUNTS.set(paths, sectorCounts);
+	for (const { id, sectors } of paths) {
 		if (id !== null) sectorCounts.set(storeKey(id), Math.max(sectors, sectorCounts.get(storeKey(id)) ?? 0));
 	}
 	return sectorCounts;
@@ -165,8 +172,9 @@ export function unwatchedMachines(
 	}
 
 	// Look for a path with sectors that none of the probed machines serves.
-	const watched = new Set(machines.flatMap(({ stores }) => stores ?? []));
-	const unwatched = paths.find(({ id }) => id !== null && !watched.has(storeKey(id)));
+	const others = new Map(sectorsByStore(sectors));
+	for (const { stores } of machines) for (const key of stores ?? []) others.delete(key);
+	const unwatched = others.size > 0 ? paths.find(({ id }) => id !== null && others.has(storeKey(id))) : undefined;
 	if (unwatched === undefined) return sentences;
 	const why =
 		setup.workers === undefined
