@@ -1,106 +1,66 @@
 /**
- * `npm run bench -- machines [--machines N] [--miners N]`: whole nodes in virtual time, with 30 s epochs. It counts the
- * messages of an idle mesh, and compares them with those of 12 machines. The large mesh is counted again with a dead
- * server and faulty sectors. It then proves a block, loses its bootstrap node and a rack, and proves a deadline.
+ * `npm run bench -- machines [--machines N] [--miners N] [--disks N]`: plays the story of a whole site
+ * (test/sim/whole/site-story.ts), in virtual time with 30 s epochs. It fails if the site loses a readable sector, or if
+ * a page is wrong.
  *
- * A message is a statement that arrives for the first time, a request in either direction, or a new connection.
- * Gossipsub's duplicates and the pings are not simulated. `npm run rehearsal -- --machines 48` measures those.
+ * It prints each phase's figures as it goes, and the figures of the four targets at the end. For the first target, it
+ * begins with an idle site of 16 members. turns.ts says how a machine's CPU time is measured.
  */
 import { parseArgs } from 'node:util';
-import {
-	connectionsOf,
-	countMessages,
-	largeLayout,
-	loseServer,
-	proveBlock,
-	proveDeadline,
-	rackOf,
-	withOldServer,
-} from '../../sim/whole/large-mesh.ts';
+import { playSite, siteLayout, startSite } from '../../sim/whole/site-story.ts';
 import { World } from '../../sim/whole/world.ts';
+import { peakRssMb } from './measure.ts';
+import { Turns } from './turns.ts';
 
-const SMALL = 12;
-/** The members' first heartbeats and reports are over by then. */
-const SETTLE_EPOCHS = 6;
-/** The longest interval of an idle mesh's gossip. */
-const IDLE_EPOCHS = 30;
+const SMALL = 16;
 
-const { values } = parseArgs({
-	options: { machines: { type: 'string', default: '200' }, miners: { type: 'string', default: '40' } },
-});
-const machines = Number(values.machines);
-const miners = Number(values.miners);
-const round = (value: number): number => Math.round(value * 10) / 10;
-const note = (text: string): void => console.log(`${Math.round(process.cpuUsage().user / 1e6)} CPU s: ${text}`);
+const option = (value: number) => ({ type: 'string', default: String(value) }) as const;
+const { values } = parseArgs({ options: { machines: option(200), miners: option(40), disks: option(15) } });
+const size = { members: Number(values.machines), miners: Number(values.miners), disks: Number(values.disks) };
+const round = (value: number): number => Number(value.toFixed(2));
+const cpuMinutes = (): number => round((process.cpuUsage().user + process.cpuUsage().system) / 60e6);
+const peakGb = (): number => round((peakRssMb(process.pid) * 2 ** 20) / 1e9);
 
-async function measureIdle(world: World) {
-	note(`${world.machines.length} members have started.`);
-	await world.epochs(SETTLE_EPOCHS);
-	await world.untilHealthy(10);
-	note(`${world.machines.length} members say "safe" in epoch ${world.chain.height}.`);
-	return await countIdle(world);
+/** Returns the figures of each phase, by its name. A story that fails still gives those of its earlier phases. */
+async function measure(members: number, story: typeof startSite) {
+	console.log(`Starting ${members} members.`);
+	using world = await World.create(siteLayout({ ...size, members }));
+	using turns = new Turns(world);
+	const phases: Record<string, Record<string, number>> = {};
+	let before = { ms: world.time.now, notifications: 0 };
+	await story(world, async (phase) => {
+		const usage = [...(await turns.take())];
+		const usageOf = (kind: string) => usage.flatMap(([name, one]) => (name.startsWith(kind) ? one : []));
+		const epochs = (world.time.now - before.ms) / world.layout.epochMs;
+		const msPerEpoch = (kind: string): number =>
+			Math.round((1000 * usageOf(kind).reduce((sum, one) => sum + one.seconds, 0)) / usageOf(kind).length / epochs);
+		phases[phase] = {
+			epochs: round(epochs),
+			storageMsPerEpoch: msPerEpoch('storage'),
+			proverMsPerEpoch: msPerEpoch('prover'),
+			chainMsPerEpoch: msPerEpoch('chain'),
+			chainSeconds: round(Math.max(...usageOf('chain').map((one) => one.seconds))),
+			chainTurnSeconds: round(Math.max(...usageOf('chain').map((one) => one.longestTurnSeconds))),
+		};
+		console.log(`${phase}: ${JSON.stringify(phases[phase])}; so far ${cpuMinutes()} CPU min and ${peakGb()} GB`);
+		for (const { text } of world.notifications.slice(before.notifications)) console.log(`  ${text.split('\n')[0]}`);
+		before = { ms: world.time.now, notifications: world.notifications.length };
+	}).catch((error: unknown) => {
+		console.error(error);
+		process.exitCode = 1;
+	});
+	return phases;
 }
 
-/** The CPU time is the mean of all members. It leaves out libp2p, the store and the workers. */
-async function countIdle(world: World) {
-	const { fired } = world.time;
-	const before = process.threadCpuUsage();
-	const counts = await countMessages(world, IDLE_EPOCHS);
-	for (const [role, kinds] of Object.entries(counts))
-		note(
-			`${role}, per epoch: ${Object.entries(kinds)
-				.map(([kind, count]) => `${kind} ${round(count)}`)
-				.join(', ')}`,
-		);
-	const timers = Math.round((world.time.fired - fired) / IDLE_EPOCHS / world.machines.length);
-	return {
-		storage: round(counts.storage.all),
-		prover: round(counts.prover.all),
-		chain: round(counts.chain.all),
-		timers,
-		cpuMs: round(process.threadCpuUsage(before).user / 1000 / IDLE_EPOCHS / world.running.length),
-	};
-}
-
-async function measureSmall() {
-	using world = await World.start(largeLayout(SMALL, miners));
-	return await measureIdle(world);
-}
-
-async function runLarge() {
-	using world = await World.start(withOldServer(largeLayout(machines, miners)));
-	const large = await measureIdle(world);
-	await loseServer(world);
-	const troubled = await countIdle(world);
-	const old = world.notifications.length;
-	const maxConnections = Math.max(...world.running.map((machine) => connectionsOf(world, machine).size));
-	const blockMs = await proveBlock(world);
-	// A power cut closes no socket.
-	for (const machine of [world.machines[0], ...rackOf(world)]) machine.freeze();
-	const cutMs = world.time.now;
-	await world.until('the lost rack is notified', () => world.notifications.length > old, 20);
-	const notifiedSeconds = (world.time.now - cutMs) / 1000;
-	const missed = (await proveDeadline(world)).length;
-	for (const { text } of world.notifications) note(text);
-	return {
-		large,
-		troubled,
-		maxConnections,
-		blockMs,
-		notifiedSeconds,
-		notifications: world.notifications.length - old,
-		missed,
-	};
-}
-
-const small = await measureSmall();
-const result = await runLarge();
-const ok = result.missed === 0 && result.notifications === 1;
-const ratio = (part: number, whole: number): number => Number((part / whole).toFixed(2));
-const ratios = {
-	storageRatio: ratio(result.large.storage, small.storage),
-	troubleRatio: ratio(result.troubled.storage, result.large.storage),
-	troubleCpuRatio: ratio(result.troubled.cpuMs, result.large.cpuMs),
+const small = await measure(SMALL, startSite);
+const large = await measure(size.members, playSite);
+const figures = {
+	idleStorageRatio: round(large.idle?.storageMsPerEpoch / small.idle?.storageMsPerEpoch),
+	chainTurnSeconds: Math.max(...Object.values(large).map(({ chainTurnSeconds }) => chainTurnSeconds)),
+	chainStartMinutes: round(large.start?.chainSeconds / 60),
+	cpuMinutes: cpuMinutes(),
+	peakGb: peakGb(),
 };
-console.log(JSON.stringify({ ok, machines, miners, ...ratios, small, ...result }));
-process.exit(ok ? 0 : 1);
+const targets = { idleStorageRatio: 2, chainTurnSeconds: 0.5, chainStartMinutes: 2, cpuMinutes: 60, peakGb: 16 };
+console.log(JSON.stringify({ ok: !process.exitCode, ...size, ...figures, targets }));
+process.exit();

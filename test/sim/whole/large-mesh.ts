@@ -1,4 +1,4 @@
-/** A provider with many machines, and the steps of its run. The tests and `npm run bench -- machines` share it. */
+/** A provider with many machines, each with one disk, and the steps of its tests. */
 import assert from 'node:assert/strict';
 import { tagProof } from '../../support/fakes/tag-verifier.ts';
 import { commROf, WINNING_TYPE } from './fakes/disk.ts';
@@ -83,19 +83,6 @@ export const rackOf = (world: World): Machine[] =>
 	named(world, 'storage')
 		.filter(({ layout }) => layout.site === 'east')
 		.slice(0, 12);
-
-/** Lets the epochs pass. Returns the mean messages per machine and epoch, by kind of machine and of message. */
-export async function countMessages(world: World, epochs: number): Promise<Record<string, Record<string, number>>> {
-	for (const { id } of world.machines) world.network.get(id).counts.clear();
-	await world.epochs(epochs);
-	const meanOf = (machines: readonly Machine[]): Record<string, number> => {
-		const means = { all: 0 };
-		for (const [kind, count] of machines.flatMap(({ id }) => [...world.network.get(id).counts]))
-			for (const key of [kind, 'all']) means[key] = (means[key] ?? 0) + count / machines.length / epochs;
-		return means;
-	};
-	return Object.fromEntries(['storage', 'prover', 'chain'].map((kind) => [kind, meanOf(named(world, kind))]));
-}
 
 /** A storage node requests a WinningPoSt for a sector to whose holders it has no connection. Returns the time that it took. */
 export async function proveBlock(world: World): Promise<number> {

@@ -19,6 +19,8 @@ export class VirtualTime {
 	fired = 0;
 	/** Idle time that only the wall clocks have seen. */
 	skippedMs = 0;
+	/** Called before a timer fires. All that runs until the next call is one turn of that process's event loop. */
+	onTurn: ((clock: ProcessClock) => void) | undefined;
 	#isRunning = false;
 
 	get now(): number {
@@ -101,6 +103,7 @@ export class ProcessClock implements Clock {
 			if (this.#due !== undefined) this.#due.push(fire);
 			else {
 				this.#time.fired++;
+				this.#time.onTurn?.(this);
 				pending();
 			}
 		};
