@@ -56,6 +56,8 @@ test('every cast of the adapter is known to this file', () => {
 		'connections/window-updates.ts',
 		// libp2p-directory.test.ts uses this one.
 		'dht/requests.ts',
+		// test/unit/io/libp2p/gossip/gossip.test.ts uses this one.
+		'gossip/gossip.ts',
 		'limits/yamux-guard.ts',
 		'limits/yamux-guard.ts',
 	]);

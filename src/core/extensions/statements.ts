@@ -94,7 +94,7 @@ const dataBytes = derived((statements: readonly StatementOf<'ext'>[]) =>
 
 const OVER_QUOTA = {
 	reason: `A member can share ${limits.authorExtensions} values or ${limits.authorExtensionBytes / 2 ** 20} MiB with the mesh, and this one has more.`,
-	advice: 'Give it fewer miners with `poster-node roster set`, and restart it.',
+	advice: 'Give this member fewer miners in the roster, and then restart it.',
 };
 
 /** Sets this node's value for a key. Most values are about one miner, so hundreds of miners can exceed the quota. */

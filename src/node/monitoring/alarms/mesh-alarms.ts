@@ -26,7 +26,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { fitStatement } from '../../base/messaging/bounds.ts';
+import { pagesOf } from '../../base/messaging/pages.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { PROFILE } from '../observations/members/profile.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
@@ -39,6 +39,8 @@ import { Recurrence } from './recurrence.ts';
 
 /** Minimum interval between two reports that differ only in an alarm's figures. */
 const INCIDENT_UPDATE_MS = 30_000;
+/** A page holds about 50 incidents, and a fault of the miner software raises one for each miner. */
+const REPORT_PAGES = 4;
 
 const reportSchema = z.object({
 	/** The node started recently, so its checks may not have raised every alarm again. */
@@ -61,7 +63,7 @@ const REPORT: ValueType<Report> = {
 export interface MeshAlarmsOptions {
 	readonly self: NodeId;
 	readonly clock: Clock;
-	readonly values: Pick<SharedValues, 'publish' | 'list'>;
+	readonly values: Pick<SharedValues, 'publishPages' | 'list'>;
 }
 
 /** The result of the alarms stage. */
@@ -221,11 +223,17 @@ export class MeshAlarms {
 	#publish(report: Report): void {
 		const { clock, values } = this.#options;
 		const shared = report.incidents.filter((incident) => !rowOf(incident)?.isUnshared);
-		const incidents = truncateFairly(shared, fitStatement);
+		const incidents = truncateFairly(shared, (all) => pagesOf(all).slice(0, REPORT_PAGES).flat());
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < INCIDENT_UPDATE_MS) return;
 		this.#published = { key, atMs: clock.now() };
-		values.publish(REPORT, 'all', { ...report, incidents });
+		// Every release reads each page as a report of its own, so only the first may count its author as a notifier.
+		const pages = pagesOf(incidents).map((page, i) => ({
+			...report,
+			notifies: report.notifies && i === 0,
+			incidents: page,
+		}));
+		values.publishPages(REPORT, 'all', pages);
 	}
 }
 

@@ -60,7 +60,7 @@ test('a storm of alarms that overflows a statement sends each incident once', as
 	fixture.alarms.a = storm('a');
 	await fixture.run(600);
 	const sent = fixture.last.flatMap(({ incident, consequences }) => [incident, ...consequences].map(({ id }) => id));
-	assert.ok(fixture.statements.get('alarms/all').value.incidents.length < 70);
+	assert.equal(fixture.sharedIncidents().length, 70, 'the other members get them too');
 	assert.equal(sent.length, 70);
 	assert.equal(new Set(sent).size, sent.length);
 });

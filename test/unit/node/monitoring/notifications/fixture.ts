@@ -59,6 +59,10 @@ export class AlertsFixture {
 		return fixture;
 	}
 
+	sharedIncidents() {
+		return [...this.statements.values()].flatMap(({ value }) => value.incidents ?? []);
+	}
+
 	/** Restarts member `a`. Only what it has published survives. */
 	restart() {
 		const { clock, statements, config } = this;
@@ -69,6 +73,7 @@ export class AlertsFixture {
 				assert.ok(encodeCbor(encoded).length <= limits.extensionBytes);
 				statements.set(`${type.name}/${subject}`, { type, author: self, subject, value: type.schema.parse(encoded) });
 			},
+			publishPages: (type, subject, pages) => pages.map((page, i) => values.publish(type, subject + (i || ''), page)),
 			retract: (type, subject) => statements.delete(`${type.name}/${subject}`),
 			list: (wanted) => [...statements.values()].filter(({ type }) => type === wanted),
 		};

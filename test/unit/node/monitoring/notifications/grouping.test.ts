@@ -299,7 +299,7 @@ test('a flood of one alarm does not push out a later one, and the omitted alarms
 	await fixture.run(2);
 	fixture.alarms.a = [...raised.list(), alarm('clock-skew', 'disks')];
 	await fixture.run(2);
-	for (const shown of [fixture.shown(), fixture.statements.get('alarms/all').value.incidents]) {
+	for (const shown of [fixture.shown(), fixture.sharedIncidents()]) {
 		assert.ok(shown.length <= limits.incidents && shown.some(({ code }) => code === 'clock-skew'));
 		const omitted = paths.length - shown.filter(({ code }) => code === 'storage-unavailable').length;
 		assert.match(
