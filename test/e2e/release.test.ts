@@ -20,6 +20,7 @@ import {
 	RELEASE_0_10,
 	RELEASE_0_11,
 	RELEASE_0_12,
+	RELEASE_0_13,
 	RELEASES,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
@@ -105,6 +106,40 @@ test('the interface of every release', async (t) => {
 		moreOutputs.push(outputs);
 	});
 
+	await t.test(
+		'the stored home of 0.13 sends first only for the miner whose fault followed the challenge',
+		async (t) => {
+			const { stored, cluster, node, pushed, start, outputs, onHome } = await unpackHome(t, RELEASE_0_13);
+			const { waitsFor, goesFirstFor } = stored.standby;
+			await start();
+			assert.partialDeepStrictEqual(await onHome('status'), { id: stored.id, sectors: stored.sectors });
+			assert.equal((await onHome('roster show')).hash, stored.rosterHash);
+			const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
+			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
+			assert.equal((await claim()).result.proveMs, stored.proveMs);
+			await eventually('only one miner goes first', async () => {
+				const first = (await onHome('mode')).miners.filter(({ sendsFirst }) => sendsFirst);
+				return first.map(({ miner }) => miner).join() === goesFirstFor;
+			});
+			for (const name of ['status', 'claims', 'compute --deadline 2 --miner f01000']) await onHome(name);
+
+			const isProven = async (miner) =>
+				(await cluster.chain.call('Filecoin.StateMinerDeadlines', [miner, null]))[2].PostSubmissions.length > 1;
+			const mine = async (epochs) => {
+				for (let left = epochs; left > 0; left--) {
+					const { epoch } = await node.status();
+					await cluster.chain.call('Devnet.Mine', [1, 0]);
+					await eventually('the node has the head', async () => (await node.status()).epoch > epoch);
+				}
+			};
+			await mine(5);
+			await eventually('a proof is sent', async () => Object.keys(pushed).length > 0);
+			await mine(3);
+			assert.deepEqual([await isProven(goesFirstFor), await isProven(waitsFor)], [true, false]);
+			moreOutputs.push(outputs);
+		},
+	);
+
 	const { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome } =
 		await unpackHome(t, RELEASE_0_7);
 	const deadline = firstDeadline(RELEASE_0_7);
@@ -189,7 +224,7 @@ test('the interface of every release', async (t) => {
 		const metrics = () => node.control.text('/metrics');
 		await eventually('the loop delay is measured', async () => /^poster_loop_delay/m.test(await metrics()));
 		const text = await metrics();
-		for (const release of RELEASES) {
+		for (const release of RELEASES.filter((one) => one.has('metrics'))) {
 			const gauges = Object.entries<{ type: string; seenLive: boolean }>(release.read('metrics'))
 				.filter(([, { type, seenLive }]) => type === 'gauge' && seenLive)
 				.map(([name]) => name);

@@ -17,6 +17,7 @@ const COMMITS = {
 	'0.10': '70d5ed3d',
 	'0.11': 'ba7a3a09',
 	'0.12': '733c89f7',
+	'0.13': '30b50742',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({

@@ -44,7 +44,8 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	const native = await prepareNative(() => undefined);
 	const testParameters = await prepareParameters(native, () => undefined);
 	const folder = await mkdtemp(join(tmpdir(), 'poster-release-'));
-	const chainPlan = { genesis: release.read('genesis'), network: stored.roster.network, startEpoch: stored.epoch };
+	const network = stored.roster?.network ?? 'poster-devnet';
+	const chainPlan = { genesis: release.read('genesis'), network, startEpoch: stored.epoch };
 	const cluster = await Cluster.start(folder, { ...chainPlan, epochMs: 30_000, testParameters, native });
 	t.after(async () => {
 		await cluster.close();
@@ -90,6 +91,11 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			.replaceAll(RECORDED_RECEIVER, receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
+	// The store has a session for the recorded address. A machine at another address would count as a new one.
+	if (stored.standby) {
+		await editConfig((text) => text.replace(software.url, RECORDED_SOFTWARE));
+		preloadInChildren(t, `${MOVED_SERVER}?from=${RECORDED_SOFTWARE}&to=${software.url}`);
+	}
 	// Each devnet has its own secret.
 	if (stored.savedToken) await copyFile(join(folder, 'devnet/token-sign'), join(folder, 'home', stored.savedToken));
 	if (stored.writeToken) {
@@ -146,6 +152,8 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 async function recordedSoftware(t: TestContext, answers: object) {
 	const authorizations: string[] = [];
 	const methods = Object.fromEntries(Object.entries(answers).map(([name, answer]) => [name, () => answer]));
+	// `dispatch` checks the number of parameters.
+	if ('ActorSectorSize' in answers) methods.ActorSectorSize = (_miner) => answers.ActorSectorSize;
 	const server = await jsonServer((call, { headers }) => {
 		authorizations.push(headers.authorization);
 		return dispatch('Filecoin', methods, call);

@@ -30,7 +30,7 @@ function metricNames(name: string, type: string, labels: readonly string[] = [])
 	return [`${name} ${type}`, ...labels.map((label) => `${name}{${label}}`)];
 }
 
-for (const release of RELEASES) {
+for (const release of RELEASES.filter((one) => one.has('help'))) {
 	test(`every command of ${release.name} has all its flags`, () => {
 		const before = Object.entries<string[]>(release.read('help')).flatMap(([name, list]) =>
 			list.map((flag) => `${name} ${flag}`),
