@@ -28,6 +28,7 @@ import { passedProbesIn } from '../observations/miner-software/probes/probe-resu
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
 import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
 import type { Health } from '../observations/sectors/api.ts';
+import { memoize } from './path/memoize.ts';
 import type { Situation } from './path/situation.ts';
 
 /** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
@@ -80,7 +81,7 @@ export function situations(
 			// What the members have seen of the miner software.
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
-			probedMachines: (miner) => probedMachines(values, memberList, miner),
+			probedMachines: memoize((miner) => probedMachines(values, memberList, miner)),
 			skippedSectors: (miner) => outageOf(values, miner)?.count ?? 0,
 			hasSkipped: (miner) => skipsConcerning(values, members, miner).length > 0,
 			usualMargin: usualMarginsOf(summaries),

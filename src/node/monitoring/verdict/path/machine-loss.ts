@@ -17,6 +17,7 @@ import { listText, minersText } from '../../../../text/lists.ts';
 import { Machines, splitAddress } from '../../observations/members/machines.ts';
 import { effectiveRoles, type Member } from '../../observations/members/members.ts';
 import { findSoftware } from '../../observations/miner-software/find-software.ts';
+import { memoize } from './memoize.ts';
 import type { Situation } from './situation.ts';
 
 export interface Loss {
@@ -55,7 +56,9 @@ interface SoftwareServers {
 
 export function lostWithMachine(situation: Situation, member: Member): Loss {
 	const machines = new Machines(situation.members);
-	const includes: Loss['includes'] = (address, { name }) => machines.membersAt(address, name).includes(member.name);
+	// Every miner of a cluster asks about the same addresses, and parsing one is slow.
+	const membersAt = memoize((namedBy: string) => memoize((address: string) => machines.membersAt(address, namedBy)));
+	const includes: Loss['includes'] = (address, { name }) => membersAt(name)(address).includes(member.name);
 	const unknown = [olderMembersText(situation, member), softwareText(situation), proxyText(situation, member)];
 	return { ...lossOf(situation, includes), unknown: unknown.flat() };
 }
