@@ -139,6 +139,7 @@ const TABLE = {
 	'mesh-keys': [MEMBERS, () => null],
 	miner: [MEMBERS, () => ({ miner, fresh: false })],
 	operator: [MEMBERS, () => signCommand(operatorKey, RESET_CLAIMS, { subject: '', value: [], version: ++version })],
+	'open-incidents': [MEMBERS, () => null],
 	'parameter-list': [MEMBERS, () => null],
 	faults: [MEMBERS, () => ({ miner })],
 	partitions: [MEMBERS, () => ({ miner, deadline: 0 })],

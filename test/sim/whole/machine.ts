@@ -95,7 +95,8 @@ export class Machine {
 
 	/** The disks that it mounts over the network, each with the machine that has it. */
 	get mounts(): { readonly server: Machine; readonly disk: Disk }[] {
-		const paths = this.layout.mounts ?? [];
+		const paths = this.layout.mounts;
+		if (paths === undefined) return [];
 		return this.#world.machines.flatMap((server) =>
 			server.disks.filter(({ path }) => paths.includes(path)).map((disk) => ({ server, disk })),
 		);

@@ -155,8 +155,6 @@ export class MemoryNode {
 	readonly #gossipPeers = new Set<NodeId>();
 	readonly #network: MemoryNetwork;
 	neighbours: ReadonlySet<NodeId> = new Set();
-	/** What it has sent and received, by kind: statements, connections, and requests by protocol. */
-	readonly counts = new Map<string, number>();
 	#members = new Map<NodeId, MeshMember>();
 	#handlers: MeshHandlers | undefined;
 	#seen = new Set<string>();
@@ -188,7 +186,7 @@ export class MemoryNode {
 			(peer) => (this.peers.has(peer) ? network.get(peer)?.streams : undefined),
 			clock,
 		);
-		this.streams.opening = (peer, protocol) => this.#open(peer, protocol);
+		this.streams.opening = (peer) => this.#open(peer);
 		this.streams.isSilent = (peer) => network.isSilent(id, peer);
 		this.streams.drops = (from, to, bytes) => network.drops(from, to, bytes);
 		this.directory = new MemoryDirectory(network, this);
@@ -286,33 +284,25 @@ export class MemoryNode {
 	#takes(relay: NodeId, id: string): boolean {
 		if (!this.peers.has(relay) || this.#network.isSilent(this.id, relay) || this.#seen.has(id)) return false;
 		this.#seen.add(id);
-		this.#count('statement');
 		return true;
 	}
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
-		this.#open(peer, 'ping');
+		this.#open(peer);
 		const isSilent = this.#network.isSilent(this.id, peer);
 		const wasConnected = this.peers.has(peer);
 		await (isSilent ? this.clock.sleep(timeoutMs) : this.clock.nextTurn());
 		return !isSilent && wasConnected && this.#network.get(peer).accepts(this.id);
 	}
 
-	#open(peer: NodeId, protocol: string): void {
+	#open(peer: NodeId): void {
 		if (!this.neighbours.has(peer)) this.#network.dial(this, peer);
-		this.#count(protocol);
-		if (this.peers.has(peer)) this.#network.get(peer).#count(protocol);
-	}
-
-	#count(kind: string): void {
-		this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
 	}
 
 	found(peer: NodeId): void {
 		this.#trim(limits.fullMeshPeers - 1);
 		this.peers.add(peer);
 		if (!this.#isOnDemand(peer)) this.greet(peer);
-		this.#count('connection');
 		this.#handlers?.connected(peer);
 		if (this.peers.size > limits.fullMeshPeers) this.clock.after(TRIM_MS, () => this.#trim(limits.fullMeshPeers));
 	}

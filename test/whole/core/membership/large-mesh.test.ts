@@ -1,4 +1,4 @@
-/** A mesh that is too large to be fully connected. `npm run bench -- machines` runs a much larger one. */
+/** A mesh that is too large to be fully connected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SharedValues } from '../../../../src/node/base/messaging/shared-values.ts';

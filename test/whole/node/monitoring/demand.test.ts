@@ -20,7 +20,7 @@ async function answersOf(machine: Machine) {
 	return {
 		starts: incidents.map(({ sinceWallMs }) => sinceWallMs),
 		verdicts: verdicts.map(({ state, cause, powerBytes, causes }) => [state, cause, powerBytes, causes.toSorted()]),
-		incidents: incidents.map(({ code, subject, severity, count }) => [code, subject, severity, count]),
+		incidents: incidents.map((one) => [one.code, one.subject, one.severity, one.count, one.returns]),
 		sectors: miners.map(({ live, atRisk, noHolder, oneHolder }) => [live, atRisk, noHolder, oneHolder]),
 		metrics: metrics.match(/^poster_miner_(verdict|power|sectors).*/gm).toSorted(),
 	};
@@ -32,6 +32,13 @@ test('a member of a large mesh that only stores sectors', async (t) => {
 	// The first servers have each sector twice. Faults strike those, and the operator reads the others.
 	const [awake, ...resting] = named(world, 'storage').slice(12);
 	await world.until('safe', async () => (await awake.get('/verdicts')).verdicts[0].state === 'safe');
+	const assertSameAnswers = async (machine: Machine): Promise<void> => {
+		const { starts, ...expected } = await answersOf(awake);
+		const { starts: adopted, ...actual } = await answersOf(machine);
+		assert.deepEqual(actual, expected);
+		assert.ok(expected.incidents.some(([code]) => code === 'sectors-at-risk'));
+		for (const [index, startMs] of starts.entries()) assert.ok(Math.abs(adopted[index] - startMs) < START_TOLERANCE_MS);
+	};
 
 	await t.test('fetches no reports while nobody reads it', async ({ mock }) => {
 		const asks = mock.method(Queries.prototype, 'ask');
@@ -51,13 +58,17 @@ test('a member of a large mesh that only stores sectors', async (t) => {
 			world.machine(`storage-${first + 1}`).kill();
 			await world.until('a page', () => world.notifications.slice(pages).some((one) => one.severity === 'critical'));
 			await world.time.run(2 * START_TOLERANCE_MS);
-			const { starts, ...expected } = await answersOf(awake);
-			const { starts: adopted, ...actual } = await answersOf(resting[round]);
-			assert.deepEqual(actual, expected);
-			assert.ok(expected.incidents.some(([code]) => code === 'sectors-at-risk'));
-			for (const [index, startMs] of starts.entries())
-				assert.ok(Math.abs(adopted[index] - startMs) < START_TOLERANCE_MS);
+			await assertSameAnswers(resting[round]);
 		}
+	});
+
+	await t.test('rests again, and takes no fault that has lasted meanwhile for a new one', async () => {
+		const [machine] = resting;
+		const clearsRisk = ({ source, message, facts }) =>
+			source === machine.name && facts.alarm === 'sectors-at-risk' && message.startsWith('alarm cleared');
+		await world.until('the rest', async () => (await awake.get('/verdicts')) && world.logs.some(clearsRisk), 60);
+		await world.time.run(2 * START_TOLERANCE_MS);
+		await assertSameAnswers(machine);
 	});
 
 	await t.test('relays that it cannot write its store', async () => {
