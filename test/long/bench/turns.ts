@@ -40,7 +40,11 @@ export class Turns implements Disposable {
 			const server = world.machines.map(({ id }) => world.network.get(id)).find((node) => node?.streams === this);
 			onCall.call(this, protocol, maxBytes, async (peer, ...rest) => {
 				await server.clock.nextTurn();
-				return handler(peer, ...rest).finally(() => world.network.get(peer).clock.nextTurn());
+				try {
+					return await handler(peer, ...rest);
+				} finally {
+					await world.network.get(peer).clock.nextTurn();
+				}
 			});
 		};
 	}
