@@ -43,6 +43,8 @@ export function commROf(miner: number, sector: number) {
 
 export class Disk {
 	readonly path: string;
+	/** The id in its sectorstore.json, or null without that file. */
+	id: string | null;
 	readMs = READ_MS;
 	/** Counts the changes of the files. */
 	version = 0;
@@ -55,6 +57,7 @@ export class Disk {
 	/** `sectors` is by miner. */
 	constructor(path: string, sectors: Readonly<Record<number, readonly number[]>> = {}) {
 		this.path = path;
+		this.id = path;
 		for (const [miner, numbers] of Object.entries(sectors)) this.write(Number(miner), numbers);
 	}
 
@@ -160,7 +163,7 @@ export class DiskSource implements VanillaSource {
 		const problems = this.#disks.flatMap((disk) => this.#problemOf(disk) ?? []);
 		const paths = this.#disks.map((disk) => ({
 			path: disk.path,
-			id: disk.path,
+			id: disk.id,
 			...(this.#read.has(disk) && { speed: { readMs: disk.readMs, sectorsPerSecond: 1000 / disk.readMs } }),
 		}));
 		return {

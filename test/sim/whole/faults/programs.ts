@@ -3,7 +3,7 @@
 import { FIL } from '../../../support/programs/daemon.ts';
 import { type Layout, type MinerLayout, sectorsOf, submits } from '../layout.ts';
 import type { Curio } from '../programs/curio.ts';
-import type { Damocles } from '../programs/damocles.ts';
+import { type Damocles, WorkerProver } from '../programs/damocles.ts';
 import { LotusMiner } from '../programs/lotus.ts';
 import type { Caller } from '../programs/program.ts';
 import type { World } from '../world.ts';
@@ -73,6 +73,8 @@ export async function setProving(caller: Caller, miner: number, isOn: boolean): 
 async function restartAsAdvised(caller: Caller): Promise<void> {
 	const isAdvised = (step: RegExp): boolean => caller.world.notifications.some(({ text }) => step.test(text));
 	if (isAdvised(/MaxPartitionsPerPoStMessage = 1/)) caller.batchSize = 1;
+	if (caller instanceof WorkerProver)
+		for (const { text } of caller.world.notifications) caller.resetJobsAsAdvised(text);
 	if (isAdvised(/restart of damocles-manager|only its restart/)) await caller.restart();
 }
 

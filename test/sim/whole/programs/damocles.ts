@@ -5,6 +5,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'smol-toml';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -36,6 +37,9 @@ export abstract class Damocles extends Caller {
 	);
 	/** The miners with `Enabled = false`, which a take-over sets. */
 	readonly disabled = new Set(this.miners.map(({ id }) => id)).difference(new Set(this.attached));
+	/** False if it runs with neither `--worker-prover` nor `--ext-prover`. A change needs a restart. */
+	isAttached = true;
+	isMessagerDown = false;
 	readonly #messager = new Messager(this.daemon, this.warn);
 	#poster = new DamoclesPoster(this);
 
@@ -76,14 +80,17 @@ export abstract class Damocles extends Caller {
 	protected onHead(): void {
 		const enabled = this.miners.filter(({ id }) => !this.disabled.has(id) && this.#senderOf(id) !== undefined);
 		for (const { id } of enabled) this.#poster.onHead(id);
-		this.#messager.select(this.maxFee);
+		if (!this.isMessagerDown) this.#messager.select(this.maxFee);
 	}
 
 	/** poster/runner.go:859-888 */
 	async send(post: Post): Promise<void> {
 		const From = this.#senderOf(post.miner);
 		const GasFeeCap = `${this.gasFeeCap || this.maxFeeCap}`;
-		this.#messager.add({ ...(await this.messageOf(post)), From, GasFeeCap });
+		const message = { ...(await this.messageOf(post)), From, GasFeeCap };
+		// Its client repeats a call until the messager answers (../pkg/messager/api.go:42).
+		while (this.isMessagerDown) await this.clock.sleep(this.world.layout.epochMs);
+		this.#messager.add(message);
 		this.#messager.select(this.maxFee);
 	}
 
@@ -100,35 +107,52 @@ export abstract class Damocles extends Caller {
 export class WorkerProver extends Damocles {
 	override readonly sendsBlocks = false;
 	server: Awaited<ReturnType<typeof fakeDamoclesManager>>;
+	readonly jobs = new Map();
 
 	override adapterConfig(): object {
 		return { ...super.adapterConfig(), damocles_worker: { managers: [`/dns/${this.host}/tcp/${PORT}`] } };
 	}
 
 	protected async open(): Promise<void> {
-		this.server = await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now() });
+		const state = { jobs: this.jobs, hasWorkerProver: this.isAttached };
+		this.server = await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now(), ...state });
 		this.clock.every(SWEEP_MS, this.server.sweep);
 	}
 
 	protected async prove(wanted: PostStatement): Promise<Answer> {
-		if (this.adapter === undefined) return this.proveAlone(wanted);
+		if (this.adapter === undefined || !this.isAttached) return this.proveAlone(wanted);
 		const { clock } = this;
-		const { proofs, faults } = await outputOf(this.server.add(wanted), (ms) => clock.sleep(ms));
+		const { proofs, faults } = await outputOf(this.#jobFor(wanted), (ms) => clock.sleep(ms));
 		return { proof: Buffer.from(proofs[0] ?? '', 'base64'), skipped: faults };
+	}
+
+	/** The same input gives the same job, with its old answer or error (impl/prover/worker/job_mgr_kv.go:118). */
+	#jobFor(wanted: PostStatement) {
+		const known = this.jobs.values().find((job) => isDeepStrictEqual(job.wanted, wanted));
+		return known ?? Object.assign(this.server.add(wanted), { wanted });
+	}
+
+	/** Runs `wdpost reset` for the jobs that a message names. `wdpost list` hides those with faults, unless it has `--all`. */
+	resetJobsAsAdvised(text: string): void {
+		if (!text.includes('wdpost reset')) return;
+		for (const { Id, error, output } of this.jobs.values()) {
+			if (error || (output?.faults.length && text.includes('wdpost list --all')))
+				this.server.methods.WdPoStResetJob(Id);
+		}
 	}
 }
 
 /** The manager runs `poster-node ext-prover` on the adapter's machine, and that program uses the control API. */
 export class ExtProver extends Damocles {
 	protected async open(): Promise<void> {
-		await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now() });
-		if (this.adapter === undefined) return;
+		await fakeDamoclesManager({ serve: this.serveAt(PORT), hasWorkerProver: false });
+		if (this.adapter === undefined || !this.isAttached) return;
 		for (const kind of this.world.layout.hasWinning ? ['window', 'winning'] : ['window'])
 			this.clock.every(limits.extProverAnnounceMs, () => this.#post('/ext-prover', { kind }).catch(() => undefined));
 	}
 
 	protected async prove({ sectors, ...challenge }: PostStatement): Promise<Answer> {
-		if (this.adapter === undefined) return this.proveAlone({ sectors, ...challenge });
+		if (this.adapter === undefined || !this.isAttached) return this.proveAlone({ sectors, ...challenge });
 		const { kind } = proofShape(challenge.proofType);
 		const task = kind === 'window' ? { sectors } : { sector: sectors[0].number, commR: sectors[0].commR };
 		const ask = () => this.#post(`/${kind}-post`, { ...challenge, ...task });

@@ -32,9 +32,17 @@ export function extProverTask({ miner, proofType, randomness, sectors }) {
 	return { miner_id: miner, proof_type: TYPE_NAMES[proofType], replicas, seed: bytes(randomness) };
 }
 
-export async function fakeDamoclesManager({ serve = jsonServer, now = () => performance.now() } = {}) {
-	const jobs = new Map();
-	let count = 0;
+/**
+ * `jobs` is its database, which outlives a restart. Without `--worker-prover`, it has no methods for workers
+ * (cmd/damocles-manager/daemon.go:131).
+ */
+export async function fakeDamoclesManager({
+	serve = jsonServer,
+	now = () => performance.now(),
+	jobs = new Map(),
+	hasWorkerProver = true,
+} = {}) {
+	let count = jobs.size;
 	const find = (id: string) => jobs.get(id) ?? assert.fail('key not found');
 	const allows = (list, value) => list.length === 0 || list.includes(value);
 	const methods = {
@@ -65,8 +73,9 @@ export async function fakeDamoclesManager({ serve = jsonServer, now = () => perf
 		},
 		WdPoStFinishJob: (id, output, error) => void Object.assign(find(id), { state: 'finished', output, error }),
 	};
+	const served = hasWorkerProver ? methods : { Version: methods.Version };
 	const server = await serve((body, { url }) =>
-		url === '/rpc/v0' ? dispatch('Venus', methods, body) : { status: 404, text: '' },
+		url === '/rpc/v0' ? dispatch('Venus', served, body) : { status: 404, text: '' },
 	);
 	const add = ({ miner, proofType, randomness, sectors }) => {
 		const Accesses = { SealedFile: 'store', CacheDir: 'store' };
