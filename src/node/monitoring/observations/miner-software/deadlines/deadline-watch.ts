@@ -209,8 +209,11 @@ export class DeadlineWatch {
 		// that and outlasts the deadline, so the finding does not also raise an early `deadline-at-risk`.
 		const hasMadeNoStep = !mayHaveLostCall && stepEpoch === undefined;
 		const isSilent = finding.isStopped && hasMadeNoStep && activeClose < challenge.close;
+		// Once the program counts as stopped, only the proof on chain ends the alarm. A restart or a request for another
+		// deadline shows no repair: the message may still be stuck, as behind a dead sophon-messager.
+		const wasStopped = tracked.explanation?.finding.isStopped === true;
 		tracked.explanation = {
-			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
+			finding: { ...finding, isStopped: wasStopped || (finding.isStopped && !isSilent) },
 			// A full node that lags hides proofs that have landed. So an alarm that is earlier than the default applies only
 			// once our own full node's head has reached that time.
 			atRiskEpochs: isLate ? lateEpochsLeft : Math.min(lateEpochsLeft, limits.atRiskEpochs),
