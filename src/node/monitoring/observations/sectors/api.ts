@@ -22,9 +22,14 @@ export interface Health {
 	check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult>;
 }
 
+export type StoreIdOf = (path: Pick<PathSummary, 'id' | 'node' | 'path'>) => string | null;
+
 export interface Stores {
-	/** The miner's sectors in each store that a member has listed in full, by the id in sectorstore.json. */
-	stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>>;
+	/**
+	 * The miner's sectors in each store that a member has listed in full, by the id in sectorstore.json. A store without
+	 * one is left out, unless `idOf` gives it an id.
+	 */
+	stores(miner: ActorId, signal: AbortSignal, idOf?: StoreIdOf): Promise<ReadonlyMap<string, Bitfield>>;
 	/** The paths of the storage nodes that run. Empty without a full node. */
 	runningPaths(miner: ActorId): readonly Pick<PathSummary, 'node' | 'path' | 'problem'>[];
 }

@@ -22,7 +22,16 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem, Stores } from './api.ts';
+import type {
+	CheckOptions,
+	CheckResult,
+	Health,
+	MinerState,
+	MinerSummary,
+	SectorProblem,
+	StoreIdOf,
+	Stores,
+} from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checks/checker.ts';
 import { Copies } from './copies/copies.ts';
 import { sectorsByStore } from './copies/unindexed.ts';
@@ -78,15 +87,15 @@ export class HealthMonitor implements Health, Stores {
 	/**
 	 * A node that follows the miner already has the inventories. Any other node fetches them from the storage nodes now.
 	 */
-	async stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>> {
+	async stores(miner: ActorId, signal: AbortSignal, idOf?: StoreIdOf): Promise<ReadonlyMap<string, Bitfield>> {
 		const { queries, members } = this.ports;
 		const followed = this.local?.copies(miner);
-		if (followed !== undefined) return sectorsByStore(followed);
+		if (followed !== undefined) return sectorsByStore(followed, idOf);
 		const copies = this.#copies.get(miner) ?? new Copies();
 		setBounded(this.#copies, miner, copies, limits.rosterMiners);
 		const request = { miner, speeds: false, fresh: false };
 		await copies.poll(queries, request, members.storage(miner), members.machines(), signal);
-		return sectorsByStore(copies);
+		return sectorsByStore(copies, idOf);
 	}
 
 	runningPaths(miner: ActorId): ReturnType<Stores['runningPaths']> {

@@ -18,7 +18,7 @@ import { listText } from '../../../../../text/lists.ts';
 import type { MinerSummary, PathSummary } from '../../sectors/api.ts';
 import { dueSectors } from '../../sectors/chain/due-sectors.ts';
 import type { SoftwareMachine } from '../probes/machines.ts';
-import { keyOfStore, type MinerSkip } from './skipped-stores.ts';
+import { idOfStore, keyOfStore, type MinerSkip } from './skipped-stores.ts';
 
 export interface SkipSituation {
 	readonly summary: MinerSummary;
@@ -35,8 +35,10 @@ export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
 	const { summary, program, skips, standby } = situation;
 	const skip = skips[0] as MinerSkip;
 	const stores = new Set(skips.map(({ store }) => store));
-	const paths = summary.paths.filter(({ id }) => stores.has(keyOfStore(id)));
-	const place = paths.find(({ id }) => keyOfStore(id) === skip.store);
+	// An older skip has one key for all paths without sectorstore.json.
+	const keysOf = (path: PathSummary): string[] => [idOfStore(path), path.id].map(keyOfStore);
+	const paths = summary.paths.filter((path) => keysOf(path).some((key) => stores.has(key)));
+	const place = paths.find((path) => keysOf(path).includes(skip.store));
 	// We do not know why the program skipped, so any due sector may be next, unless standby's proofs land first.
 	const sectorsAtRisk = standby === 'in-time' ? 0 : dueSectors(summary);
 	const sentences = [

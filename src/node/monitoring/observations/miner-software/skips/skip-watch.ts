@@ -26,7 +26,15 @@ import type { MemberDirectory } from '../../members/members.ts';
 import type { DeadlineSectors, Health, MinerState, Stores } from '../../sectors/api.ts';
 import { meshPosts } from '../deadlines/activity.ts';
 import { type LandedProof, type LandedProofs, readLandedProofs } from './landed-proofs.ts';
-import { ended, keyOfStore, type MinerSkip, recordSkips, skipsConcerning, UNKNOWN_STORE } from './skipped-stores.ts';
+import {
+	ended,
+	idOfStore,
+	keyOfStore,
+	type MinerSkip,
+	recordSkips,
+	skipsConcerning,
+	UNKNOWN_STORE,
+} from './skipped-stores.ts';
 
 /** The skipped sectors of each store that the mesh tries to read. One that passes is enough. */
 const SAMPLE_SECTORS = 8;
@@ -113,7 +121,7 @@ export class SkipWatch {
 		const { chain, health, isExplained } = this.#sources;
 		const allSkipped = unionOf(proofs.map(({ skipped }) => skipped));
 		if (allSkipped.size === 0 || isExplained(miner, deadline.challenge)) return [];
-		const stores = [...byStore(await health.stores(miner, signal), allSkipped)];
+		const stores = [...byStore(await health.stores(miner, signal, idOfStore), allSkipped)];
 		const samples = stores.map(([, sectors]) => Bitfield.of(Iterator.from(sectors).take(SAMPLE_SECTORS)));
 		// Partial damage fails only some challenges, so the mesh must pass the very one that the program has failed.
 		const randomness = await chain.postRandomness(miner, epoch(deadline.challenge), head.key);
@@ -145,7 +153,9 @@ export class SkipWatch {
 			skip.miner === miner || !softwareProves(core.chainView(skip.miner)?.mode?.mode);
 		const earlier = skipsConcerning(values, members, miner).filter((skip) => skip.close < close && canEnd(skip));
 		if (earlier.length === 0) return [];
-		const stores = await health.stores(miner, signal);
+		// An older skip has one key for all paths without sectorstore.json, and ends only if they still count as one store.
+		const mayBeOlder = earlier.some(({ store }) => store === UNKNOWN_STORE);
+		const stores = await health.stores(miner, signal, mayBeOlder ? undefined : idOfStore);
 		const proven = byStore(stores, unionOf(proofs.map((proof) => proof.proven)));
 		const skipped = byStore(stores, unionOf(proofs.map((proof) => proof.skipped)));
 		// A sector with a copy in a store without an open skip may have been read from there.

@@ -20,6 +20,7 @@ import type { SharedValues, ValueType } from '../../../../base/messaging/shared-
 import type { Needs } from '../../../../base/node-base.ts';
 import { setupsIn } from '../../../../programs/common/setup.ts';
 import type { MemberDirectory } from '../../members/members.ts';
+import type { StoreIdOf } from '../../sectors/api.ts';
 import { findSoftware } from '../find-software.ts';
 import { probedMachines, type SoftwareMachine, storeKey } from '../probes/machines.ts';
 
@@ -47,10 +48,16 @@ const SKIPPED_STORES: ValueType<readonly StoreSkip[]> = {
 
 type Values = Pick<SharedValues, 'list'>;
 
-/** Stands for every store without an id, such as those behind a proxy. */
+/**
+ * Stands for every store without a path, such as those behind a proxy. In a skip of a release before 0.14, it also
+ * stands for those without sectorstore.json.
+ */
 export const UNKNOWN_STORE = '';
 
-/** `id` is from sectorstore.json. */
+/** The stores of Damocles usually have no sectorstore.json, so their node and path identify them. */
+export const idOfStore: StoreIdOf = ({ id, node, path }) => id ?? (path === null ? null : `${node}:${path}`);
+
+/** `id` is from `idOfStore`. */
 export function keyOfStore(id: string | null): string {
 	return id === null ? UNKNOWN_STORE : storeKey(id);
 }

@@ -16,7 +16,7 @@ import { limits } from '../../../../../domain/limits.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import { forEachRun, pageRange } from '../../../../proving/storage/pages.ts';
-import type { MinerState } from '../api.ts';
+import type { MinerState, StoreIdOf } from '../api.ts';
 import type { Unindexed } from '../members.ts';
 import { type Copies, type Copy, copyAt } from './copies.ts';
 import type { Risk } from './coverage.ts';
@@ -34,7 +34,10 @@ interface Store {
 }
 
 /** The sectors in each working store, by the id in sectorstore.json. Nodes that are still listing are left out. */
-export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bitfield> {
+export function sectorsByStore(
+	{ inventories }: Copies,
+	idOf: StoreIdOf = ({ id }) => id,
+): ReadonlyMap<string, Bitfield> {
 	const stores = new Map<string, Bitfield>();
 	for (const inventory of inventories.filter(({ isListing }) => !isListing)) {
 		const byPath = inventory.paths.map((): number[] => []);
@@ -43,8 +46,9 @@ export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bit
 			forEachRun(inventory.runs(page), (first, last, index) => byPath[index]?.push(start + first, start + last + 1));
 		}
 		for (const [index, bounds] of byPath.entries()) {
-			const { id, problem } = copyAt(inventory, index) as Copy;
-			if (id === null || problem !== null) continue;
+			const copy = copyAt(inventory, index) as Copy;
+			const id = idOf(copy);
+			if (id === null || copy.problem !== null) continue;
 			// A page lists a sector's further copies at its end, so the runs of a path can be out of order. They never
 			// overlap, so sorting all starts and ends together keeps each pair intact.
 			const stored = Bitfield.ofBounds(bounds.sort((a, b) => a - b));
