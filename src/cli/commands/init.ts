@@ -73,9 +73,9 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const survey = await surveyMachine({ ...options, discover }, process.env, file);
 	await surveyMiner(survey);
 	await surveyChain(survey);
+	await surveySoftware(survey);
 	const attachment = attach && (await attachmentFor(attach, survey, root));
 	const miners = minersOf(survey);
-	await surveySoftware(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
 	// No deadline depends on a node that is not attached and has no sender. On the miner's own machine, its prover must
 	// therefore give way to the miner software.

@@ -13,17 +13,24 @@ export interface Repo extends SettingNames {
 	readonly namedBy: string;
 	/** The default path, such as `~/.lotus`. */
 	readonly usual: string;
-	/** Flags that name another directory for the settings, which are all that we read from this repo. */
-	readonly configFlags?: readonly string[];
+	/** The default path of the program's earlier releases. It uses that if its repo does not exist. */
+	readonly older?: string;
+	/** What names another directory for the settings, which are all that we read from this repo. */
+	readonly config?: SettingNames;
 }
 
 /** A variable of this shell wins, then the repo that a running program uses, then the usual place. */
 export function repoPath(repo: Repo, env: NodeJS.ProcessEnv, processes: readonly MinerProcess[] = []): string {
-	const named = repo.variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean);
+	const variables = [...(repo.config?.variables ?? []), ...repo.variables];
+	const named = variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean);
 	if (named !== undefined) return named;
-	const usual = expandPath(repo.usual);
+	const usual = orOlder(expandPath(repo.usual), repo.older && expandPath(repo.older));
 	const inUse = reposInUse(repo, processes);
 	return inUse.includes(usual) ? usual : (inUse[0] ?? usual);
+}
+
+function orOlder(path: string, older: string | undefined): string {
+	return older !== undefined && !existsSync(path) && existsSync(older) ? older : path;
 }
 
 /** Sorted, so that the order in which the programs started decides nothing. */
@@ -35,8 +42,13 @@ export function reposInUse(repo: Repo, processes: readonly MinerProcess[]): stri
 
 /** Undefined if the path depends on something that this user cannot read, as in a process of root. */
 export function repoOf(server: MinerProcess, repo: Repo): string | undefined {
-	const configFolder = settingOf(server, { flags: repo.configFlags ?? [], variables: [] });
-	const path = configFolder ?? settingOf(server, repo) ?? repo.usual;
+	const configFolder = repo.config && settingOf(server, repo.config);
+	if (configFolder !== undefined) return resolveFor(server, configFolder);
+	const path = resolveFor(server, settingOf(server, repo) ?? repo.usual);
+	return path && orOlder(path, repo.older && resolveFor(server, repo.older));
+}
+
+function resolveFor(server: MinerProcess, path: string): string | undefined {
 	if (isAbsolute(path)) return resolve(path);
 	const base = path.startsWith('~/') ? server.env?.['HOME'] : server.cwd;
 	return base && resolve(join(base, path.replace(/^~/, '')));

@@ -14,14 +14,15 @@ import { attach } from './attach.ts';
 import { readDamoclesManager } from './manager-config.ts';
 import { isWorkerConfig, readDamoclesWorker } from './worker-config.ts';
 
-/** internal/global.go */
+/** cmd/damocles-manager/internal/global.go:33-110 */
 const DAMOCLES_REPO: Repo = {
 	// Linux cuts the name of a process to 15 characters.
 	namedBy: 'damocles-manage',
 	usual: '~/.damocles-manager',
+	older: '~/.venus-sector-manager',
 	flags: ['home'],
-	configFlags: ['conf-dir'],
 	variables: ['DAMOCLES_PATH', 'VENUS_SECTOR_MANAGER_PATH', 'VSM_PATH'],
+	config: { flags: ['conf-dir'], variables: ['DAMOCLES_CONF_DIR', 'VENUS_SECTOR_MANAGER_CONF_DIR', 'VSM_CONF_DIR'] },
 };
 const FILES = ['sector-manager.cfg', 'ext-prover.cfg'];
 const DAMOCLES_LISTEN = { flags: ['listen'], variables: [] };
@@ -71,14 +72,16 @@ function isPoster({ args }: MinerProcess): boolean {
 }
 
 /** The proving manager often has a home of its own, so its config may not be among the sources. */
-async function runningPosters({ processes }: Search): Promise<Software[]> {
-	const posters: Software[] = [];
+async function runningPosters({ processes, findings }: Search): Promise<Software[]> {
+	const sources: Source[] = [];
 	for (const home of reposInUse(DAMOCLES_REPO, processes.filter(isPoster))) {
 		const read = await readFolder(home, new Findings()).catch(expected);
-		if (read !== undefined && !isPosterError(read))
-			posters.push(...read.sources.flatMap(({ software }) => software ?? []));
+		if (read !== undefined && !isPosterError(read)) sources.push(...read.sources);
 	}
-	return posters;
+	// `attach` must follow the ext-provers of the poster, and not those of a manager that only seals or mines.
+	if (sources.length > 0) findings.drop('extProverFile');
+	findings.add(...sources.map(({ origin, extProverFile }) => ({ origin, extProverFile })));
+	return sources.flatMap(({ software }) => software ?? []);
 }
 
 /**

@@ -180,21 +180,27 @@ test("Damocles' entry has the running manager's address, and the token that Venu
 	assert.equal(files['chain-token'], 'venus-token\n');
 });
 
-for (const [how, poster] of [
+for (const [how, poster, ...variables] of [
 	['share a home', '--home ROOT/.damocles-manager daemon run'],
 	['share a config', '--home ROOT/empty daemon run --conf-dir ROOT/.damocles-manager'],
 	['have a home each', '--home ROOT/poster daemon run'],
+	['have a config each', 'daemon run', 'DAMOCLES_CONF_DIR=ROOT/poster', 'DAMOCLES_PATH=ROOT/.damocles-manager'],
+	['have a home each, one of an older release', 'daemon run', 'HOME=ROOT/old'],
 ]) {
-	test(`of two Damocles managers that ${how}, the one with --poster is probed`, async (t) => {
+	test(`of two Damocles managers that ${how}, the one with --poster is probed and attached`, async (t) => {
 		const machine = await openMachine(t);
 		const settings = `[Common.API]\nChain = "${await openFullNode(t)}"\n[[Miners]]\nActor = 1001`;
-		await machine.write({ '.damocles-manager/sector-manager.cfg': settings, 'poster/sector-manager.cfg': settings });
+		const homes = ['.damocles-manager', 'poster', 'old/.venus-sector-manager'];
+		for (const home of homes) await machine.write({ [`${home}/sector-manager.cfg`]: settings });
+		// The ext-provers of the other manager say nothing about the poster.
+		if (how.includes('each')) await machine.write({ '.damocles-manager/ext-prover.cfg': '[[WinPost]]' });
 		await machine.listProcess('damocles-manager daemon run --miner --poster=false', [`HOME=${machine.at('')}`]);
 		await machine.listProcess(
 			`damocles-manager ${poster.replaceAll('ROOT', machine.at(''))} --poster --listen :2789`,
-			[],
+			variables.map((one) => one.replace('ROOT', machine.at(''))),
 		);
-		const { config } = await machine.init();
+		const { config } = await machine.init('--attach', 'damocles');
+		assert.deepEqual(config.damocles_worker.managers, ['http://127.0.0.1:2789/rpc/v0']);
 		assert.deepEqual(
 			config.miner_software.map(({ api }) => api),
 			[[{ url: 'http://127.0.0.1:2789/rpc/v0' }]],
