@@ -8,6 +8,7 @@ import { parseJson } from '../../codec/json-read.ts';
 import { sectorField } from '../../compat/input.ts';
 import { errorText } from '../../compat/ports.ts';
 import { postJson } from '../../compat/rpc-client.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { loadConfig } from '../../node/entry/config.ts';
@@ -26,7 +27,7 @@ const NO_STORAGE =
 
 /** A wrong home is fatal. A stopped node is not, because the manager refuses to start without its ext-prover. */
 export async function extProver(stage: Stage, { home }: { readonly home: string }): Promise<void> {
-	const { paths } = await openHome(home);
+	const { paths } = await openHome(home).catch(adviseOwner);
 	// These checks only warn, so the start does not wait for them.
 	Promise.all([
 		loadConfig(paths.config).then(({ storage }) => storage ?? warn(NO_STORAGE)),
@@ -49,6 +50,13 @@ export async function extProver(stage: Stage, { home }: { readonly home: string 
 	} finally {
 		clearInterval(parentCheck);
 	}
+}
+
+/** The usual advice for another user's home is sudo, but the manager starts this command. */
+function adviseOwner(error: unknown): never {
+	if (!isPosterError(error) || error.meta['code'] !== 'EACCES') throw error;
+	const advice = "Give the home to the manager's user, as docs/service.md#run-as-another-user describes.";
+	throw new PosterError(error.code, error.message, { advice, meta: error.meta });
 }
 
 /** Reconnects each time, because a restarted node has a new port and token. */

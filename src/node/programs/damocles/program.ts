@@ -47,7 +47,9 @@ export const damocles: KnownProgram = {
 	askEpochs: 10,
 	// It starts a runner for the open deadline without asking what has landed (poster/poster.go:278).
 	forgetsProofs: true,
-	// It tries each once (poster/runner.go:130,198,429). It does not start without a valid sender (poster/poster.go:217).
+	// It tries each proof once (poster/runner.go:429). It drops a message that sophon-messager refuses (:130,198), and does
+	// not start without a valid sender (poster/poster.go:217). But it waits for a messager that does not answer
+	// (../pkg/messager/api.go:42).
 	givesUpOn: ['proof', 'send'],
 	callsOneAddress: false,
 	choosesWorker: false,
@@ -65,17 +67,17 @@ export const damocles: KnownProgram = {
 	noRequestAdvice: (miner) =>
 		`Check that damocles-manager runs with --poster, with PoSt enabled and a sender for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,
 	noMessageAdvice:
-		'Look for `poster` errors in the log of damocles-manager. Check the message in sophon-messager, and the balance of its sender.',
+		'Check that sophon-messager runs, because Damocles waits for it. Then check the message there, the balance of its sender, and the log of damocles-manager for `poster` errors.',
 	// sophon-messager keeps the messages, and their keys are not in the full node.
 	replaceAdvice: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
 	// `utilSealerProvingRecoverFaultsCmd` in its CLI
 	recoverAdvice: ({ miner, deadline }) =>
 		`Run \`damocles-manager util sealer proving recover-faults --miner f0${miner} --deadline ${deadline}\`. It declares every faulty sector of the deadline.`,
-	// A job that has used up its tries outlives a restart, and returns its old error to the same request
-	// (impl/prover/worker/job_mgr_kv.go:118).
-	requestAgain: () =>
-		`${RESTART} ${splitBatchesAdvice('Miners.PoSt')} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each failed job in \`wdpost list\`.`,
-	sendAgain: () => RESTART,
+	// A finished job outlives a restart, and gives the same request its old error or its old faults
+	// (impl/prover/worker/job_mgr_kv.go:118). One with faults counts as succeeded, so only `--all` lists it.
+	requestAgain: ({ deadline }) =>
+		`${RESTART} ${splitBatchesAdvice('Miners.PoSt')} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each job that \`wdpost list --all\` shows as Failed or Faults since the challenge of deadline ${deadline}.`,
+	sendAgain: () => `${RESTART} If sophon-messager is down, start that instead.`,
 };
 
 /** It takes the richest of its configured senders that the miner accepts (address/sender_selector.go:129-168). */

@@ -42,7 +42,10 @@ export class ExtProverWatch {
 			adapters.remove(adapter);
 		}
 		for (const [adapter, announcedMs] of this.#announcedMs) {
+			// It stops with the manager, so this is usually the manager's death or restart.
 			const problem = {
+				title: 'Damocles or its ext-prover has stopped',
+				graceEpochs: limits.restartEpochs,
 				reason: `The ${adapter.window ? 'WindowPoSt' : 'WinningPoSt'} ext-prover of Damocles has stopped.`,
 				advice:
 					'Restart `damocles-manager`, which never restarts an ext-prover by itself. If you removed the ext-prover on purpose, restart poster-node there.',

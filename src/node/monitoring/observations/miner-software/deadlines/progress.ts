@@ -173,7 +173,8 @@ function failedRequest(progress: Progress): Finding | undefined {
 	// The program's message would then follow soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open, progress.returnEpoch) >= STALL_EPOCHS;
-	const advice = "Look for `requested proof failed` in the log of the adapter's node, and fix the cause.";
+	const advice =
+		"Look for `requested proof failed` or `requested sectors are unreadable` in the log of the adapter's node, and fix the cause.";
 	return {
 		reason: `${program.name} requested ${partitionsText(affected)}, got no proof, and has not asked again.`,
 		advice: withRetry(progress, affected, advice),
