@@ -16,7 +16,7 @@ export interface Adapter {
 	readonly caller: ProgramKind;
 	/** The subject of its `adapter-disconnected` alarm. */
 	readonly name: string;
-	/** Null means any miner that the roster assigns to the node. */
+	/** Null means any miner that the roster assigns to the node. Empty if the program is known not to use the adapter. */
 	miners: ActorId[] | null;
 	/** Whether it serves WindowPoSt, and whether it serves WinningPoSt. */
 	readonly window: boolean;
@@ -81,7 +81,8 @@ export class AdapterList {
 		const daemonFault = this.#daemonFaults.get(miners?.[0]);
 		// `graceEpochs` is set if the program itself does not answer. Only that comes before a fault of its daemon.
 		const problem = found?.graceEpochs ? found : (daemonFault ?? found);
-		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
+		const isUnused = miners?.length === 0;
+		const miner = miners && !isUnused && { miner: miners.map((id) => minerAddress(id)).join() };
 		// The alarm names the broken component. If the mesh has no prover, that is not the adapter. An adapter that serves
 		// only WinningPoSt has separate components, because no deadline depends on it.
 		const adapterComponent = window ? 'adapter' : 'winning-adapter';
@@ -89,8 +90,12 @@ export class AdapterList {
 		const component = problem?.code === 'request-no-prover' ? proverComponent : adapterComponent;
 		// Without the adapter, Curio and Damocles get no proof. lotus-miner may still use its own prover, so it gets only a
 		// warning here. The miner's verdict judges whether that prover works.
-		const severity = this.#programs[caller].choosesWorker ? 'warning' : 'critical';
-		this.#setAlarm(name, problem && { ...problem, ...miner, component, severity });
+		const severity = this.#programs[caller].choosesWorker || isUnused ? 'warning' : 'critical';
+		const facts: Facts<'adapter-disconnected'> | undefined = problem && { ...problem, ...miner, component, severity };
+		this.#setAlarm(name, isUnused ? undefined : facts);
+		// This warning can last for hours. It has its own subject, so that the program's restart is a new incident, which
+		// gets its grace period and can be muted.
+		this.#setAlarm(`${name} (unused)`, isUnused ? facts : undefined);
 	}
 
 	programName({ caller }: Adapter): string {

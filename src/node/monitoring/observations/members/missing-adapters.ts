@@ -14,7 +14,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
+import { hasSender, isAssigned, isGranted, type Role, type Roster } from '../../../../domain/roster.ts';
 import { LAST_RESORT } from '../../../../text/fix.ts';
 import { notGranted } from '../../../base/config/resolve/roles.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
@@ -25,33 +25,34 @@ import type { Member } from './members.ts';
 export const ADAPTER_MISSING_MS = 15_000;
 
 export class MissingAdapters {
-	readonly #modes: Pick<MinerModes, 'isKnown' | 'of'>;
+	readonly #modes: Pick<MinerModes, 'isKnown' | 'minersIn'>;
 	/** Since when each miner has lacked an adapter. Each call of `alarms` drops those that no longer do. */
 	#sinceMs = new Map<ActorId, number>();
 
-	constructor(modes: Pick<MinerModes, 'isKnown' | 'of'>) {
+	constructor(modes: Pick<MinerModes, 'isKnown' | 'minersIn'>) {
 		this.#modes = modes;
 	}
 
 	/** The `role-missing` alarms, by subject. They wait, because a restarted node learns of its ext-provers late. */
-	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, Facts<'role-missing'>> {
+	alarms(roster: Roster, members: readonly Member[], nowMs: number): Map<string, Facts<'role-missing'>> {
 		// With a chain node and a storage node, the mesh makes shadow proofs without being asked.
-		const canShadow = (miner: ActorId): boolean =>
-			(['chain', 'storage'] as const).every((role) => members.some((one) => isGranted(one, role, miner)));
-		const lacking = miners
-			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && this.#modes.of(entry).mode !== 'watch')
-			.filter(({ miner }) => !canShadow(miner))
+		const has = (role: Role, miner: ActorId): boolean => members.some((one) => isGranted(one, role, miner));
+		// This is the mode in effect. A new mesh without a prover only watches, and then needs no way to work.
+		const watched = this.#modes.minersIn('watch', roster);
+		const lacking = roster.miners
+			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && !watched.includes(entry.miner))
+			.filter(({ miner }) => !(has('chain', miner) && has('storage', miner)))
 			.filter(({ miner }) => !members.some((member) => mayHaveAdapter(member, miner)));
 		this.#sinceMs = new Map(lacking.map(({ miner }) => [miner, this.#sinceMs.get(miner) ?? nowMs]));
 		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= ADAPTER_MISSING_MS);
-		return new Map(overdue.map(([miner]) => [`${minerAddress(miner)}/adapter`, factsOf(minerAddress(miner))]));
+		return new Map(
+			overdue.map(([miner]) => [`${minerAddress(miner)}/adapter`, factsOf(miner, has('chain', miner), members)]),
+		);
 	}
 }
 
 /** Some miner software sends no vanilla proofs with its requests. Its miners need a storage node in every mode. */
 export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
-	// A member whose config already enables storage lacks only the roster's grant, so the advice names it.
-	const configuredMember = members.find(({ profile }) => profile?.roles.includes('storage'));
 	const needsStorage = (miner: ActorId): boolean => {
 		const adapters = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
 		const forMiner = adapters.filter((one) => one.miners?.includes(miner) ?? true);
@@ -61,8 +62,7 @@ export function missingStorage({ miners }: Roster, members: readonly Member[]): 
 	for (const { miner } of miners) {
 		const hasStorage = members.some((member) => isGranted(member, 'storage', miner));
 		if (hasStorage || !needsStorage(miner)) continue;
-		const address = minerAddress(miner);
-		alarms.set(`${address}/storage`, { ...notGranted('storage', miner, configuredMember), miner: address });
+		alarms.set(`${minerAddress(miner)}/storage`, noStorage(miner, members));
 	}
 	return alarms;
 }
@@ -75,7 +75,16 @@ function mayHaveAdapter(member: Member, miner: ActorId): boolean {
 	return adapters.some(({ miners }) => miners?.includes(miner) ?? true);
 }
 
-function factsOf(miner: string): Facts<'role-missing'> {
+function noStorage(miner: ActorId, members: readonly Member[]): Facts<'role-missing'> {
+	// A member whose config already enables storage lacks only the roster's grant, so the advice names it.
+	const configuredMember = members.find(({ profile }) => profile?.roles.includes('storage'));
+	return { ...notGranted('storage', miner, configuredMember), miner: minerAddress(miner) };
+}
+
+/** With a chain node, the mesh lacks only storage for its shadow proofs. */
+function factsOf(id: ActorId, hasChain: boolean, members: readonly Member[]): Facts<'role-missing'> {
+	if (hasChain) return noStorage(id, members);
+	const miner = minerAddress(id);
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,

@@ -204,7 +204,9 @@ function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]):
 	const skipsSectors = !member?.roles.includes('storage') && miners.some((miner) => software(miner).skippedSectors > 0);
 	const codes: Code[] = [];
 	if (stopped.length > 0 || skipsSectors) codes.push('miner-software-down');
-	if (stopped.some((miner) => pathOf(miner).attached().length > 0)) codes.push('adapter-disconnected');
+	// An adapter that Damocles does not use yet has only a warning, but it also pages when the manager stops.
+	const hasAdapter = (path: PlannedPath): boolean => path.attached().length > 0 || path.faults('adapter').length > 0;
+	if (stopped.some((miner) => hasAdapter(pathOf(miner)))) codes.push('adapter-disconnected');
 	// A full node returns with its old head, and lags until it has synced.
 	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost', 'chain-stalled');
 	return codes;

@@ -12,7 +12,7 @@ import { OpenCalls } from '../../../../compat/open-calls.ts';
 import { type CompatPorts, errorText, poll } from '../../../../compat/ports.ts';
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
-import { isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { LastingError } from '../../../../ports/lasting-error.ts';
 import { MANAGER_API } from '../manager-api.ts';
@@ -82,7 +82,7 @@ export class DamoclesWorker {
 		}
 		const params = [{ AllowedMiners: miners, AllowedProofTypes: WINDOW_NAMES }, 1, this.#name];
 		while (this.#jobs.values().reduce((sum, count) => sum + count, 0) < service.slots('window')) {
-			const [job] = (await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal)) ?? [];
+			const job = await this.#nextJob(params);
 			if (job === undefined) return;
 			this.#ports.adapters.requested(this.#adapter);
 			if (!this.#failed.has(job.Id)) await this.#resetTries(job.Id);
@@ -90,6 +90,19 @@ export class DamoclesWorker {
 			if (this.#jobs.has(job.Id)) return;
 			this.#runs.add(this.#run(job.Id, job.Input));
 		}
+	}
+
+	/**
+	 * A manager without `--worker-prover` lacks this method (cmd/damocles-manager/daemon.go:131), and proves without the
+	 * mesh. That is so until the operator finds a safe interval for its restart. The adapter then serves no miner, so
+	 * that no power seems to depend on it.
+	 */
+	async #nextJob(params: readonly unknown[]): Promise<{ Id: string; Input?: unknown } | undefined> {
+		const jobs = await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal).catch(expected);
+		const isUnused = isPosterError(jobs, 'adapter-protocol') && jobs.message.includes('has no method');
+		this.#adapter.miners = isUnused ? [] : null;
+		if (jobs instanceof Error) throw jobs;
+		return jobs?.[0];
 	}
 
 	/**

@@ -18,12 +18,14 @@ const member = (profile, changes = {}) => ({
 const withAdapter = (miners) => ({ adapters: [{ name: 'curio/x', miners }] });
 const NONE = { adapters: [] };
 
-function missing(members, { mode = 'shadow', isKnown = true, waitMs = ADAPTER_MISSING_MS } = {}) {
+function alarmsOf(members, { mode = 'shadow', isKnown = true, waitMs = ADAPTER_MISSING_MS } = {}) {
 	const roster = { miners: [withoutSender(1000), { miner: 1001, sender: 'f1sender' }] };
-	const adapters = new MissingAdapters({ isKnown, of: () => ({ mode }) });
+	const adapters = new MissingAdapters({ isKnown, minersIn: (wanted) => (wanted === mode ? [1000] : []) });
 	adapters.alarms(roster, members, 0);
-	return [...adapters.alarms(roster, members, waitMs).keys()];
+	return adapters.alarms(roster, members, waitMs);
 }
+
+const missing = (members, options?) => [...alarmsOf(members, options).keys()];
 
 test('a miner with neither a sender nor an adapter lacks a role', () => {
 	for (const other of [member(NONE), member(withAdapter([1001])), member(withAdapter(null), { miners: [1001] })]) {
@@ -41,8 +43,10 @@ test("no adapter is reported as missing in watch mode, or while a member's adapt
 	}
 });
 
-test('a mesh that makes shadow proofs needs no adapter', () => {
-	assert.deepEqual(missing([member(NONE), member(NONE, { roles: ['chain'] })]), []);
+test('a mesh that makes shadow proofs needs no adapter, and one that lacks only storage is told so', () => {
+	const chain = member({ ...NONE, roles: ['chain', 'prover'] }, { roles: ['chain', 'prover'] });
+	assert.deepEqual(missing([member(NONE), chain]), []);
+	assert.match(alarmsOf([chain]).get('f01000/adapter').advice, /^Add a storage node/);
 });
 
 test("a connection takes its state from its own member and that member's alarms", () => {
