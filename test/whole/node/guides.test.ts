@@ -1,10 +1,13 @@
 /** A person pauses between the steps of a guide, and must not be alarmed meanwhile. test/e2e types the commands. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ROLES } from '../../../src/domain/roster.ts';
 import { withPeer } from '../../../src/node/base/membership/roster-changes.ts';
 import { loadRoster } from '../../../src/node/base/membership/roster-file.ts';
 import { writeConfig } from '../../sim/whole/config.ts';
+import { setProving } from '../../sim/whole/faults/programs.ts';
 import type { MachineLayout } from '../../sim/whole/layout.ts';
+import type { Machine } from '../../sim/whole/machine.ts';
 import type { Damocles } from '../../sim/whole/programs/damocles.ts';
 import { epochsOf, untilLanded } from '../../sim/whole/steps/deadline-steps.ts';
 import { complete, DUE, layoutOf, SECTORS, storage } from '../../sim/whole/steps/monitored.ts';
@@ -27,6 +30,41 @@ async function pause(world: World, step: string, ...announced: string[]): Promis
 		[],
 		step,
 	);
+}
+
+/** Edits the machine's config, grants it its roles, and restarts it. */
+async function change(world: World, machine: Machine, changes: Partial<MachineLayout>): Promise<void> {
+	const { roles } = Object.assign(machine.layout, changes);
+	await writeConfig(world, machine);
+	await machine.restart();
+	const granted = { roles: ROLES.filter((role) => roles.includes(role)), slots: Number(roles.includes('prover')) };
+	await world.editRoster((roster) => ({
+		...roster,
+		peers: roster.peers.map((peer) => (peer.id === machine.id ? { ...peer, ...granted } : peer)),
+	}));
+}
+
+for (const caller of sweep(1, ['lotus', 'curio', 'damocles'] as const)) {
+	test(`beside ${caller}, no step from watching to the take-over raises an alarm`, SWEPT, async () => {
+		const miner = { ...MINERS[0] };
+		const machine: MachineLayout = { ...complete('one'), roles: ['chain', 'storage'], hasRecord: true };
+		using world = await World.start(layoutOf([machine], { caller, miners: [miner] }));
+		const node = world.machine('one');
+		await pause(world, 'watch');
+		await change(world, node, { roles: ['chain', 'storage', 'prover'] });
+		await pause(world, 'shadow');
+		// The layout's mode only decides whether the config has the sender's wallet.
+		Object.assign(miner, { mode: 'standby' });
+		await change(world, node, { roles: ['chain', 'submitter', 'storage', 'prover'] });
+		await world.editRoster((roster) => ({ ...roster, miners: [{ miner: 1000, sender: world.chain.senderOf(1000) }] }));
+		await pause(world, 'the sender is added');
+		for (const mode of ['standby', 'active'] as const) {
+			await world.setMode(1000, mode);
+			await pause(world, mode);
+		}
+		if (caller !== 'curio') await setProving(world.callers[0], 1000, false);
+		await pause(world, 'the old WindowPoSt is off');
+	});
 }
 
 test('a full mesh grows from a chain machine without sectors, and no step raises an alarm', async () => {
@@ -54,6 +92,17 @@ test('a full mesh grows from a chain machine without sectors, and no step raises
 	}
 	await world.untilHealthy();
 });
+
+for (const caller of sweep(1, ['lotus', 'curio'] as const)) {
+	test(`the adapter for ${caller} is added, and raises no alarm`, SWEPT, async () => {
+		const machine: MachineLayout = { ...complete('one'), roles: ['chain', 'storage', 'prover'], hasRecord: true };
+		using world = await World.start(layoutOf([machine], { caller, miners: MINERS }));
+		await change(world, world.machine('one'), { hasAdapter: true });
+		await pause(world, 'the adapter is added');
+		await world.setMode(1000, 'watch');
+		await pause(world, 'watch');
+	});
+}
 
 for (const caller of sweep(1, ['damocles', 'ext-prover'] as const)) {
 	test(`${caller} is attached and detached in the guide's order, and no step pages`, SWEPT, async () => {
@@ -90,9 +139,7 @@ for (const caller of sweep(1, ['damocles', 'ext-prover'] as const)) {
 		assert.ok(world.logs.some(({ message }) => message === 'a requested proof was delivered'));
 
 		await restartManager(false);
-		machine.hasAdapter = false;
-		await writeConfig(world, node);
-		await node.restart();
+		await change(world, node, { hasAdapter: false });
 		await pause(world, 'the way back');
 		assert.deepEqual(
 			world.notifications.flatMap(({ severity, text }) => (severity === 'critical' ? text : [])),
