@@ -86,7 +86,12 @@ export const ATTACHED_FAULTS: Record<string, Fault> = {
 	'curio-prover-killed': killed('prover', watching('curio')),
 	'curio-read-token-revoked': badToken('token-revoked', watching('curio')),
 	'damocles-manager-gone': callerGone(watching('damocles'), /damocles/i, /running/),
-	'damocles-ext-prover-gone': callerGone(withoutChain('ext-prover'), /ext-prover/, /Restart `damocles-manager`/),
+	// An ext-prover counts as stopped after 30 s, which is one epoch on mainnet. With the drill's usual epochs, it would be ten.
+	'damocles-ext-prover-gone': callerGone(
+		{ ...withoutChain('ext-prover'), epochMs: 30_000 },
+		/ext-prover/,
+		/Restart `damocles-manager`/,
+	),
 	'damocles-prover-killed': killed('prover', withoutChain('damocles')),
 	'damocles-disk-unmounted': { ...DISK_FAULTS['disk-unmounted'], layout: watching('damocles') },
 	'damocles-sectors-vanish': filesGone('damocles', 'disk-emptied'),
