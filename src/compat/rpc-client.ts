@@ -92,7 +92,10 @@ export async function postJson(
 		signal.throwIfAborted();
 		const { origin } = new URL(options.url);
 		if (error instanceof ResponseTooLarge)
-			throw new PosterError('adapter-protocol', `${origin} has answered, but ${error.message}`, { cause: error });
+			throw new PosterError('adapter-protocol', `${origin} has answered, but ${error.message}`, {
+				cause: error,
+				advice: 'Check that this is the address of your miner software.',
+			});
 		throw new PosterError('adapter-unreachable', `cannot reach ${origin}: ${errorText(error)}`, {
 			advice: 'Check that your miner software is running and listens on this address.',
 		});
