@@ -37,6 +37,7 @@ import { type Observers, type Situations, situations } from './verdict/situation
 
 type MonitoringNeeds = NotificationNeeds & Needs<'mesh'> & { readonly demand: Demand };
 
+/** The components of the alarms that every core raises about the mesh's proofs, such as `many-skips`. */
 const ABOUT_PROOFS: ReadonlySet<string | null> = new Set(['proof', 'capacity']);
 
 export interface Monitors extends Observers {
@@ -126,6 +127,7 @@ function startStages(
 		alerts.silences.sync();
 		mesh = updateAlarms();
 		if (demand.isResting) {
+			meshAlarms.excuseMuted(alerts.silences.apply(mesh));
 			alerts.rest();
 			deadMan.judged();
 			deadMan.notified();
