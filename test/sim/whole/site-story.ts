@@ -55,7 +55,8 @@ export function siteLayout({ members, miners, disks }: SiteSize, epochMs = 30_00
 		miners: ids.map((id) => ({ id, mode: id % 2 === 0 ? 'active' : 'standby', deadlines })),
 		caller: 'curio',
 		softwareMachines: servers.map(({ name, disks }) => ({ name, stores: Object.keys(disks), proves: 'window' })),
-		startEpoch: 2880 - 20,
+		// The faults must come before the first challenge, however long the start takes.
+		startEpoch: 2880 - 60,
 		epochMs,
 		proveMs: epochMs,
 	};

@@ -96,11 +96,11 @@ export class Disk {
 
 	/** Undefined if the sector can be read. */
 	failureOf(miner: number, sector: number): ReadFailure | undefined {
+		const files = this.#files.get(miner);
+		if (!files?.has(sector)) return { failure: 'missing', detail: NO_FILES };
 		const name = `s-t0${miner}-${sector}`;
 		const replica = `${this.path}/sealed/${name}`;
 		const pAux = `${this.path}/cache/${name}/p_aux`;
-		const files = this.#files.get(miner);
-		if (!files?.has(sector)) return { failure: 'missing', detail: NO_FILES };
 		if (this.outage === 'denied') return { failure: 'unreadable', detail: `${pAux}: Permission denied (os error 13)` };
 		if (this.outage !== undefined) return { failure: 'unavailable', detail: this.path + OUTAGES[this.outage] };
 		const failures: Record<Damage, ReadFailure> = {
