@@ -78,6 +78,8 @@ for (const [count, stores, miners] of [
 for (const fault of sweep(1, ['a machine of Curio restarts', 'a disk fails and returns'])) {
 	test(`if ${fault} while our full node is behind, that counts as after the challenge`, SWEPT, async () => {
 		using world = await start('curio');
+		// The mesh learns of the challenge late, and must still have its proofs before Curio.
+		world.machine('one').hardware.proveMs = EPOCH_MS;
 		await world.runTo(challenge - 4);
 		const resume = await world.chain.fullNodes[0].stall();
 		await world.runTo(challenge + 1);
