@@ -19,6 +19,7 @@ import { text } from '../base/messaging/bounds.ts';
 import { query } from '../base/messaging/fields.ts';
 import type { Needs } from '../base/node-base.ts';
 import { attachedPrograms } from '../programs/index.ts';
+import type { OpenIncident } from './verdict/judge.ts';
 
 /** A member stays awake for this long after a read. Prometheus calls a target stale after the same time. */
 const AWAKE_MS = 300_000;
@@ -26,11 +27,10 @@ const AWAKE_MS = 300_000;
 const READERS =
 	/^\/(alerts|claims|doctor|events|maintenance|metrics|miners|modes|plan|sectors\/give-up|status|verdicts)/;
 
-const OpenIncident = z.object({ id: text, code: text, subject: text, sinceWallMs: z.number().min(0) });
-export type OpenIncident = z.infer<typeof OpenIncident>;
+const openIncident = z.object({ id: text, code: text, subject: text, sinceWallMs: z.number().min(0) });
 
 /** The incidents that each member works out by itself. One that has rested cannot know when they began. */
-export const OPEN_INCIDENTS = query('open-incidents', 'members', z.null(), z.array(OpenIncident));
+export const OPEN_INCIDENTS = query('open-incidents', 'members', z.null(), z.array(openIncident));
 
 export class Demand {
 	/** Fetches every miner's report. The sector watch sets it. */

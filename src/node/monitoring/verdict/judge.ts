@@ -16,7 +16,6 @@ import type { Delays } from '../alarms/delays.ts';
 import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
 import { withGrace } from '../alarms/urgency.ts';
-import type { OpenIncident } from '../demand.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, type DecisionContext, decide } from './decide.ts';
 import { withoutJoiningMembers } from './joining-members.ts';
@@ -40,6 +39,8 @@ export interface Judgment {
 	/** What these incidents alone put at stake for the miner. */
 	readonly stakesOf: (miner: string, incidents: readonly Incident[]) => Stakes | undefined;
 }
+
+export type OpenIncident = Pick<Incident, 'id' | 'code' | 'subject' | 'sinceWallMs'>;
 
 interface UnknownSince {
 	/** When the miner began to lack evidence, for any cause. */

@@ -22,7 +22,6 @@ import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
-import type { Demand } from '../../demand.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import { isJoining, type MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
@@ -47,8 +46,8 @@ export interface HealthParts {
 	readonly chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined;
 	/** Undefined without the storage role. */
 	readonly storage: Storage | undefined;
-	/** Without it, the node never rests. */
-	readonly demand?: Demand;
+	/** See monitoring/demand.ts. Without it, the node never rests. */
+	readonly demand?: { readonly isWanted: boolean; fetchReports: () => Promise<unknown> };
 }
 
 export interface SectorWatch {
