@@ -67,7 +67,7 @@ for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 		assert.doesNotMatch(text, /^(?!Last resort: only if).*sectors forget/m, 'that command removes the protection');
 		const { stdout } = await world.machine('one').cli(...command.split(' '));
 		const answer = stdout.replaceAll(/\s+/g, ' ');
-		assert.match(answer, /sends every proof first.*only when you have repaired the cause/);
+		assert.match(answer, /send every proof first.*only when you have repaired the cause/);
 		assert.match(answer, /sectors forget (--home [^`]+)` and `[^`]+ \1`/, 'both steps back name this home');
 		await landed(world, 2);
 		assert.deepEqual(world.chain.faults(1000), [2]);
