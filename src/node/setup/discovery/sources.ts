@@ -10,7 +10,7 @@ import type { Role } from '../../../domain/roster.ts';
 import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/values/environment.ts';
 import { expandPath } from '../../base/config/values/paths.ts';
-import type { Discovery } from '../../programs/common/discovery.ts';
+import type { Discovery, Search } from '../../programs/common/discovery.ts';
 import type { Endpoint, Findings, Source } from '../../programs/common/findings.ts';
 import { type MinerProcess, serversOf } from '../../programs/common/processes.ts';
 import { repoPath } from '../../programs/common/repos.ts';
@@ -42,12 +42,8 @@ export async function daemonsOf(server: MinerProcess): Promise<readonly Endpoint
 }
 
 /** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only recorded. */
-export async function addSources(
-	findings: Findings,
-	{ from = [], attach, roles, join }: SourceFlags,
-	env: NodeJS.ProcessEnv,
-	processes: readonly MinerProcess[],
-): Promise<void> {
+export async function addSources(search: Search, { from = [], attach, roles, join }: SourceFlags): Promise<void> {
+	const { findings, env, processes } = search;
 	const needsStorage = findings.get('storage') === undefined && (roles?.includes('storage') ?? true);
 	const needsMiners = findings.get('miners') === undefined && join === undefined;
 	const fromPaths = await addFleet(findings, from, { env, needsMiners });
@@ -86,7 +82,7 @@ export async function addSources(
 		const isSaved = !repo.variables.some((name) => env[name]);
 		for (const source of sources ?? []) findings.add({ ...source, isSaved });
 	}
-	for (const discovery of candidates) await discovery.readProcesses?.({ findings, env, processes });
+	for (const discovery of candidates) await discovery.readProcesses?.(search);
 }
 
 /** True if a source names a miner or its API. A miner that only the names of sector files show does not count. */

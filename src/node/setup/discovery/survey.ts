@@ -79,7 +79,7 @@ export async function surveyMachine(
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(fromFlags['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
 	const processes = await minerProcesses(proc, PROCESS_NAMES);
-	await addSources(findings, flags, env, processes);
+	await addSources(searchOf({ flags, env, findings, shared, processes }), flags);
 	findings.add(...(await parameterSources(processes)));
 	if (findings.get('prover') !== undefined) return { flags, env, findings, shared, processes };
 	const { devices, error: gpuError } = await listGpus(env);

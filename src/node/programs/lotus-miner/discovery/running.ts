@@ -49,17 +49,18 @@ export async function findMiners(sources: readonly Source[], findings: Findings)
 /**
  * Adds the full nodes of the running lotus-miner. One on another machine is named only in that process's environment.
  */
-export async function readProcesses({ findings, processes }: Search): Promise<void> {
+export async function readProcesses({ findings, processes, isFirstNode }: Search): Promise<void> {
 	const knownRepos = findings.get('repos') ?? [];
 	const origin = 'the running lotus-miner';
 	const [server] = knownRepos.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
 	if (server !== undefined)
 		findings.addRunning({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server, 'file')) });
 	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !knownRepos.includes(repo));
-	if (others.length > 0)
-		findings.notes.push(
-			`Skipped the lotus-miner that runs in ${others.join(', ')}. To include it, name every repo with --from.`,
-		);
+	// A machine that joins takes only storage paths from a repo, and `start` has no --from.
+	const advice = isFirstNode
+		? 'To include it, name every repo with --from.'
+		: 'If this node should serve its sectors, make sure that [storage] paths lists their directories.';
+	if (others.length > 0) findings.notes.push(`Skipped the lotus-miner that runs in ${others.join(', ')}. ${advice}`);
 }
 
 export async function askApi({ findings }: Search): Promise<void> {

@@ -57,6 +57,8 @@ for (const [path, text] of Object.entries({
 	'typo.toml': thread('WdPost'),
 	'empty/sector-manager.cfg': '#[[Miners]]',
 	'bad.txt': 'f05000\nf05oo1\n',
+	'proc/1/comm': 'lotus-miner\n',
+	'proc/1/cmdline': ['lotus-miner', '--miner-repo', at('miner-b'), 'run'].join('\0'),
 })) {
 	await mkdir(dirname(at(path)), { recursive: true });
 	await writeFile(at(path), text);
@@ -85,6 +87,13 @@ test('a note names the miners of --from that --miner overrules', async () => {
 	const flags = { miner: [5000], from: [at('list.txt')] };
 	const { findings } = await surveyMachine(flags, NOTHING_TO_DISCOVER, at('config.toml'));
 	assert.match(findings.notes.join(), /Skipped f05001 and f05002 of --from/);
+});
+
+test('a machine that joins beside a second lotus-miner gets no advice to use --from, which `start` lacks', async () => {
+	const env = { ...NOTHING_TO_DISCOVER, LOTUS_MINER_PATH: at('miner-a') };
+	const { findings } = await surveyMachine({ bootstrap: ['host:4101'] }, env, at('config.toml'), at('proc'));
+	assert.match(findings.notes.join(), /Skipped the lotus-miner that runs in \S+miner-b\. .*\[storage\] paths/);
+	assert.doesNotMatch(findings.notes.join(), /--from/);
 });
 
 test('storage paths name the miners only if nothing else does', async () => {
