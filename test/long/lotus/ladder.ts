@@ -14,6 +14,7 @@
  * - idle standby: stands by beside a healthy lotus-miner. From lotus-miner.
  * - a dead worker: adds PoSt workers, and a storage server with a worker and a second node; kills that worker, which
  *   the page must name. From the mesh.
+ * - sending first: sets `--before-close 59`, and detaches the storage server's disk from its worker. From the mesh.
  * - attach: adds the adapter, and stops the WindowPoSt worker. From lotus-miner, which can get them only from the mesh.
  * - take over: sets active mode, and turns off lotus-miner's WindowPoSt. From the mesh.
  */
@@ -39,7 +40,7 @@ import {
 } from './operator.ts';
 import { membersOf } from './rpc.ts';
 import type { Site } from './site.ts';
-import { addStorageServer } from './storage-server.ts';
+import { addStorageServer, serverDisk } from './storage-server.ts';
 
 /** What the operator carries from one step to a later one. */
 export interface Notes {
@@ -63,6 +64,8 @@ export interface Step {
 const STANDBY_EPOCHS = 20;
 /** Standby's epoch in the step with a late batch. It is earlier, so that a slow lotus-miner has the time to prove. */
 const LATE_BATCH_EPOCHS = 50;
+/** With this setting, standby sends from one epoch after the opening. */
+const FIRST_EPOCHS = 59;
 const PROBE_EPOCHS = 10;
 const OUTAGE = ['miner-software-down', 'deadline-at-risk'];
 
@@ -76,6 +79,7 @@ export const LADDER: readonly Step[] = [
 	{ name: 'standby beside a late batch', mayPage: [...OUTAGE, 'sectors-at-risk'], run: standByLateBatch },
 	{ name: 'standby beside a healthy lotus-miner', run: standByIdle },
 	{ name: 'standby beside a dead storage worker', mayPage: ['miner-software-down'], run: standByDeadWorker },
+	{ name: 'standby that sends first, with a store that Lotus cannot read', run: standByFirst },
 	{ name: 'attach', run: attach },
 	{ name: 'take over', run: takeOver },
 ];
@@ -239,6 +243,25 @@ async function standByDeadWorker(site: Site, notes: Notes): Promise<Deadline> {
 	return deadline;
 }
 
+/**
+ * No probe shows a detached store, because only an admin token can read lotus-miner's index. lotus-miner would skip the
+ * store's sector, and send four epochs after the opening (`SubmitConfidence` in wdpost_changehandler.go).
+ */
+async function standByFirst(site: Site, notes: Notes): Promise<Deadline> {
+	const { storageWorker } = site;
+	await type(site, `poster-node mode f01000 standby --before-close ${FIRST_EPOCHS}`);
+	const deadline = await nextAfterProbes(site);
+	await type(site, storageWorker.command(`storage detach --really-do-it ${serverDisk(site)}`));
+	assert.match(await type(site, `lotus-miner proving check --only-bad ${deadline.index}`), /\bbad \(/);
+
+	await landedBy(site, deadline, notes.sender);
+	await type(site, storageWorker.command(`storage attach ${serverDisk(site)}`));
+	const warnings = notifications(site).filter(({ status, code }) => status === 'firing' && code === 'standby-sending');
+	assert.deepEqual(warnings, [], 'a proof that is sent first does not show that lotus-miner is late');
+	await type(site, `poster-node mode f01000 standby --before-close ${STANDBY_EPOCHS}`);
+	return deadline;
+}
+
 /** Once the other WindowPoSt worker has stopped, only the mesh can make a proof with the sector on the storage server. */
 async function attach(site: Site, notes: Notes): Promise<Deadline> {
 	const { miner, operator, programs } = site;
@@ -275,11 +298,15 @@ async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
 
 /** With its default batching, lotus-miner sends a deadline's three partitions in one message. */
 async function provenByLotus(site: Site, notes: Notes): Promise<Deadline> {
-	// The probes must see the last stop or start before the challenge, or standby sends first.
-	const deadline = await site.chain.deadlineAfter(MINER, (await site.chain.height()) + PROBE_EPOCHS);
+	const deadline = await nextAfterProbes(site);
 	const landed = await landedBy(site, deadline, notes.worker);
 	assert.equal(landed.length, 1);
 	return deadline;
+}
+
+/** The probes must see the last stop or start before the challenge, or standby sends first because of it. */
+async function nextAfterProbes({ chain }: Site): Promise<Deadline> {
+	return chain.deadlineAfter(MINER, (await chain.height()) + PROBE_EPOCHS);
 }
 
 /** `output` is that of the Lotus command that sent the message. */

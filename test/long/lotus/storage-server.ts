@@ -19,9 +19,11 @@ const DELETE_EPOCHS = 3;
 /** A node probes once per epoch, and watches a worker only after it has seen it answer. */
 const PROBE_EPOCHS = 3;
 
+export const serverDisk = ({ programs }: Site): string => join(programs.folder, 'worker-disk');
+
 export async function addStorageServer(site: Site): Promise<void> {
-	const { chain, miner, storageWorker, windowWorker, winningWorker, programs } = site;
-	const disk = join(programs.folder, 'worker-disk');
+	const { chain, miner, storageWorker, windowWorker, winningWorker } = site;
+	const disk = serverDisk(site);
 	await Promise.all([storageWorker, windowWorker, winningWorker].map((worker) => worker.start()));
 	await type(site, storageWorker.command(`storage attach --init --store ${disk}`));
 
