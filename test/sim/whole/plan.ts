@@ -46,6 +46,8 @@ export interface Plan {
 	readonly repair: 'before the printed time' | 'after the proofs' | 'after the close' | 'by itself';
 	/** When a fault passes by itself. The proofs still have enough time then. */
 	readonly passEpoch?: number;
+	/** The `--before-close` of a standby plan, unless it is the default. */
+	readonly beforeCloseEpochs?: number;
 }
 
 /** The index of every miner's next deadline. Its challenge follows the verdicts. */
@@ -282,10 +284,11 @@ export function describeLayout(layout: Layout): string {
 	return [modes.join(' + '), ...traits, ...parts].join('; ');
 }
 
-export function describeFaults({ layout, old, sealEpoch, faults, repair, passEpoch }: Plan): string {
+export function describeFaults({ layout, old, sealEpoch, faults, repair, passEpoch, beforeCloseEpochs }: Plan): string {
 	const describe = ({ kind, place, epoch, endEpoch }: PlannedFault): string =>
 		`${kind} (${place}) at ${epoch}${endEpoch ? ` until ${endEpoch}` : ''}`;
 	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
+	if (beforeCloseEpochs) before.push(`--before-close ${beforeCloseEpochs}`);
 	const steps = [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`];
 	return `${steps.join(', then ')}; null rounds: ${layout.nullRounds?.join(', ') || 'none'}`;
 }

@@ -76,7 +76,7 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'trace'>> {
 	if (plan.faults[0].kind === STANDBY_KIND) await world.time.run(plan.layout.machines[0].proveMs ?? 0);
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
-	if (plan.faults[0].kind === STANDBY_KIND) return { findings: await playStandby(world, plan) };
+	if (plan.faults[0].kind === STANDBY_KIND) return playStandby(world, plan);
 	const losses = recordLosses(world);
 	await age(world, plan);
 	const harm = await watch(world, plan, await inject(world, plan));

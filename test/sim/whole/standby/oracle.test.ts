@@ -1,44 +1,55 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STANDBY_KIND } from '../faults/index.ts';
-import type { Loss } from '../lost-power.ts';
+import { range } from '../layout.ts';
 import type { Plan } from '../plan.ts';
-import { judgeStandby, type Round } from './oracle.ts';
+import { judgeStandby, type Outcome } from './oracle.ts';
+import type { Round } from './rounds.ts';
 
-const layout = { caller: 'curio', softwareMachines: [{ name: 'store', stores: ['/b'] }] };
-
-/** Deadline n opens at epoch 100n. */
-function roundOf(deadline: number, meshMessages: number): Round {
+/** Deadline n opens at epoch 100n. Its partition p has the sector p, and is whole at the opening unless `late` has it. */
+function roundOf(deadline: number, { late = [], hasLanded = true, ...changes } = {}): Round {
 	const open = 100 * deadline;
-	const readyEpochs = new Map([[deadline, open]]);
-	return { miner: 'f01000', deadline, challenge: open - 20, open, close: open + 60, meshMessages, readyEpochs };
+	const partitions = range(4).map((index) => {
+		const provenEpoch = open + (late.includes(index) ? 53 : 0);
+		return { sectors: [index], provenEpoch, wholeEpoch: provenEpoch, hasLanded };
+	});
+	const epochs = { challenge: open - 20, open, close: open + 60, blindEpochs: [] };
+	return { miner: 'f01000', deadline, ...epochs, partitions, meshMessages: 0, unread: new Set(), ...changes };
 }
 
-const lossIn = (deadline: number, path = '/b') =>
-	({ miner: 'f01000', sector: deadline, deadline, epoch: 100 * deadline + 10, places: [path] }) as Loss;
-
-/** The fault begins after the first of four deadlines, and ends before the last. `sent` are those that the mesh has sent. */
-function breaks(rule: string, place: string, losses: readonly Loss[], sent: readonly number[] = []): boolean {
-	const plan = { layout, faults: [{ kind: STANDBY_KIND, place, epoch: 170, endEpoch: 330 }] } as unknown as Plan;
-	const rounds = [1, 2, 3, 4].map((deadline) => roundOf(deadline, Number(sent.includes(deadline))));
-	return judgeStandby(plan, { rounds, losses, notifications: [], calmEpoch: 370 }).some((one) => one.rule === rule);
+/** The fault begins after the first of four deadlines, and ends before the last. `lost` is lost at the opening + 5. */
+function breaks(rule: string, round: Round, lost?: number, changes = {}): boolean {
+	const faults = [{ kind: STANDBY_KIND, place: 'unreadable /b', epoch: 170, endEpoch: 330 }];
+	const plan = { layout: { caller: 'lotus' }, faults, ...changes } as unknown as Plan;
+	const losses = [lost ?? []].flat().map((sector) => ({ ...round, sector, epoch: round.open + 5 }));
+	const outcome = { rounds: [round], losses, notifications: [], calmEpoch: 370, endEpoch: 500 } as unknown as Outcome;
+	return judgeStandby(plan, outcome).some((one) => one.rule === rule);
 }
 
-test('a fault that no probe shows may cost its own sectors in one deadline', () => {
-	const cases = [[lossIn(2)], [lossIn(3)], [lossIn(2), lossIn(3)], [lossIn(2, '/a')], [lossIn(1)], [lossIn(4)]];
-	assert.deepEqual(
-		cases.map((losses) => breaks('provenButLost', 'unreadable /b', losses)),
-		[false, false, true, true, true, true],
-	);
+const FIRST = { beforeCloseEpochs: 59 };
+
+test('a proof must land if the mesh has it in time and can send', () => {
+	const missed = (changes) => breaks('provenButMissed', roundOf(2, { hasLanded: false, ...changes }));
+	const cases = [{}, { blindEpochs: [250] }, { blindEpochs: [255] }, { late: range(4) }, { hasLanded: true }];
+	assert.deepEqual(cases.map(missed), [true, true, false, false, false]);
 });
 
-test('a dead machine may cost nothing', () => {
-	assert.ok(breaks('provenButLost', 'killed store', [lossIn(2)]));
+test('only `--before-close 59` promises a batch, and only one that is whole at the opening', () => {
+	const lost = (changes, plan: object = FIRST) => breaks('wholeButLost', roundOf(2, changes), 1, plan);
+	const cases = [{}, { late: [3] }, { late: [2] }, { blindEpochs: [201] }];
+	assert.deepEqual([...cases.map((changes) => lost(changes)), lost({}, {})], [true, true, false, false, false]);
+	assert.ok(lost({ late: [2] }, { ...FIRST, layout: { caller: 'curio' } }));
 });
 
-test('the mesh may send only between a fault and the calm after it', () => {
-	assert.deepEqual(
-		[1, 2, 3, 4].map((deadline) => breaks('needlessSend', 'killed store', [], [deadline])),
-		[true, false, false, true],
-	);
+test('beside a sound program, only a sector that it could not read may be lost', () => {
+	const rounds = [roundOf(1), roundOf(1, { unread: new Set([1]) }), roundOf(2)];
+	const lost = (round: Round) => breaks('soundButLost', round, 1);
+	assert.deepEqual(rounds.map(lost), [true, false, false]);
+});
+
+test('by default, the mesh may send only between a fault and the calm after it', () => {
+	const sent = (plan) =>
+		range(4, 1).map((at) => breaks('needlessSend', roundOf(at, { meshMessages: 1 }), undefined, plan));
+	assert.deepEqual(sent({}), [true, false, false, true]);
+	assert.deepEqual(sent(FIRST), [false, false, false, false]);
 });

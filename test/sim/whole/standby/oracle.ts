@@ -1,37 +1,30 @@
 /**
- * Judges standby beside a program that loses parts. It reads the plan, the chain and the operator's webhook.
+ * Judges the promises of standby (docs/guides/stand-by.md). It reads the plan, the record of rounds.ts and the
+ * operator's webhook.
  *
- * - `provenButLost`: a sector became faulty. Only the guide's limits excuse that: the first deadline of a fault that no
- *   probe shows, and a proof of the program that landed before the mesh had one.
- * - `needlessSend`: the mesh sent a proof before the first fault or after the last, or notified before the first.
+ * - `provenButMissed`: the mesh had a proof in time, and the partition got none on chain.
+ * - `wholeButLost`: with `--before-close 59`, a batch lost a sector although the mesh had proven it whole by the opening.
+ * - `soundButLost`: before the program's first fault, a sector was lost that it had not failed to read.
+ * - `needlessSend`: the mesh notified before the first fault. Or, with the default time, it sent a proof before the first
+ *   fault or after the last.
+ *
+ * Going first after a fault is only a best effort, so any other loss fails no seed. It must still be announced.
  */
-import { WAYS } from '../faults/parts.ts';
+import { chunksOf } from '../../../support/programs/site.ts';
 import { type Loss, lossText, unannounced } from '../lost-power.ts';
-import { type Finding, headline, openAt } from '../oracle.ts';
+import { type Finding, HANDOVER_EPOCHS, headline, openAt } from '../oracle.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import type { Notification } from '../receivers.ts';
+import { isGap } from './gaps.ts';
+import { SENDS_FIRST } from './plan.ts';
+import type { Round } from './rounds.ts';
 
-/** An outage can fall between two probes unless it lasts this long. */
-const SHOWN_EPOCHS = 2;
-/** From a finished proof until the chain shows it, at the earliest. */
-const SEND_EPOCHS = 3;
-/** From the loss that reveals a fault until the mesh must have learned from it. */
-const LEARN_EPOCHS = 3;
+/** A proof is in time if it exists this many epochs before the close. */
+const MARGIN_EPOCHS = 8;
+/** From the return of a submitter or its full node until its messages are on chain. */
+const SEND_EPOCHS = 6;
 /** Ten minutes. */
 const NOTICE_EPOCHS = 20;
-
-/** One deadline of one miner. */
-export interface Round {
-	readonly miner: string;
-	readonly deadline: number;
-	readonly challenge: number;
-	readonly open: number;
-	readonly close: number;
-	/** The messages from the mesh's sender that reached the chain while it was open. */
-	readonly meshMessages: number;
-	/** By sector: when the mesh first had a proof that could save it. */
-	readonly readyEpochs: ReadonlyMap<number, number>;
-}
 
 export interface Outcome {
 	readonly rounds: readonly Round[];
@@ -39,61 +32,66 @@ export interface Outcome {
 	readonly notifications: readonly Notification[];
 	/** From this epoch the faults are over, and the operator has done what the messages ask. */
 	readonly calmEpoch: number;
+	readonly endEpoch: number;
 }
 
 export function judgeStandby(plan: Plan, outcome: Outcome): Finding[] {
-	return [judgeLosses, judgeQuiet, judgeNotice, judgeEnd].flatMap((judge) => judge(plan, outcome));
-}
-
-/** Curio and lotus-miner report each start. Damocles and a lotus-worker do not, so only a failed probe shows theirs. */
-function isShown({ layout: { caller } }: Plan, { place, epoch, endEpoch }: PlannedFault): boolean {
-	const [way] = place.split(' ');
-	const showsStart = caller === 'curio' || way === 'power-cut' || (caller === 'lotus' && way === 'stopped');
-	return WAYS[way].isShown === true && (showsStart || endEpoch - epoch >= SHOWN_EPOCHS);
+	return [judgeLanding, judgeWhole, judgeSound, judgeQuiet, judgeNotice, judgeEnd].flatMap((judge) =>
+		judge(plan, outcome),
+	);
 }
 
 function roundOf(rounds: readonly Round[], loss: Loss): Round {
 	return rounds.find(({ miner, deadline }) => miner === loss.miner && deadline === loss.deadline);
 }
 
-/** The losses that reveal a fault which no probe shows. Each lotus-miner is a program of its own. */
-function revealing({ layout }: Plan, fault: PlannedFault, { rounds, losses }: Outcome): Loss[] {
-	const [way, target] = fault.place.split(' ');
-	const paths = WAYS[way].paths(layout, target);
-	const caused = losses.filter(
-		(loss) =>
-			loss.epoch >= fault.epoch &&
-			roundOf(rounds, loss).challenge <= fault.endEpoch &&
-			loss.places.some((place) => paths.includes(place)),
-	);
-	const byProgram = Map.groupBy(caused, ({ miner }) => (layout.caller === 'lotus' ? miner : ''));
-	return [...byProgram.values()].flatMap((all) =>
-		all.filter((loss) => roundOf(rounds, loss).open <= all[0].epoch + LEARN_EPOCHS && !followsOwn(loss, all)),
-	);
+function couldLandBy({ blindEpochs }: Round, epoch: number): boolean {
+	return !blindEpochs.some((blind) => epoch - SEND_EPOCHS <= blind && blind <= epoch);
 }
 
-const followsOwn = (loss: Loss, all: readonly Loss[]): boolean =>
-	all.some(({ miner, deadline }) => miner === loss.miner && deadline < loss.deadline);
-
-function wasMeshSlower({ rounds }: Outcome, loss: Loss): boolean {
-	const { close, readyEpochs } = roundOf(rounds, loss);
-	return loss.epoch < Math.min(close, (readyEpochs.get(loss.sector) ?? Infinity) + SEND_EPOCHS);
+function lossFindings(rule: string, lost: readonly Loss[]): Finding[] {
+	return lost.length === 0 ? [] : [{ rule, detail: `${lost.length} sectors, starting with ${lossText(lost[0])}` }];
 }
 
-function judgeLosses(plan: Plan, outcome: Outcome): Finding[] {
-	const excused = plan.faults
-		.filter((fault) => !isShown(plan, fault))
-		.flatMap((fault) => revealing(plan, fault, outcome));
-	const lost = outcome.losses.filter((loss) => !excused.includes(loss) && !wasMeshSlower(outcome, loss));
-	const detail = `the mesh had proven ${lost.map(lossText).join('; ')}`;
-	return lost.length === 0 ? [] : [{ rule: 'provenButLost', detail }];
+function judgeLanding(_plan: Plan, { rounds, endEpoch }: Outcome): Finding[] {
+	return rounds
+		.filter((round) => round.close <= endEpoch && couldLandBy(round, round.close))
+		.filter(({ partitions, close }) =>
+			partitions.some((one) => one.provenEpoch <= close - MARGIN_EPOCHS && !one.hasLanded),
+		)
+		.map(({ miner, deadline }) => ({ rule: 'provenButMissed', detail: `deadline ${deadline} of ${miner}` }));
 }
 
-/** Before the first fault and after the last, the program's proofs land, and the mesh pays nothing. */
-function judgeQuiet({ faults }: Plan, { rounds, notifications, calmEpoch }: Outcome): Finding[] {
+/**
+ * The mesh cannot know where the program's batches begin. So the guide promises a batch only if one of its partitions is
+ * whole together with the two on either side.
+ */
+function judgeWhole({ layout, beforeCloseEpochs }: Plan, { rounds, losses }: Outcome): Finding[] {
+	const batchSize = layout.caller === 'curio' ? 1 : 3;
+	const isPromised = (loss: Loss): boolean => {
+		const round = roundOf(rounds, loss);
+		const { partitions, open } = round;
+		const isWholeAround = (index: number): boolean =>
+			partitions.every(({ wholeEpoch }, other) => Math.abs(other - index) >= batchSize || wholeEpoch <= open);
+		const lostIndex = partitions.findIndex(({ sectors }) => sectors.includes(loss.sector));
+		const batch = chunksOf([...partitions.keys()], batchSize).find((indexes) => indexes.includes(lostIndex));
+		return batch.some(isWholeAround) && couldLandBy(round, loss.epoch);
+	};
+	return lossFindings('wholeButLost', beforeCloseEpochs === SENDS_FIRST ? losses.filter(isPromised) : []);
+}
+
+/** A plan has only one gap. Two could cost a sector: one makes the mesh doubt the program, and the other is skipped. */
+function judgeSound({ faults }: Plan, { rounds, losses }: Outcome): Finding[] {
+	const soundUntil = faults.find((fault) => !isGap(fault))?.epoch ?? Infinity;
+	const lost = losses.filter((loss) => loss.epoch < soundUntil && !roundOf(rounds, loss).unread.has(loss.sector));
+	return lossFindings('soundButLost', lost);
+}
+
+/** Before the first fault and after the last, the program's proofs land, and by default the mesh pays nothing. */
+function judgeQuiet({ faults, beforeCloseEpochs }: Plan, { rounds, notifications, calmEpoch }: Outcome): Finding[] {
 	const sent = rounds
 		.filter(({ challenge, close }) => close <= faults[0].epoch || challenge >= calmEpoch)
-		.filter(({ meshMessages }) => meshMessages > 0)
+		.filter(({ meshMessages }) => meshMessages > 0 && beforeCloseEpochs !== SENDS_FIRST)
 		.map(({ miner, deadline }) => `the mesh sent deadline ${deadline} of ${miner} for a healthy program`);
 	const early = notifications.filter(({ epoch }) => epoch < Math.floor(faults[0].epoch)).map(headline);
 	return [...sent, ...early].map((detail) => ({ rule: 'needlessSend', detail }));
@@ -111,7 +109,9 @@ function judgeNotice({ faults }: Plan, { notifications, losses }: Outcome): Find
 		({ place, epoch, endEpoch }) =>
 			faults.length === 1 && place.startsWith('killed') && endEpoch > epoch + NOTICE_EPOCHS,
 	);
-	const [silent] = unannounced(losses, notifications);
+	// Without its full node, the mesh cannot see a loss.
+	const blindUntil = faults.find(({ place }) => place.startsWith('stopped-full-node'))?.endEpoch ?? -Infinity;
+	const [silent] = unannounced(losses, notifications, blindUntil + HANDOVER_EPOCHS);
 	return [
 		...dead
 			.filter((fault) => !isNamed(fault))
@@ -120,9 +120,13 @@ function judgeNotice({ faults }: Plan, { notifications, losses }: Outcome): Find
 	];
 }
 
-/** The program has proven a deadline in time again, so only a message that reports lost power may still be open. */
-function judgeEnd(_plan: Plan, { notifications }: Outcome): Finding[] {
+/**
+ * A later deadline has been proven in time, so only a message about lost power may still be open. If a page has announced
+ * the loss, no second one follows, and that page stays open instead.
+ */
+function judgeEnd(_plan: Plan, { notifications, losses }: Outcome): Finding[] {
+	const lossCodes = losses.length > 0 ? ['sectors-faulty', 'sectors-at-risk'] : [];
 	return openAt(notifications)
-		.filter((one) => ![one, ...(one.consequences ?? [])].some(({ code }) => code === 'sectors-faulty'))
+		.filter((one) => ![one, ...(one.consequences ?? [])].some(({ code }) => lossCodes.includes(code)))
 		.map((one) => ({ rule: 'unresolved', detail: `still open: ${headline(one)}` }));
 }

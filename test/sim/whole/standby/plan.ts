@@ -1,10 +1,11 @@
-/** Draws a site in standby mode whose miner software loses parts, over several consecutive deadlines. */
+/** Draws a site in standby mode over several consecutive deadlines. Its miner software loses parts, and the mesh has gaps. */
 import { Random } from '../../common/random.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { WAYS } from '../faults/parts.ts';
 import { type Layout, type MachineLayout, type MinerLayout, range } from '../layout.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import { withSoftwareMachines } from '../software-machines.ts';
+import { GAPS } from './gaps.ts';
 
 export const DEADLINES = range(7, 1);
 export const FIRST_CHALLENGE = 2880 + 60 - 20;
@@ -16,20 +17,53 @@ const OUTAGE_EPOCHS = [0.05, 0.2, 1, 3, 12, 25, 40, 70, 130];
 const POWER_CUT_EPOCHS = 6;
 /** After a challenge: around the reads of lotus-miner, of Damocles and of Curio, and during Curio's proof. */
 const MOMENTS = [-10, -1, 0, 1, 9, 19, 20, 22];
-const PARTITION_SECTORS = 4;
+/** The `--before-close` with which standby sends from one epoch after the opening. */
+export const SENDS_FIRST = 59;
+/** The epochs after each challenge. Three in a row at the opening, or two near the close, are beyond what standby promises. */
+const NULL_ROUNDS = [[], [], [], [0], [19], [20], [21], [20, 21], [77], [78]];
 /** From the mesh's first sample proof to the first fault or challenge. */
 const START_EPOCHS = 10;
 
+/** Adds a setting, null rounds and perhaps a gap. They have their own stream, so a change to them keeps the found cases. */
 export function drawStandbyPlan(seed: number): Plan {
+	const random = Random.of(seed, 'standby-gaps');
+	// With an adapter, a gap in the mesh would be a fault of the program too.
+	const { hasAdapter } = drawLostParts(seed).layout.machines[0];
+	const way = random.chance(750) && !hasAdapter ? random.pick(Object.keys(GAPS)) : undefined;
+	// One missing sector counts as a few only among 100.
+	const plan = drawLostParts(seed, way?.endsWith('sector') ? 100 : undefined);
+	const beforeCloseEpochs = random.chance(600) ? SENDS_FIRST : undefined;
+	const nullRounds = random.pick(NULL_ROUNDS).flatMap((at) => DEADLINES.map((_, i) => FIRST_CHALLENGE + 60 * i + at));
+	const layout = { ...plan.layout, nullRounds };
+	if (way === undefined) return { ...plan, layout, beforeCloseEpochs };
+	const faults = [drawGap(random, plan, way), ...(random.chance(500) ? plan.faults : [])];
+	return { ...planOf(seed, layout, faults), beforeCloseEpochs };
+}
+
+/** The gap strikes the same deadline as the program's first fault. */
+function drawGap(random: Random, { layout, faults }: Plan, way: string): PlannedFault {
+	const round = faults[0].epoch < FIRST_CHALLENGE + 40 ? 0 : 1;
+	const isSector = way.endsWith('sector');
+	const epoch = FIRST_CHALLENGE + 60 * round + (isSector ? -3 : random.pick([-3, 0, 10, 19, 22]));
+	const sector = random.pick<number>(layout.miners[0].deadlines[DEADLINES[round]]);
+	const place = `${way} ${isSector ? sector : 0}`;
+	return { kind: STANDBY_KIND, place, epoch, endEpoch: epoch + random.pick([6, 30, 70, 90]) };
+}
+
+/** Only the miner software has faults, and the mesh has the default setting. */
+export function drawLostParts(seed: number, partitionSectors = 4): Plan {
 	const random = Random.of(seed, 'standby');
-	const layout = drawLayout(random);
+	const layout = drawLayout(random, partitionSectors);
 	// Some sites have a healthy deadline first, from which the mesh learns the program's usual time.
 	const challenge = FIRST_CHALLENGE + random.pick([0, 0, 0, 60]);
 	const faults = [drawFault(random, layout, Object.keys(WAYS), challenge)];
-	// Of two faults that no probe shows, the chain could not tell which one a deadline has revealed.
 	const second = drawFault(random, layout, ['killed', 'stopped'], challenge + random.pick([0, 0, 60]));
 	const isLasting = second.endEpoch - second.epoch > 1;
 	if (random.chance(400) && isLasting && second.place !== faults[0].place) faults.push(second);
+	return planOf(seed, layout, faults);
+}
+
+function planOf(seed: number, layout: Layout, faults: PlannedFault[]): Plan {
 	faults.sort((a, b) => a.epoch - b.epoch);
 	const sampleEpochs = layout.machines[0].proveMs / EPOCH_MS;
 	const startEpoch = Math.floor(Math.min(faults[0].epoch, FIRST_CHALLENGE) - sampleEpochs) - START_EPOCHS;
@@ -51,18 +85,18 @@ function drawFault(random: Random, layout: Layout, ways: readonly string[], chal
 }
 
 /** The mesh may be slower or faster than the program. Both have their proofs before standby usually sends. */
-function drawLayout(random: Random): Layout {
+function drawLayout(random: Random, partitionSectors: number): Layout {
 	const caller = random.pick(
 		random.chance(800) ? (['lotus', 'curio'] as const) : (['damocles', 'ext-prover'] as const),
 	);
 	const ids = range(random.pick([1, 1, 2]), 1000);
-	const size = PARTITION_SECTORS * (ids.length === 1 ? random.pick([1, 2, 3, 4]) : 1);
+	const size = partitionSectors * (ids.length === 1 ? random.pick([1, 2, 3, 4]) : 1);
 	const miners = ids.map(
 		(id, index): MinerLayout => ({
 			id,
 			mode: 'standby',
 			periodOffset: index * random.pick([0, 30]),
-			partitionSectors: PARTITION_SECTORS,
+			partitionSectors,
 			deadlines: Object.fromEntries(DEADLINES.map((deadline, at) => [deadline, range(size, at * size)])),
 		}),
 	);
@@ -74,7 +108,7 @@ function drawLayout(random: Random): Layout {
 		name: 'main',
 		roles: ['chain', 'submitter', 'prover'],
 		slots: 1,
-		proveMs: (meshEpochs * EPOCH_MS) / ((ids.length * size) / PARTITION_SECTORS),
+		proveMs: (meshEpochs * EPOCH_MS) / ((ids.length * size) / partitionSectors),
 		receivers: ['ops'],
 		hasRecord: true,
 		hasAdapter,
