@@ -70,6 +70,8 @@ export class Demand {
 
 	/** Call this before showing the results of monitoring. */
 	async read(): Promise<void> {
+		// The sector watch drops its reports as soon as they are not wanted, which can be seconds before the next pass.
+		if (!this.isWanted) this.#isResting = true;
 		this.#readMs = this.#node.clock.now();
 		await this.update();
 	}

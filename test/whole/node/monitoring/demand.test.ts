@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Hono } from 'hono';
+import { parseConfig } from '../../../../src/node/base/config/config.ts';
 import { Queries } from '../../../../src/node/base/messaging/queries.ts';
+import { Demand } from '../../../../src/node/monitoring/demand.ts';
 import { MINER } from '../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { Random } from '../../../sim/common/random.ts';
 import { largeLayout, named } from '../../../sim/whole/large-mesh.ts';
@@ -8,6 +11,7 @@ import type { Machine } from '../../../sim/whole/machine.ts';
 import { webhookOf } from '../../../sim/whole/receivers.ts';
 import { inject } from '../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../sim/whole/world.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 
 /** Members notice the same fault this far apart. */
 const START_TOLERANCE_MS = 20_000;
@@ -25,6 +29,25 @@ async function answersOf(machine: Machine) {
 		metrics: metrics.match(/^poster_miner_(verdict|power|sectors).*/gm).toSorted(),
 	};
 }
+
+test('a read fetches the reports if they were due to be dropped, even before a pass has begun the rest', async (t) => {
+	const clock = new ManualClock();
+	const demand = new Demand({
+		clock,
+		control: { routes: new Hono(), publicRoutes: new Hono() },
+		core: { hasQuietRoles: () => true, members: () => [] },
+		settings: { current: parseConfig('', 'config.toml') },
+		tasks: { run: (_name, task) => task(t.signal) },
+	});
+	await demand.read();
+	const fetches = t.mock.method(demand, 'fetchReports');
+	await demand.read();
+	assert.equal(fetches.mock.callCount(), 0);
+	clock.advance(300_000);
+	assert.equal(demand.isWanted, false);
+	await demand.read();
+	assert.equal(fetches.mock.callCount(), 1);
+});
 
 test('a member of a large mesh that only stores sectors', async (t) => {
 	using world = await World.start(largeLayout(31, 1, 6_000));
