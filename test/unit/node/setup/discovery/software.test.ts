@@ -278,6 +278,15 @@ test("Curio's entry lists every machine, and the home gets tokens instead of its
 	assert.deepEqual(attached.config.miner_software[0].api, api);
 });
 
+test("Curio's entry lists all 300 machines of a large cluster, and the node accepts it", async (t) => {
+	const machine = await openMachine(t);
+	const { machines, layerFile } = await startCurio(t, { miners: [1001], machines: Array(300).fill({}) });
+	await machine.listProcess(`curio run --listen ${machines[0].hostPort}`);
+	const { config, home } = await machine.init('--from', layerFile);
+	assert.equal(config.miner_software[0].api.length, machines.length);
+	await loadConfig(join(home, 'config.toml'));
+});
+
 test('a node that reads nothing through Curio gets no admin token', async (t) => {
 	const machine = await openMachine(t);
 	const curio = await openCurio(t, machine);
