@@ -157,16 +157,19 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 		publish: (type, subject, value) =>
 			shared.set(`${members.self}/${type.name}`, { type, author: members.self, subject, value }),
 	};
+	const warnings: string[] = [];
+	const log = { warn: (_facts, message: string) => warnings.push(message) };
 	const start = () => {
 		const { handle, ask } = ownQueries();
 		const queries = { handle, ask: askOneOf(holders) };
 		const ports = { chain, members, clock, signal, queries, values, cursors: cursors ?? { coverage: () => undefined } };
-		return { ask, local: new LocalMiners(ports, { head, alarms: () => [] }, () => true) };
+		return { ask, local: new LocalMiners({ ...ports, log }, { head, alarms: () => [] }, () => true) };
 	};
 	let { ask, local } = start();
 	return {
 		inputs,
 		members,
+		warnings,
 		ask: (query, request) => ask(query, request),
 		/** Only the shared values remain. */
 		restart(self = members.self) {

@@ -24,10 +24,8 @@ export const healthLimits = {
 	/** Queued checks per storage path (32 requests), and those that run at once while no proof is being read. */
 	checkQueue: 4096,
 	checksPerPath: 16,
-	/** Failed sectors that a storage node remembers per miner. */
+	/** Failed sectors that a storage node remembers per miner, also across a restart. That is 512 TiB of damage. */
 	failedSectors: 16 * KIB,
-	/** Failed sectors per miner that survive a restart. They are stored as one value, at each poll after a change. */
-	storedFailures: KIB,
 	/** Failed sectors of one path that are read again in one batch. The next batch follows only if one is readable. */
 	failedRechecks: 16,
 	/** Each deadline is pre-checked within this many epochs before its challenge: six hours. */

@@ -180,7 +180,7 @@ export const operatorLimits = {
 	alertSenders: 3,
 	/** Consecutive failed requests that raise `alert-delivery`. */
 	alertFailures: 3,
-	/** Acks and mutes that the mesh keeps, including ended ones until their expiry. They fit one statement. */
+	/** Acks and mutes that the mesh keeps, including ended ones until their expiry. */
 	silences: 100,
 	/** The default durations of an ack and of a mute, the longest duration of either, and the length of its reason. */
 	ackMs: 86_400_000,

@@ -66,21 +66,15 @@ test('a check searches the disks for 16 unlisted sectors, and calls the others m
 	}
 });
 
-test('a restart remembers the lowest 1,024 damaged sectors', async () => {
+test('a restart remembers as many damaged sectors as a running node does', async () => {
 	const { proofType, miner, randomness } = workOf(fakeManifest(0));
-	const failure = { path: '/a', cause: 'failed', detail: '' } as const;
-	for (const count of [limits.storedFailures, limits.storedFailures + 1]) {
-		const store = new MemoryStore();
-		const failed = fakeManifest(...range(count)).map((sector) => ({
-			challenge: { proofType, miner, randomness },
-			sector,
-			failure,
-		}));
-		await new DamageStore(store).save(MINER, failed.toReversed());
-		const loaded = await new DamageStore(store).load(MINER);
-		assert.deepEqual(
-			loaded.map(({ sector }) => sector.number),
-			range(limits.storedFailures),
-		);
-	}
+	const failure = { path: '/a', cause: 'failed', detail: 'x'.repeat(500) } as const;
+	const store = new MemoryStore();
+	const failed = fakeManifest(...range(limits.failedSectors)).map((sector) => ({
+		challenge: { proofType, miner, randomness },
+		sector,
+		failure,
+	}));
+	await new DamageStore(store).save(MINER, failed);
+	assert.equal((await new DamageStore(store).load(MINER)).length, failed.length);
 });

@@ -102,7 +102,7 @@ export class Alerts {
 		this.#options = options;
 		this.#config = options.config;
 		this.#journal = new Journal(options);
-		this.silences = new Silences(values, clock);
+		this.silences = new Silences(values, clock, options.log);
 		this.configure(options.config, receivers);
 		// Receipts mark this node as a sender. Retract those of receivers that left the config while the node was stopped.
 		for (const { author, subject } of values.list(RECEIPTS)) {

@@ -20,6 +20,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import { type Group, sectorsOf } from '../alarms/group.ts';
@@ -36,6 +37,7 @@ export type Terms = Pick<Silence, 'reason' | 'by'> & { readonly forMs: number };
 export class Silences {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
+	readonly #log: Log;
 	readonly #losses: KnownLosses;
 	/** The newest version of each silence, by id. Ended ones stay until their `keptWallMs`. Only `#merge` changes it. */
 	#byId = new Map<string, Silence>();
@@ -45,7 +47,8 @@ export class Silences {
 	 */
 	#waitingSinceMs = new Map<string, number>();
 
-	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock) {
+	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock, log: Log) {
+		this.#log = log;
 		this.#values = values;
 		this.#clock = clock;
 		this.#losses = new KnownLosses(values, clock);
@@ -185,7 +188,7 @@ export class Silences {
 		// A node that starts after the work has overrun must still learn that it was announced (announced-work.ts).
 		const keptWallMs = untilWallMs + (target.kind === 'mute' ? limits.muteMs : 0);
 		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs });
-		const hasRoom = withinLimits([...others, silence]).length > others.length;
+		const hasRoom = others.length < limits.silences && fitStatement([...others, silence]).length > others.length;
 		if (!hasRoom) {
 			throw new PosterError('alerts-too-many', `the mesh already has ${others.length} acks and mutes`, {
 				advice: 'End some with `poster-node alerts unack --all` or `poster-node alerts unmute --all`.',
@@ -210,11 +213,16 @@ export class Silences {
 		const newest = [...new Map(all.map((silence) => [silence.id, silence])).values()];
 		// If space runs out, the silences that have ended are dropped first.
 		newest.sort((a, b) => b.untilWallMs - a.untilWallMs || b.changedWallMs - a.changedWallMs);
-		const kept = withinLimits(newest);
+		const kept = newest.slice(0, limits.silences);
 		const isUnchanged = kept.length === this.#byId.size && kept.every((one) => this.#byId.get(one.id) === one);
 		if (isUnchanged) return;
 		this.#byId = new Map(kept.map((silence) => [silence.id, silence]));
-		this.#values.publish(SILENCES, 'all', kept);
+		// A silence grows with the miners that it covers. One that no longer fits the statement still holds, because each
+		// running member got it directly. But a member that restarts cannot get it back.
+		const shared = fitStatement(kept);
+		this.#values.publish(SILENCES, 'all', shared);
+		if (kept.slice(shared.length).some(({ untilWallMs }) => untilWallMs > now))
+			this.#log.warn({}, 'some acks and mutes are too large to store, and end if this node restarts; end unused ones');
 	}
 }
 
@@ -226,9 +234,4 @@ function byVersion(a: Silence, b: Silence): number {
 	const knownFields = ({ covered, forMs }: Silence): number =>
 		Number(covered !== undefined) + Number(forMs !== undefined);
 	return a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || knownFields(a) - knownFields(b);
-}
-
-/** Cuts the list to what one statement can hold. */
-function withinLimits(silences: readonly Silence[]): Silence[] {
-	return fitStatement(silences.slice(0, limits.silences));
 }

@@ -41,7 +41,7 @@ const UPDATES_PER_EPOCH = 6;
 
 type ComingProofs = NonNullable<SoftwareView['comingProofs']>;
 
-interface Sources extends FaultSources, Needs<'clock' | 'values' | 'roster' | 'tasks'> {
+interface Sources extends FaultSources, Needs<'clock' | 'log' | 'values' | 'roster' | 'tasks'> {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly chain: Chain;
 	readonly health: FaultSources['health'] & Pick<Health, 'check' | 'summaries'>;

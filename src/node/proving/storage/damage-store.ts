@@ -5,6 +5,7 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
+import { fitStatement } from '../../base/messaging/bounds.ts';
 import { FailedCheck } from './sector-queries.ts';
 
 const Stored = z.array(FailedCheck);
@@ -36,11 +37,8 @@ export class DamageStore {
 	async save(miner: ActorId, failed: Iterable<FailedCheck>): Promise<void> {
 		const damaged = [...failed].filter(({ failure }) => failure.cause !== 'unavailable');
 		damaged.sort((a, b) => a.sector.number - b.sector.number);
-		// The paths with the least damage come first, so that a ruined disk does not take the room of the others.
-		const byPath = [...Map.groupBy(damaged, ({ failure }) => failure.path).values()].sort(
-			(a, b) => a.length - b.length,
-		);
-		const value = encodeCbor(byPath.flat().slice(0, limits.storedFailures));
+		// `limits.failedSectors` of them fit, unless their errors are a thousand characters long.
+		const value = encodeCbor(fitStatement(damaged, limits.storeValueBytes));
 		if (equalBytes(value, this.#saved.get(miner) ?? NONE)) return;
 		await this.#store.write([{ type: 'put', key: keyOf(miner), value }]);
 		this.#saved.set(miner, value);

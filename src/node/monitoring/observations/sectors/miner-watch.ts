@@ -55,7 +55,7 @@ const SPEED_MS_PER_PATH = 1_000;
 export const RISK_DELAY_EPOCHS = 3;
 const RISK_DELAY_MS = 3_000;
 
-export interface WatchPorts extends Needs<'queries' | 'clock' | 'values'> {
+export interface WatchPorts extends Needs<'queries' | 'clock' | 'log' | 'values'> {
 	readonly chain: Chain;
 	readonly members: MinerMembers;
 	readonly cursors: PrecheckCursors;
@@ -120,7 +120,7 @@ export class MinerWatch {
 		this.#otherLiveSectors = otherLiveSectors;
 		this.#ports = ports;
 		this.#reader = new MinerReader(ports.chain, miner);
-		this.#records = new LossRecords(ports.values, ports.members.self, miner);
+		this.#records = new LossRecords(ports, ports.members.self, miner);
 		this.#faults = new FaultWatch(ports.chain);
 		this.#arrivals = new Arrivals(ports.chain, this.copies);
 	}

@@ -86,6 +86,7 @@ export function startHealth(
 		queries,
 		members,
 		clock,
+		log,
 		values: node.values,
 		cursors: new PrecheckCursors(node.values),
 		signal: tasks.signal,

@@ -124,6 +124,17 @@ test('one mute too many is refused, and ended ones make room', async () => {
 	assert.equal(fixture.alerts.silences.list().length, limits.silences);
 });
 
+test('mutes that grow beyond one statement stay in force', async () => {
+	const fixture = await AlertsFixture.settled();
+	const { silences } = fixture.alerts;
+	const counts = { atRisk: 100, faulty: 10, total: 110 };
+	const harm = Object.fromEntries(Array.from({ length: 80 }, (_, index) => [`f0${1000 + index}`, counts]));
+	const rack = Array.from({ length: 20 }, (_, index) => silences.mute({ node: `storage-${index}` }, terms(60)));
+	for (const mute of rack) silences.adopt({ ...mute, covered: { severity: 'critical', harm, joined: [] } });
+	silences.sync();
+	assert.equal(silences.list().length, rack.length);
+});
+
 test('a fault that returns after its resolve pages again, even if its ack still runs and the node has restarted', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.disks = [lostDisk()];

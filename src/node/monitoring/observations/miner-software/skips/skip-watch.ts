@@ -41,7 +41,7 @@ const SAMPLE_SECTORS = 8;
 /** The state shows a proof from a deadline's last epoch this long after the close. */
 const CLOSING_EPOCHS = 2;
 
-interface SkipSources extends Needs<'core' | 'values'> {
+interface SkipSources extends Needs<'core' | 'log' | 'values'> {
 	readonly chain: Chain;
 	readonly history: Pick<History, 'get' | 'add'>;
 	readonly health: Pick<Health, 'state' | 'check'> & Stores;

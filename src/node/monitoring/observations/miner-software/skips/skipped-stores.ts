@@ -46,7 +46,11 @@ const SKIPPED_STORES: ValueType<readonly StoreSkip[]> = {
 	renew: false,
 };
 
+const TOO_MANY_STORES =
+	'the miner software has skipped sectors in more stores than can be recorded; check its log for skips after the alarm ends';
+
 type Values = Pick<SharedValues, 'list'>;
+type Writer = Needs<'core' | 'log' | 'values'>;
 
 /**
  * Stands for every store without a path, such as those behind a proxy. In a skip of a release before 0.14, it also
@@ -94,15 +98,20 @@ export function skipsConcerning(values: Values, members: Pick<MemberDirectory, '
  * Publishes what all members know, with these changes. Each chain node keeps such a copy, because a member's statements
  * are dropped when it leaves the roster.
  */
-export function recordSkips(node: Needs<'core' | 'values'>, miner: ActorId, changes: readonly StoreSkip[]): void {
+export function recordSkips(node: Writer, miner: ActorId, changes: readonly StoreSkip[]): void {
 	const records = recordsOf(node.values, miner);
-	const merged = fitStatement(merge([...changes, ...records.flatMap(({ value }) => value)]));
+	const all = merge([...changes, ...records.flatMap(({ value }) => value)]);
+	// The open skips come first, and any one of them makes standby send first. So a cut matters only after the program
+	// has proven all the hundreds of recorded stores again.
+	const merged = fitStatement(all);
+	if (changes.length > 0 && all[merged.length]?.isEnded === false)
+		node.log.warn({ miner, recorded: merged.length }, TOO_MANY_STORES);
 	const published = records.find(({ author }) => author === node.core.self)?.value ?? [];
 	if (!isDeepStrictEqual(merged, published)) node.values.publish(SKIPPED_STORES, String(miner), merged);
 }
 
 /** Ends every open skip, because the operator says so. Returns the miners that had one. */
-export function forgetSkips(node: Needs<'core' | 'values'>): ActorId[] {
+export function forgetSkips(node: Writer): ActorId[] {
 	const miners = recordedMiners(node.values).filter((miner) => openSkips(node.values, miner).length > 0);
 	for (const miner of miners) recordSkips(node, miner, openSkips(node.values, miner).map(ended));
 	return miners;

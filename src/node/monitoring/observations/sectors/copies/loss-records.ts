@@ -3,7 +3,7 @@
  * chain node could not say which disk had it. The records are shared values, which survive a restart.
  *
  * Invariant: a node's record fits in one shared value, and is published only when it changes. Places that do not fit
- * are dropped from its end.
+ * are dropped from its end, with a warning. Their sectors still count as at risk after a restart, but without a place.
  *
  * Example: sectors 7 and 8 vanish from a:/disk1, and the chain node restarts. `lostFiles` returns that place with both
  * sectors, so the alarm still names a:/disk1.
@@ -13,9 +13,11 @@ import { encodeCbor, equalBytes } from '../../../../../codec/cbor.ts';
 import type { Bitfield } from '../../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import type { Log } from '../../../../../ports/log.ts';
 import { list, text } from '../../../../base/messaging/bounds.ts';
 import { bitfield, optional } from '../../../../base/messaging/fields.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import type { Needs } from '../../../../base/node-base.ts';
 import type { Place } from './copies.ts';
 
 export type Loss = Place & { readonly sectors: Bitfield };
@@ -34,14 +36,21 @@ const LOST_FILES: ValueType<readonly Loss[]> = {
 	renew: false,
 };
 
+const TOO_MANY_PLACES =
+	'too many paths have lost files to record them all; note them from `poster-node status` before you restart this node';
+
 const encoded = (losses: readonly Loss[]): Uint8Array => encodeCbor(LOST_FILES.schema.encode(losses));
 
 export class LossRecords {
 	readonly #values: Pick<SharedValues, 'list' | 'publish'>;
 	readonly #self: NodeId;
 	readonly #subject: string;
+	readonly #log: Log;
+	/** True while the record lacks places. The warning is logged when that begins. */
+	#isFull = false;
 
-	constructor(values: Pick<SharedValues, 'list' | 'publish'>, self: NodeId, miner: ActorId) {
+	constructor({ values, log }: Needs<'values' | 'log'>, self: NodeId, miner: ActorId) {
+		this.#log = log;
 		this.#values = values;
 		this.#self = self;
 		this.#subject = String(miner);
@@ -57,6 +66,9 @@ export class LossRecords {
 	setLostFiles(losses: readonly Loss[]): void {
 		const kept = losses.slice(0, limits.riskAlarms);
 		while (encoded(kept).length > limits.extensionBytes) kept.pop();
+		const isFull = kept.length < losses.length;
+		if (isFull && !this.#isFull) this.#log.warn({ miner: this.#subject, places: losses.length }, TOO_MANY_PLACES);
+		this.#isFull = isFull;
 		const known = this.#list().find(({ author }) => author === this.#self)?.value ?? [];
 		if (!equalBytes(encoded(kept), encoded(known))) this.#values.publish(LOST_FILES, this.#subject, kept);
 	}

@@ -66,16 +66,17 @@ export async function unindexedRisks(
 	{ sectors: missingFromIndex, paths: droppedPaths, undeclared }: Unindexed,
 ): Promise<readonly UnindexedRisk[]> {
 	if (droppedPaths.length === 0 && missingFromIndex.size === 0) return [];
+	// A full list may lack further stores. The index is then wrong on a large scale, so any store is taken to be affected.
+	const isListFull = undeclared?.stores.length === limits.riskAlarms;
 	// Begin with an empty risk for each working path, by node and by path.
 	const stores = inventories.map((inventory) =>
 		inventory.paths.map((_, index): Store | undefined => {
 			const { node, path, id, problem } = copyAt(inventory, index) as Copy;
 			if (problem !== null) return undefined;
-			const redeclaring = undeclared?.stores.includes(id ?? '') ? undeclared.advice : undefined;
-			return {
-				isDropped: droppedPaths.some((one) => one.node === node && one.path === path),
-				risk: { place: { node, path }, count: 0, first: [], deadlines: new Set(), redeclaring },
-			};
+			const isDropped = droppedPaths.some((one) => one.node === node && one.path === path);
+			const isUndeclared = undeclared?.stores.includes(id ?? '') || (isListFull && !isDropped);
+			const redeclaring = isUndeclared ? undeclared?.advice : undefined;
+			return { isDropped, risk: { place: { node, path }, count: 0, first: [], deadlines: new Set(), redeclaring } };
 		}),
 	);
 	for (const [page, partitions] of partitionsByPage(state)) {

@@ -103,10 +103,8 @@ test('a damaged sector keeps its alarm while its node is down, and is not health
 	assert.ok(miners.report().summary.atRisk > 0);
 });
 
-test('a node remembers a damaged sector even if its mount goes away and another path has used up the limit', async () => {
-	const old = { path: '/old', sectors: range(limits.storedFailures) };
-	const store = holder('s1', old, { path: '/b', sectors: [5000] });
-	await read(store, old.sectors, 'short');
+test('a node remembers a damaged sector even if its mount goes away', async () => {
+	const store = holder('s1', { path: '/b', sectors: [5000] });
 	await read(store, [5000], 'short', { detail: '/b/sealed' });
 	await read(store, [5000], 'unavailable');
 	await store.sectors.save();
@@ -140,6 +138,30 @@ test('a new loss is named and counted even beyond the limit of alarms, and is an
 		);
 		assert.notDeepEqual(miners.essentials(), notice);
 	}
+});
+
+test('a chain node warns once if it cannot record the place of every lost file', async () => {
+	const disks = range(limits.riskAlarms + 1).map((at) => ({ path: `/${at}`, sectors: [at] }));
+	const store = holder('s1', ...disks);
+	const miners = localMiners({ 30: [partition(range(disks.length))] }, [store]);
+	await miners.pass(1);
+	for (const [kept, warnings] of [
+		[1, 0],
+		[0, 1],
+	]) {
+		store.scan(...disks.map((disk, at) => (at < kept ? disk : { ...disk, sectors: [] })));
+		await miners.pass(4);
+		assert.equal(miners.warnings.length, warnings);
+	}
+});
+
+test('an index that is wrong about more stores than are listed gets the advice for the index on all', async () => {
+	const disks = range(limits.riskAlarms + 1).map((at) => ({ path: `/${at}`, id: `id-${at}`, sectors: [at] }));
+	const miners = localMiners({ 30: [partition(range(disks.length))] }, [holder('s1', ...disks)]);
+	miners.inputs.mode = 'shadow';
+	const undeclared = { stores: disks.slice(1).map(({ id }) => id), advice: 'Redeclare.' };
+	miners.members.unindexed = () => ({ sectors: Bitfield.of(range(disks.length)), paths: [], undeclared });
+	assert.deepEqual(new Set((await miners.pass(1)).map(({ facts }) => facts.advice)), new Set(['Redeclare.']));
 });
 
 test('an updated sector that loses its files is at risk, even if another node still has the old replica', async () => {
