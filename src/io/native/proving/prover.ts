@@ -2,7 +2,8 @@
  * Implements `ProverSlot` with a worker process: `poster-native prove`, or an external prover. Each device has its own
  * process, so a fault affects only that device's jobs. `NativeChild` starts that process, and replaces it when it exits.
  *
- * A job is one request, which the worker answers with `phase` frames. It then ends in one of three ways:
+ * A slot proves one job at a time. A job is one request, which the worker answers with messages ("frames") that name
+ * its `phase`. It then ends in one of three ways:
  *
  * - The worker sends the `proof`.
  * - The worker refuses the job, or dies. `toSlotError` says whether the job or the slot is to blame.
@@ -63,6 +64,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 	readonly #dialect: ProverDialect;
 	#busy = false;
 
+	/** Equal for the slots that share one process. */
 	get program(): NativeChild {
 		return this.#child;
 	}

@@ -2,8 +2,8 @@
  * Makes one HTTP request to a receiver, and says whether it was accepted. Services differ in how they refuse: with an
  * HTTP status, or with HTTP 200 and an error in the body.
  *
- * Invariant: a failure's text has only a status or an error code. A response or an error message may quote the URL,
- * which can be a secret.
+ * Invariant: a failure's text has only a status, an error code or the name of a proxy variable. A response or an error
+ * message may quote the URL, which can be a secret.
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';

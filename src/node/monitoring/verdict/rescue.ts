@@ -26,6 +26,8 @@ import { isBeyondRescue } from './time-left.ts';
 import { canProveAlone } from './whole-path.ts';
 
 /**
+ * `path` is not a storage path, but all the members and programs that one miner's proofs pass through.
+ *
  * `causes` are the incidents that put the miner at risk. `stopping` are those that stop whole proofs, and not only
  * some sectors. `fitsWithReserve` says that the proofs fit into the slots if the reserve slots help.
  */
@@ -81,8 +83,8 @@ function makesSoftwareMiss(path: MinerPath, cause: Incident, stopping: readonly 
 }
 
 /**
- * A rescue uses the slots that now serve the miner software's requests (`capacity` alarms) or make shadow proofs (`plan`
- * alarms). If they are too slow for those, they are too slow for the rescue.
+ * A rescue uses the provers that now serve the miner software's requests or make shadow proofs. If they are too slow
+ * for those, they are too slow for the rescue. The alarm's component is `capacity` for requests, and `plan` otherwise.
  */
 function lacksCapacity(path: MinerPath, causes: readonly Incident[], stopping: readonly Incident[]): boolean {
 	if (causes.some(({ component }) => component === 'capacity')) return true;

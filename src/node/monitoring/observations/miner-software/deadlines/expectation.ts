@@ -18,7 +18,8 @@
  * is ready at 43. We then wait until 48. If it is back at 45, it is ready at 72, and we wait no longer than that.
  *
  * Invariant: we never wait into the safety margin, the last `limits.marginEpochs` before the close. A program that is
- * back by `latestReturn` is expected to be ready before that margin.
+ * back by `latestReturn` is expected to be ready before that margin, unless step 2 delays it. It then still has the
+ * shorter `limits.lastEpochs` to spare.
  */
 import { limits } from '../../../../../domain/limits.ts';
 import { type ProvingSoftware, startEpochsOf } from '../find-software.ts';
@@ -87,8 +88,8 @@ export class Expectation {
 		const warmUpEpochs = restarts ? WARM_UP_EPOCHS : 0;
 		// Coming back before the usual start would gain nothing.
 		const latest = Math.max(this.#usualStart, latestStart - warmUpEpochs);
-		// Repeating the previous deadline delays the program until the opening at most. That does no harm if its work still
-		// fits between the opening and the close. Otherwise it must return early enough to do the work of both deadlines.
+		// Repeating the previous deadline delays the program until the opening at most. We accept that if it then still
+		// ends `lastEpochs` before the close. Otherwise it must return early enough to do the work of both deadlines.
 		const fitsAfterOpening = this.#open + this.workEpochs <= this.#close - limits.lastEpochs;
 		return this.#repeatsPrevious && !fitsAfterOpening ? latest - this.workEpochs : latest;
 	}

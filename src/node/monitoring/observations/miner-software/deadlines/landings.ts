@@ -41,7 +41,7 @@ interface Search {
 	readonly partitionCounts: readonly number[];
 }
 
-/** The past deadlines that are comparable with the open one, newest first. A chain node has the miner's state. */
+/** The past deadlines that are comparable with the open one, newest first. It takes the state from a full node. */
 export function recentLandings(
 	history: Pick<History, 'get'>,
 	{ current, deadlines }: MinerState,
