@@ -76,7 +76,7 @@ export const damocles: KnownProgram = {
 	// A finished job outlives a restart, and gives the same request its old error or its old faults
 	// (impl/prover/worker/job_mgr_kv.go:118). One with faults counts as succeeded, so only `--all` lists it.
 	requestAgain: ({ deadline }) =>
-		`${RESTART} ${splitBatchesAdvice('Miners.PoSt')} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each job that \`wdpost list --all\` shows as Failed or Faults since the challenge of deadline ${deadline}.`,
+		`${RESTART} ${splitBatchesAdvice('Miners.PoSt')} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each job that \`wdpost list --all\` shows as Failed or Faults since the challenge of deadline ${deadline}. For another port than 1789, add --listen :PORT after util.`,
 	sendAgain: () => `${RESTART} If sophon-messager is down, start that instead.`,
 };
 
