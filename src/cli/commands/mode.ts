@@ -14,6 +14,7 @@ import { limits } from '../../domain/limits.ts';
 import { type MinerMode, MODES, sendsNothing } from '../../domain/mode.ts';
 import { type EarlierSetting, wayBack } from '../../domain/rescue.ts';
 import { withoutSender } from '../../domain/roster.ts';
+import { isSetToSendFirst } from '../../domain/standby.ts';
 import { parseMinerList } from '../../node/entry/home.ts';
 import { type Delivery, inOneVersion, MODE, type ModeRow, withSender } from '../../node/entry/roster.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
@@ -208,10 +209,12 @@ export function describeMode(row: ModeRow): string {
 		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow.';
 		return `${miner}: ${name}, but the mesh cannot send now. ${senderRefused.replace(/\.?$/, '.')}${next}`;
 	}
+	const epochs = beforeCloseEpochs ?? limits.standbyEpochs;
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
 		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		standby: sendsFirst ?? standbyText(beforeCloseEpochs ?? limits.standbyEpochs),
+		// The text about a fault says when sending first ends, which is wrong for a setting that always sends first.
+		standby: sendsFirst === undefined || isSetToSendFirst(epochs) ? standbyText(epochs) : sendsFirst,
 		active: 'sends every proof',
 	};
 	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;

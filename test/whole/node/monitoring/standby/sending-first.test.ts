@@ -35,6 +35,7 @@ test('the death of the miner software still pages', LONG, async () => {
 	using world = await start('lotus');
 	world.callers[0].kill();
 	await expectAmong(world, 'critical miner-software-down');
+	assert.match((await world.machine('one').cli('mode')).stdout, /sends each fully proven batch first/);
 	await world.runTo(close + 1);
 	assert.deepEqual(world.chain.faults(1000), []);
 });
