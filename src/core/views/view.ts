@@ -59,7 +59,7 @@ type ViewsContext = Runtime &
 	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'providers' | 'localReads' | 'refusals'> &
 	Pick<ProofsState, 'results' | 'unverified' | 'objections' | 'prefetching'> &
-	Pick<SubmissionState, 'submissions' | 'senders' | 'messages'> &
+	Pick<SubmissionState, 'submissions' | 'senders' | 'messages' | 'fallbackRequests'> &
 	Pick<SlotsState, 'slots' | 'durations'> &
 	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released' | 'reserve' | 'shadowMiners'>;
 

@@ -21,6 +21,7 @@
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
+import { findShortfall } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import { type StandbyTurn, standbySendEpoch } from '../../../domain/standby.ts';
@@ -37,7 +38,7 @@ import { urgentFrom } from '../timing.ts';
 export type StandbyContext = Uses<
 	'roster' | 'extensions' | 'partitions' | 'manifests' | 'holdings' | 'refusals' | 'results' | 'objections' | 'messages'
 > &
-	Uses<'submissions'>;
+	Uses<'submissions' | 'fallbackRequests'>;
 
 /** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
 const UNKNOWN_SOFTWARE: SoftwareView = { partitionsPerMessage: 3, unreadable: Bitfield.empty };
@@ -151,13 +152,19 @@ const isMissing = ({ localView, posted }: Partition): boolean => localView === '
 /**
  * True if the mesh can void the batch without any loss: it has all the proofs, and they skip only sectors that the
  * operator has given up. A proof that is still to come does not count, because its prover may die. Nor does one with a
- * fallback, which high fees may send in its place (content/fallback.ts).
+ * fallback, made or only requested, which high fees may send in its place (content/fallback.ts).
+ *
+ * The sender must also be able to pay for the rest of the deadline at twice the price, or it might stop within a batch.
  */
 function isBatchWhole(state: StandbyContext, partition: Partition, view: ChainView): boolean {
 	const isWhole = (other: Partition): boolean =>
 		bestResult(state, other) !== null &&
 		awaitedSkips(state, other).size === 0 &&
-		!state.submissions.get(other.item.id)?.fallback;
+		!state.submissions.get(other.item.id)?.fallback &&
+		!state.fallbackRequests.some(({ work }) => work.id === other.item.id);
+	const totalGas = limits.postGas * partitionsIn(state, partition.item.key).filter(isMissing).length;
+	const expense = { what: 'the proofs', gas: limits.postGas, totalGas, room: limits.feeRoom };
+	if (findShortfall(expense, view, view.sender) !== null) return false;
 	return batchOf(state, partition, view).filter(isMissing).every(isWhole);
 }
 

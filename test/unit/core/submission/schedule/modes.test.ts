@@ -169,6 +169,25 @@ test('a time before the default applies only once all proofs of the batch exist'
 	assert.deepEqual(prepared(close - limits.standbyEpochs, early), [0]);
 });
 
+// The base fee is 100 attoFIL, and the deadline has two partitions.
+const PROOF_COST = 100n * BigInt(limits.postGas);
+for (const [what, chain, expected] of [
+	['applies with ample funds', { recovering: Bitfield.of([1]), budget: { maxFee: 1_000n * PROOF_COST } }, 1],
+	[
+		'does not apply if recoveries may be skipped',
+		{ recovering: Bitfield.of([1]), budget: { maxFee: 2n * PROOF_COST } },
+		0,
+	],
+	['does not apply if the funds may run out', { budget: { actor: { nonce: 0, balance: (3n * PROOF_COST) / 2n } } }, 0],
+] as const) {
+	test(`a time before the default ${what}`, () => {
+		const bench = new SubmitBench();
+		bench.see(NOW, chain);
+		see(bench, NOW, { ...software(3), mode: { mode: 'standby', beforeCloseEpochs: 59 } });
+		assert.equal(of([...bench.prove(0), ...bench.prove(1)], 'prepare').length, expected);
+	});
+}
+
 test('after a message that voids a batch, the rest of it does not wait for sound software', () => {
 	const prepared = (batchSize: number): number => {
 		const bench = new SubmitBench();
