@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FAULTS } from './faults/index.ts';
+import { FAULTS, STANDBY_KIND } from './faults/index.ts';
 import { CALLER_KINDS, range, sectorsOf, serves } from './layout.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { CHALLENGE, CLOSE, DUE, drawPlan } from './plan.ts';
+import { GAPS, isGap } from './standby/gaps.ts';
+import { drawStandbyPlan } from './standby/plan.ts';
 
 const plans = range(200, 1).map(drawPlan);
 const layouts = plans.map(({ layout }) => layout);
@@ -50,6 +52,16 @@ test('seeds have sector numbers above 2^30, scattered partitions, and a null rou
 	const partitions = layouts.flatMap(({ miners }) => miners.map(({ deadlines }) => deadlines[DUE]));
 	assert.ok(partitions.some(([first]) => first > 2 ** 30));
 	assert.ok(partitions.some((all) => all.at(-1) - all[0] > 2 ** 20));
-	const nulls = new Set(layouts.flatMap(({ nullRounds = [] }) => nullRounds));
+	const others = plans.filter(({ faults }) => faults[0].kind !== STANDBY_KIND);
+	const nulls = new Set(others.flatMap(({ layout }) => layout.nullRounds ?? []));
 	assert.deepEqual(nulls, new Set([CHALLENGE, CLOSE - 60, CLOSE].flatMap((edge) => [edge - 1, edge])));
+});
+
+test("standby's seeds have every gap with both settings, and a null round at the opening", () => {
+	const drawn = range(200, 1).map(drawStandbyPlan);
+	const pairs = drawn.flatMap(({ faults, beforeCloseEpochs }) =>
+		faults.filter(isGap).map(({ place }) => `${place.split(' ')[0]} ${beforeCloseEpochs}`),
+	);
+	assert.equal(new Set(pairs).size, 2 * Object.keys(GAPS).length);
+	assert.ok(drawn.some(({ layout }) => layout.nullRounds.includes(CLOSE - 60)));
 });
