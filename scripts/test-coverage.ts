@@ -61,9 +61,10 @@ export class Coverage {
 	#add({ url, functions }: Profiler.ScriptCoverage): void {
 		const known = this.#functions.get(url) ?? new Map<string, Span>();
 		this.#functions.set(url, known);
-		// The first function is the module itself. The first range of a function is its whole text.
-		for (const { functionName: name, ranges } of functions.slice(1)) {
+		for (const { functionName: name, ranges } of functions) {
+			// The first range of a function is its whole text. V8 lists the module itself as a function without a name.
 			const { startOffset: start, endOffset: end, count } = ranges[0];
+			if (start === 0 && name === '') continue;
 			const key = `${start} ${end}`;
 			known.set(key, { name, start, end, hasRun: count > 0 || known.get(key)?.hasRun === true });
 		}

@@ -2,9 +2,13 @@
 import { on } from 'node:events';
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
+import { stopCoverage, takeCoverage } from 'node:v8';
 
 enableCompileCache(join(import.meta.dirname, '../../../node_modules/.cache/poster-node'));
-process.once('disconnect', () => process.exit());
+process.once('disconnect', () => {
+	stopCoverage();
+	process.exit();
+});
 const { run } = await import('../../../src/cli/run.ts');
 
 // Each run adds listeners.
@@ -24,5 +28,7 @@ for await (const [{ args, env }] of on(process, 'message')) {
 	await run();
 	// A command that handles signals has released the channel.
 	process.channel.ref();
+	// This process outlives the tests, so at its exit `npm test -- PATH` would already have read the coverage.
+	takeCoverage();
 	process.send({ code: process.exitCode, ...texts });
 }
