@@ -25,6 +25,8 @@ const peakGb = (): number => round((peakRssMb(process.pid) * 2 ** 20) / 1e9);
 async function measure(members: number, story: typeof startSite) {
 	console.log(`Starting ${members} members.`);
 	using world = await World.create(siteLayout({ ...size, members }));
+	// The fake store keeps every write for tests of their order, which would take gigabytes here.
+	for (const { store } of world.machines) store.batches.push = () => 0;
 	using turns = new Turns(world);
 	const phases: Record<string, Record<string, number>> = {};
 	let before = { ms: world.time.now, notifications: 0 };
