@@ -5,6 +5,7 @@ import { hash } from 'node:crypto';
 import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import { ownCommand } from '../../src/cli/demo/processes.ts';
 import { openStore } from '../../src/io/level/store.ts';
@@ -109,7 +110,7 @@ test('the interface of every release', async (t) => {
 	await t.test(
 		'the stored home of 0.13 sends first only for the miner whose fault followed the challenge',
 		async (t) => {
-			const { stored, cluster, node, pushed, start, outputs, onHome } = await unpackHome(t, RELEASE_0_13);
+			const { stored, cluster, node, start, outputs, onHome } = await unpackHome(t, RELEASE_0_13);
 			const { waitsFor, goesFirstFor } = stored.standby;
 			await start();
 			assert.partialDeepStrictEqual(await onHome('status'), { id: stored.id, sectors: stored.sectors });
@@ -125,16 +126,12 @@ test('the interface of every release', async (t) => {
 
 			const isProven = async (miner) =>
 				(await cluster.chain.call('Filecoin.StateMinerDeadlines', [miner, null]))[2].PostSubmissions.length > 1;
-			const mine = async (epochs) => {
-				for (let left = epochs; left > 0; left--) {
-					const { epoch } = await node.status();
-					await cluster.chain.call('Devnet.Mine', [1, 0]);
-					await eventually('the node has the head', async () => (await node.status()).epoch > epoch);
-				}
-			};
-			await mine(5);
-			await eventually('a proof is sent', async () => Object.keys(pushed).length > 0);
-			await mine(3);
+			// The core learns of the faults with a head, and those facts are updated every five seconds. So we mine slowly, and
+			// stop before epoch 160, at which standby would send anyway.
+			for (let epoch = stored.epoch; epoch < 158 && !(await isProven(goesFirstFor)); epoch++) {
+				await cluster.chain.call('Devnet.Mine', [1, 0]);
+				await sleep(2_000);
+			}
 			assert.deepEqual([await isProven(goesFirstFor), await isProven(waitsFor)], [true, false]);
 			moreOutputs.push(outputs);
 		},
