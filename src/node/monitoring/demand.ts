@@ -15,7 +15,7 @@ import { z } from 'zod';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { minerSoftwareOf } from '../base/config/resolve/miner-software.ts';
-import { text } from '../base/messaging/bounds.ts';
+import { list, text } from '../base/messaging/bounds.ts';
 import { query } from '../base/messaging/fields.ts';
 import type { Needs } from '../base/node-base.ts';
 import { attachedPrograms } from '../programs/index.ts';
@@ -30,7 +30,7 @@ const READERS =
 const openIncident = z.object({ id: text, code: text, subject: text, sinceWallMs: z.number().min(0) });
 
 /** The incidents that each member works out by itself. One that has rested cannot know when they began. */
-export const OPEN_INCIDENTS = query('open-incidents', 'members', z.null(), z.array(openIncident));
+export const OPEN_INCIDENTS = query('open-incidents', 'members', z.null(), list(openIncident, limits.queryItems));
 
 export class Demand {
 	/** Fetches every miner's report. The sector watch sets it. */
