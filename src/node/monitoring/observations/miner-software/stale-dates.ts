@@ -1,5 +1,5 @@
 /**
- * Faults of the miner software are dated with this node's epoch, which stands still while its full node is down or
+ * Faults of the miner software are dated with this node's epoch, which does not advance while its full node is down or
  * syncing. Such a date is too early, and standby would take a fault after the challenge for one before it.
  *
  * A full node that is a few epochs behind looks healthy. But when it catches up, the epoch moves faster than time allows.
