@@ -4,7 +4,7 @@
  * warning share the text.
  *
  * Example: the mesh "tries to send the proofs of deadline 7 first, because your miner software was unable to prove.
- * That ends with the first challenge after epoch 1045".
+ * Standby returns to its usual timing with the first challenge after epoch 1045".
  */
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -41,13 +41,14 @@ export function sendsFirstText({ values, members, health }: Sources, miner: Acto
 	// After the repair, the text must not sound as if the operator still had to act.
 	const isOrWas = since === Infinity ? 'is' : 'was';
 	const [reason, repair] = {
-		outage: [`${program} ${isOrWas} unable to prove`, 'it works again'],
-		unreadable: [`${program} ${isOrWas} unable to read some sectors`, 'it can read them again'],
+		outage: [`${program} ${isOrWas} unable to prove`, 'that software works again'],
+		unreadable: [`${program} ${isOrWas} unable to read some sectors`, 'that software can read them again'],
 		skip: [`${program} has skipped sectors`, 'you repair the cause and run `poster-node sectors forget`'],
 		unwatched: [`no member ${isOrWas} watching ${program}`, 'a member with its [[miner_software]] entry runs'],
 		machine: [`${program} has stopped or started`],
 		disk: ['a storage path has failed or returned'],
 	}[cause];
 	const end = since === Infinity ? repair : `epoch ${since}`;
-	return `tries to send ${proofs} first, because ${reason}. That ends with the first challenge after ${end}`;
+	// With `--before-close 59` the usual timing still sends whole batches first, so the text must not promise a wait.
+	return `tries to send ${proofs} first, because ${reason}. Standby returns to its usual timing with the first challenge after ${end}`;
 }

@@ -91,7 +91,7 @@ function adviceOf({ program, standby }: SkipSituation, { sector }: MinerSkip): s
 	const ending =
 		standby === undefined
 			? `This alarm ends when ${program} lands a proof of that store without a skip, which can take a day. ${LAST_RESORT} only if you are sure of the repair, end this alarm with \`poster-node sectors forget\`. The mesh then trusts ${program} again.`
-			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it. Standby then waits again from the next challenge.';
+			: 'The mesh cannot see the repair while it sends first. So end this alarm with `poster-node sectors forget` once you are sure of it. Standby then returns to its usual timing with the next challenge.';
 	return `Look for sector ${sector} in the log of ${program}, and repair the cause. ${ending}`;
 }
 
