@@ -18,6 +18,8 @@ export type MinerMode = (
 	readonly ownSender?: string | undefined;
 	/** The mode to return to, if the mesh only stands in for miner software that has failed (rescue.ts). */
 	readonly rescuedFrom?: 'watch' | 'shadow' | 'standby' | undefined;
+	/** In active mode: the `beforeCloseEpochs` that standby had, unless it was the default. Release 0.13 ignores this. */
+	readonly earlierEpochs?: number | undefined;
 };
 
 /** True for the modes in which only another system submits. They need no sender. */

@@ -135,7 +135,9 @@ async function change(
 
 /** Sends one miner's new setting to the mesh. Returns its row as the command prints it, with the members reached. */
 async function changeMiner(options: ModeOptions, row: ModeRow, newMode: Mode) {
-	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
+	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? row.earlierEpochs ?? limits.standbyEpochs;
+	const earlierEpochs =
+		newMode === 'active' && beforeCloseEpochs !== limits.standbyEpochs ? beforeCloseEpochs : undefined;
 	const setting: MinerMode = newMode === 'standby' ? { mode: newMode, beforeCloseEpochs } : { mode: newMode };
 	const { borrowed, ownSender } = row;
 	// An operator who has switched the miner software's WindowPoSt off does not mean to go back, so that is no rescue.
@@ -143,17 +145,18 @@ async function changeMiner(options: ModeOptions, row: ModeRow, newMode: Mode) {
 	const isEmergency = options.borrow || (row.needsRescue && !isPermanent);
 	const rescuedFrom = isEmergency && !sendsNothing(newMode) ? earlierMode(row) : undefined;
 	// A new setting replaces the old one as a whole, so it must repeat what is needed to end a rescue: the borrowed
-	// address, the miner's own sender that it has replaced, and the earlier mode.
+	// address, the miner's own sender that it has replaced, and the earlier mode with its `--before-close`.
 	const rescueRecord = {
 		...(borrowed && { borrowed }),
 		...(ownSender && { ownSender }),
 		...(rescuedFrom && { rescuedFrom }),
+		...(earlierEpochs && { earlierEpochs }),
 	};
 	const delivery = await setMode(options, row.miner, { ...setting, ...rescueRecord });
 	// The printed row already shows the sender that `giveKeysBack` restores afterwards.
 	const givesKeyBack = borrowed && sendsNothing(newMode);
 	const restoredSender = givesKeyBack && { sender: ownSender ?? null, borrowed: undefined, ownSender: undefined };
-	return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, ...restoredSender, ...delivery };
+	return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, earlierEpochs, ...restoredSender, ...delivery };
 }
 
 /** The mode to return to after a rescue. A further change during the rescue keeps the original one. */
@@ -213,7 +216,7 @@ export function describeMode(row: ModeRow): string {
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
 		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		// The text about a fault says when sending first ends, which is wrong for a setting that always sends first.
+		// A setting that always sends first is confirmed even during a fault.
 		standby: sendsFirst === undefined || isSetToSendFirst(epochs) ? standbyText(epochs) : sendsFirst,
 		active: 'sends every proof',
 	};

@@ -134,13 +134,14 @@ function enterLoans(options: BorrowOptions, rows: readonly ModeRow[], loans: rea
 		async prepare() {
 			await mapAtOnce(loans, limits.minersPerCommand, ({ miner, sender }) => {
 				const row = rows.find((one) => one.miner === minerAddress(miner)) as ModeRow;
-				const { mode, beforeCloseEpochs, sender: ownSender, rescuedFrom } = row;
+				const { mode, beforeCloseEpochs, sender: ownSender, rescuedFrom, earlierEpochs } = row;
 				const setting = (mode === 'standby' ? { mode, beforeCloseEpochs } : { mode }) as MinerMode;
 				return sendOperatorCommand(options, MODE, row.miner, {
 					...setting,
 					borrowed: sender,
 					...(ownSender && { ownSender }),
 					...(rescuedFrom && { rescuedFrom }),
+					...(earlierEpochs && { earlierEpochs }),
 				});
 			});
 		},

@@ -21,6 +21,7 @@ const rescue = {
 	borrowed: z.string().optional(),
 	ownSender: z.string().optional(),
 	rescuedFrom: z.enum(['watch', 'shadow', 'standby']).optional(),
+	earlierEpochs: z.int().positive().optional(),
 };
 
 /** The subject is the miner's address. */
@@ -34,7 +35,7 @@ export const MODE: OperatorCommand<MinerMode> = {
 };
 
 /** A miner's mode as the control API reports it. */
-export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'rescuedFrom'> {
+export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'rescuedFrom' | 'earlierEpochs'> {
 	readonly miner: string;
 	readonly mode: MinerMode['mode'];
 	/** Set if the mode is shadow, but the mesh has no prover for the miner yet. Text for humans then says "watch". */

@@ -31,11 +31,21 @@ for (const caller of sweep(1, ['lotus', 'curio', 'damocles'] as const)) {
 	});
 }
 
-test('the death of the miner software still pages', LONG, async () => {
-	using world = await start('lotus');
-	world.callers[0].kill();
-	await expectAmong(world, 'critical miner-software-down');
-	assert.match((await world.machine('one').cli('mode')).stdout, /sends each fully proven batch first/);
-	await world.runTo(close + 1);
-	assert.deepEqual(world.chain.faults(1000), []);
-});
+test(
+	'the death of the miner software still pages, and the way back from a rescue keeps the setting',
+	LONG,
+	async () => {
+		using world = await start('lotus');
+		world.callers[0].kill();
+		await expectAmong(world, 'critical miner-software-down');
+		const node = world.machine('one');
+		assert.match((await node.cli('mode')).stdout, /sends each fully proven batch first/);
+		assert.match((await node.cli('status')).stdout, /Standby\s+returns\s+to\s+its\s+usual\s+timing/);
+		await node.cli('mode', 'active', '--borrow');
+		const { wayBack } = JSON.parse((await node.cli('mode', 'active', '--borrow', '--json')).stdout);
+		await node.cli(...wayBack[0].split(' ').slice(1));
+		assert.equal((await node.get('/modes')).miners[0].beforeCloseEpochs, 59);
+		await world.runTo(close + 1);
+		assert.deepEqual(world.chain.faults(1000), []);
+	},
+);
