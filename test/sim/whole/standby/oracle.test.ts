@@ -18,12 +18,12 @@ function roundOf(deadline: number, { late = [], hasLanded = true, ...changes } =
 }
 
 /** The fault begins after the first of four deadlines, and ends before the last. `lost` is lost at the opening + 5. */
-function breaks(rule: string, round: Round, lost?: number, changes = {}): boolean {
+function breaks(rule: string, round: Round, lost?: number, changes = {}, openCodes = []): boolean {
 	const faults = [{ kind: STANDBY_KIND, place: 'unreadable /b', epoch: 170, endEpoch: 330 }];
 	const plan = { layout: { caller: 'lotus' }, faults, ...changes } as unknown as Plan;
 	const losses = [lost ?? []].flat().map((sector) => ({ ...round, sector, epoch: round.open + 5 }));
-	const outcome = { rounds: [round], losses, notifications: [], calmEpoch: 370, endEpoch: 500 } as unknown as Outcome;
-	return judgeStandby(plan, outcome).some((one) => one.rule === rule);
+	const outcome = { rounds: [round], losses, notifications: [], calmEpoch: 370, endEpoch: 500, openCodes };
+	return judgeStandby(plan, outcome as unknown as Outcome).some((one) => one.rule === rule);
 }
 
 const FIRST = { beforeCloseEpochs: 59 };
@@ -52,4 +52,9 @@ test('by default, the mesh may send only between a fault and the calm after it',
 		range(4, 1).map((at) => breaks('needlessSend', roundOf(at, { meshMessages: 1 }), undefined, plan));
 	assert.deepEqual(sent({}), [true, false, false, true]);
 	assert.deepEqual(sent(FIRST), [false, false, false, false]);
+});
+
+test('after a loss, `sectors-faulty` must replace `sectors-at-risk`', () => {
+	const isOpen = (code: string) => breaks('unresolved', roundOf(2), 1, {}, [code]);
+	assert.deepEqual(['sectors-faulty', 'sectors-at-risk'].map(isOpen), [false, true]);
 });

@@ -1,6 +1,6 @@
 /**
- * Judges the promises of standby (docs/guides/stand-by.md). It reads the plan, the record of rounds.ts and the
- * operator's webhook.
+ * Judges the promises of standby (docs/guides/stand-by.md). It reads the plan, the record of rounds.ts, the
+ * operator's webhook and the last incidents.
  *
  * - `provenButMissed`: the mesh had a proof in time, and the partition got none on chain.
  * - `wholeButLost`: with `--before-close 59`, a batch lost a sector although the mesh had proven it whole by the opening.
@@ -33,6 +33,8 @@ export interface Outcome {
 	/** From this epoch the faults are over, and the operator has done what the messages ask. */
 	readonly calmEpoch: number;
 	readonly endEpoch: number;
+	/** The codes of the incidents that the mesh lists at the end. */
+	readonly openCodes: readonly string[];
 }
 
 export function judgeStandby(plan: Plan, outcome: Outcome): Finding[] {
@@ -122,9 +124,10 @@ function judgeNotice({ faults }: Plan, { notifications, losses }: Outcome): Find
 
 /**
  * A later deadline has been proven in time, so only a message about lost power may still be open. If a page has announced
- * the loss, no second one follows, and that page stays open instead.
+ * the loss, no second one follows, and that page stays open instead. Its alarm must still have ended (docs/alarms.md).
  */
-function judgeEnd(_plan: Plan, { notifications, losses }: Outcome): Finding[] {
+function judgeEnd(_plan: Plan, { notifications, losses, openCodes }: Outcome): Finding[] {
+	if (openCodes.includes('sectors-at-risk')) return [{ rule: 'unresolved', detail: 'sectors-at-risk has not ended' }];
 	const lossCodes = losses.length > 0 ? ['sectors-faulty', 'sectors-at-risk'] : [];
 	return openAt(notifications)
 		.filter((one) => ![one, ...(one.consequences ?? [])].some(({ code }) => lossCodes.includes(code)))

@@ -38,10 +38,12 @@ export async function playStandby(world: World, plan: Plan): Promise<{ findings:
 		await world.find(() => chain.hasLanded(layout.miners[index].id, deadline), close + 1 - chain.height);
 	}
 	await world.epochs(1);
-	const judge = (): Finding[] =>
-		judgeStandby(plan, { rounds, losses, notifications, calmEpoch, endEpoch: chain.height });
-	await world.find(() => judge().every(({ rule }) => rule !== 'unresolved'), RESOLVE_EPOCHS);
-	return { findings: judge(), summary: `${losses.length} sectors lost` };
+	const judge = async (): Promise<Finding[]> => {
+		const openCodes = (await world.running[0].get('/alerts')).incidents.map(({ code }) => code);
+		return judgeStandby(plan, { rounds, losses, notifications, calmEpoch, endEpoch: chain.height, openCodes });
+	};
+	await world.find(async () => (await judge()).every(({ rule }) => rule !== 'unresolved'), RESOLVE_EPOCHS);
+	return { findings: await judge(), summary: `${losses.length} sectors lost` };
 }
 
 async function playFaults(world: World, { faults }: Plan): Promise<void> {
