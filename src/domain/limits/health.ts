@@ -24,7 +24,10 @@ export const healthLimits = {
 	/** Queued checks per storage path (32 requests), and those that run at once while no proof is being read. */
 	checkQueue: 4096,
 	checksPerPath: 16,
-	/** Failed sectors that a storage node remembers per miner, also across a restart. That is 512 TiB of damage. */
+	/**
+	 * Failed sectors that a storage node remembers per miner, also across a restart. That is 512 TiB of damage. At this
+	 * number, `sectors-at-risk` says that there may be more.
+	 */
 	failedSectors: 16 * KIB,
 	/** Failed sectors of one path that are read again in one batch. The next batch follows only if one is readable. */
 	failedRechecks: 16,

@@ -26,6 +26,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { fitStatement } from '../../base/messaging/bounds.ts';
 import { pagesOf } from '../../base/messaging/pages.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { PROFILE } from '../observations/members/profile.ts';
@@ -48,7 +49,10 @@ const reportSchema = z.object({
 	/** The node has a receiver in `[alerts]`. */
 	notifies: z.boolean(),
 	incidents: z.array(incidentSchema),
-	/** The members that the node misses. Shared only if `downMs` is shorter than the gap between relayed heartbeats. */
+	/**
+	 * The members that the node misses. Shared only if `downMs` is shorter than the gap between relayed heartbeats. About
+	 * 1,100 fit, and any further one is down only after the default delay.
+	 */
 	absent: z.array(z.string()).optional(),
 });
 type Report = z.infer<typeof reportSchema>;
@@ -148,7 +152,7 @@ export class MeshAlarms {
 		// 2. Publish it.
 		const uptimeMs = clock.now() - this.#startedAtMs;
 		const ownReport: Report = { starting: uptimeMs <= delays.startMs, notifies, incidents: [...this.#own] };
-		if (delays.downMs < limits.memberDownMs) ownReport.absent = absent.missed;
+		if (delays.downMs < limits.memberDownMs) ownReport.absent = fitStatement(absent.missed);
 		this.#publish(ownReport);
 
 		// 3. Merge it with the reports of the other members.
@@ -223,14 +227,15 @@ export class MeshAlarms {
 	#publish(report: Report): void {
 		const { clock, values } = this.#options;
 		const shared = report.incidents.filter((incident) => !rowOf(incident)?.isUnshared);
-		const incidents = truncateFairly(shared, (all) => pagesOf(all).slice(0, REPORT_PAGES).flat());
+		const incidents = truncateFairly(shared, (all) => pagesOf(all, report.absent).slice(0, REPORT_PAGES).flat());
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < INCIDENT_UPDATE_MS) return;
 		this.#published = { key, atMs: clock.now() };
 		// Every release reads each page as a report of its own, so only the first may count its author as a notifier.
-		const pages = pagesOf(incidents).map((page, i) => ({
-			...report,
-			notifies: report.notifies && i === 0,
+		// One list of absent members is enough too, because a report without it counts as agreeing.
+		const further = { starting: report.starting, notifies: false };
+		const pages = pagesOf(incidents, report.absent).map((page, i) => ({
+			...(i === 0 ? report : further),
 			incidents: page,
 		}));
 		values.publishPages(REPORT, 'all', pages);

@@ -172,18 +172,18 @@ export class Alerts {
 	}
 
 	#open(receiver: Receiver): Channel {
-		const { self, clock, values, inTurn } = this.#options;
+		const { self, clock, values, inTurn, log } = this.#options;
 		const channel: Channel = {
 			receiver,
 			failures: 0,
-			sendError: new LastingError(this.#options.log, `cannot deliver a notification to ${receiver.label}`),
+			sendError: new LastingError(log, `cannot deliver a notification to ${receiver.label}`),
 			row: { receiver: receiver.label, error: null, deliveredWallMs: null },
 		};
 		if (receiver.kind === 'heartbeat') return channel;
 		const send: Receiver['send'] = async (notifications) =>
 			(await this.#mayBeRejoining(channel)) ? channel.row.error : this.#send(channel, notifications);
 		const minSeverity = (): Severity => this.#config.minSeverity;
-		channel.receipts = new Receipts(values, self, receiver.id, inTurn);
+		channel.receipts = new Receipts(values, self, receiver.id, inTurn, log);
 		const isReady = (): boolean => channel.receiver.isReady();
 		channel.notifier = new Notifier({ kind: receiver.kind, isReady, send }, channel.receipts, self, clock, minSeverity);
 		return channel;

@@ -15,6 +15,8 @@
 import { z } from 'zod';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { LastingError } from '../../../ports/lasting-error.ts';
+import type { Log } from '../../../ports/log.ts';
 import { fitStatement, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { endingOf } from '../alarms/faults.ts';
@@ -80,6 +82,9 @@ export const RECEIPTS: ValueType<OwnReceipt[]> = {
 	renew: true,
 };
 
+const TOO_MANY_RECEIPTS =
+	'too many notifications are open to record them all; after a restart some may repeat or stay open, so compare your receiver with `poster-node alerts`';
+
 type Values = Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 
 export class Receipts {
@@ -91,6 +96,7 @@ export class Receipts {
 	/** The subjects that this run has published under the present receiver id. */
 	readonly #published = new Set<string>();
 	readonly #inTurn: InTurn;
+	readonly #fullShards: LastingError;
 	/**
 	 * This node's receipts, newest first. They are also held in memory, because a node with a full disk cannot publish.
 	 */
@@ -98,7 +104,8 @@ export class Receipts {
 	/** The newest receipt of each incident among all senders, as of the last `read`. */
 	#newest: ReadonlyMap<string, Receipt> = new Map();
 
-	constructor(values: Values, self: NodeId, receiver: string, inTurn: InTurn) {
+	constructor(values: Values, self: NodeId, receiver: string, inTurn: InTurn, log: Log) {
+		this.#fullShards = new LastingError(log, TOO_MANY_RECEIPTS);
 		this.losses = new AnnouncedLosses(values, () => this.#receiver ?? receiver);
 		this.#inTurn = inTurn;
 		this.#values = values;
@@ -191,7 +198,10 @@ export class Receipts {
 			const entries = receipts.filter((receipt) => shardOf(receipt) === shard);
 			const subject = `${this.#receiver}/${shard}`;
 			this.#published.add(subject);
-			this.#values.publish(RECEIPTS, subject, fitStatement(entries));
+			const shared = fitStatement(entries);
+			this.#values.publish(RECEIPTS, subject, shared);
+			if (shared.length < entries.length) this.#fullShards.failed('the oldest are left out', { subject }, shard);
+			else this.#fullShards.succeeded(shard);
 		}
 	}
 }

@@ -24,13 +24,13 @@ export class ScrapedAlerts {
 	#sendCount = 0;
 	#hasMeshStatus = false;
 
-	constructor({ core: { self }, clock }: Needs<'core' | 'clock'>) {
+	constructor({ core: { self }, clock, log }: Needs<'core' | 'clock' | 'log'>) {
 		const send = async (notifications: readonly Notification[]): Promise<null> => {
 			this.#sendCount++;
 			for (const notification of notifications) this.#receive(notification);
 			return null;
 		};
-		const receipts = new Receipts(NO_SHARED_VALUES, self, 'prometheus', () => [self]);
+		const receipts = new Receipts(NO_SHARED_VALUES, self, 'prometheus', () => [self], log);
 		const receiver = { kind: 'alertmanager', isReady: () => true, send } as const;
 		this.#notifier = new Notifier(receiver, receipts, self, clock, () => 'warning');
 	}

@@ -113,10 +113,12 @@ export function shareLocalStores(values: Values, previous: WorkerList, ids: read
 function publish(values: Values, list: WorkerList): void {
 	const localStores = fitStatement(list.localStores);
 	const workers = list.workers.map((worker) => ({ ...worker, stores: fitStatement(worker.stores) }));
-	// The local stores go in as the first entry only so that their size counts.
-	const [[, ...first] = [], ...others] = pagesOf<unknown>([localStores, ...workers]) as Worker[][];
-	const otherPages = others.map((page) => ({ ...list, localStores: [], workers: page }));
-	values.publishPages(WORKER_LISTS, String(list.miner), [{ ...list, localStores, workers: first }, ...otherPages]);
+	const pageOf = (page: Worker[], i: number): WorkerList => ({
+		...list,
+		localStores: i === 0 ? localStores : [],
+		workers: page,
+	});
+	values.publishPages(WORKER_LISTS, String(list.miner), pagesOf(workers, localStores).map(pageOf));
 }
 
 function mergeReading(previous: WorkerList | undefined, reading: WorkerList): WorkerList {

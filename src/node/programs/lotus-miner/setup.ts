@@ -24,7 +24,7 @@ import type { Config } from '../../base/config/config.ts';
 import { lotusPaths } from '../../base/config/load/storage-files.ts';
 import { rpcTargets } from '../../base/config/resolve/compat-targets.ts';
 import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
-import { fitStatement } from '../../base/messaging/bounds.ts';
+import { pagesOf } from '../../base/messaging/pages.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import {
 	type ProgramSetup,
@@ -49,7 +49,7 @@ const NEEDED_WORKERS_POLL_MS = 60_000;
 
 /**
  * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
- * miner's actor id.
+ * miner's actor id, and a long list takes several pages.
  */
 const LOTUS_PATHS: ValueType<string[]> = {
 	name: 'lotus-paths',
@@ -118,7 +118,9 @@ function targetsIn(config: Config): RpcTarget[] {
 }
 
 export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[] {
-	return values.list(LOTUS_PATHS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+	return values
+		.list(LOTUS_PATHS)
+		.flatMap(({ subject, value }) => (subject.split('/')[0] === String(miner) ? value : []));
 }
 
 /** Reads one lotus-miner. */
@@ -271,15 +273,15 @@ class SetupReader {
 		};
 	}
 
-	/** The list may be cut to fit one statement. Alarms name only paths that the mesh lacks, so our own go last. */
+	/** Releases up to 0.13 read only the first page. Alarms name only paths that the mesh lacks, so our own go last. */
 	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { settings, values } = this.#ports;
 		const stores = await minerStores(this.#rpc, signal);
 		this.#paths = Object.values(stores);
 		this.#index.localStores = Object.keys(stores);
 		const own = new Set(settings.current.storage?.paths);
-		const shared = fitStatement(this.#paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
-		values.publish(LOTUS_PATHS, String(miner), shared);
+		const pages = pagesOf(this.#paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
+		values.publishPages(LOTUS_PATHS, String(miner), pages);
 	}
 
 	async #readAddresses(signal: AbortSignal): Promise<void> {

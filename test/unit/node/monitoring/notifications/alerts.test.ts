@@ -2,9 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
+import { encodeCbor } from '../../../../../src/codec/cbor.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alarms/derived.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
+import { MeshAlarms } from '../../../../../src/node/monitoring/alarms/mesh-alarms.ts';
 import { ALERT_RECEIPT_MS, Receipts } from '../../../../../src/node/monitoring/notifications/receipts.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
 import { item } from '../../../../support/views.ts';
 import { AlertsFixture } from './fixture.ts';
 
@@ -99,7 +105,7 @@ test("old receipts are dropped, but that of a resolve is kept while a dead sende
 	const statements = new Map();
 	const [dead, next] = ['a', 'b'].map((author) => {
 		const publish = (_type, subject, value) => statements.set(author + subject, { author, subject, value });
-		return new Receipts({ publish, list: () => [...statements.values()] }, author, 'r', (_key, ids) => ids);
+		return new Receipts({ publish, list: () => [...statements.values()] }, author, 'r', (_key, ids) => ids, silentLog);
 	});
 	const [incident] = incidentsOf([unmounted], 'disks', String, 0);
 	const published = () => [...statements.values()].flatMap(({ value }) => value.map(({ status }) => status));
@@ -110,6 +116,38 @@ test("old receipts are dropped, but that of a resolve is kept while a dead sende
 	assert.deepEqual(new Set(published()), new Set(['firing', 'resolved']));
 	for (const receipts of [dead, next]) receipts.read(laterMs);
 	assert.deepEqual(published(), []);
+});
+
+test('a sender warns once if it cannot share all its receipts', () => {
+	const warnings = [];
+	const log = { ...silentLog, warn: (_facts, message) => warnings.push(message) };
+	const receipts = new Receipts({ publish() {}, list: () => [] }, 'a', 'r', (_key, ids) => ids, log);
+	const [incident] = incidentsOf([unmounted], 'disks', String, 0);
+	const fix = 'x'.repeat(limits.extensionBytes * 0.4);
+	const counts = ['01', '02', '03', '04'].map((id) => {
+		receipts.add({ status: 'firing', incident: { ...incident, id, fix } }, 0);
+		return warnings.length;
+	});
+	assert.deepEqual(counts, [0, 0, 1, 1]);
+});
+
+test('each page of a report fits a statement, also while hundreds of members are absent', () => {
+	const clock = new ManualClock();
+	let pages = [];
+	const values = {
+		list: () => [],
+		publishPages: ({ schema }, _subject, all) => (pages = all.map((one) => schema.encode(one))),
+	};
+	const mesh = new MeshAlarms({ self: 'a', clock, values });
+	const peers = Array.from({ length: 400 }, (_, at) => ({ id: `${at}`.padEnd(52, 'x'), name: `s${at}`, roles: [] }));
+	const roster = { peers, miners: [] };
+	const alarms = peers.map(({ name }) => ({ ...unmounted, subject: name }));
+	for (const ms of [0, 20_000]) {
+		clock.advance(ms);
+		mesh.update({ alarms, peers, roster, notifies: false, delays: delaysFor(30_000, 20_000) });
+	}
+	assert.equal(pages[0].absent.length, peers.length);
+	for (const page of pages) assert.ok(encodeCbor(page).length <= limits.extensionBytes, 'the page fits');
 });
 
 test('control characters in an alarm do not reach a terminal', () => {

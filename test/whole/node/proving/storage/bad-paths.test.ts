@@ -1,6 +1,7 @@
 /** Storage paths that hang, are slow, or are known only to lotus-miner. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { limits } from '../../../../../src/domain/limits.ts';
 import { commROf, WINNING_TYPE } from '../../../../sim/whole/fakes/disk.ts';
 import type { LotusMiner } from '../../../../sim/whole/programs/lotus.ts';
 import { epochsOf, metricOf, TIMING, untilLanded } from '../../../../sim/whole/steps/deadline-steps.ts';
@@ -77,8 +78,10 @@ test("the alarm and `check` name a path that lotus-miner has, but that the node'
 	});
 	const [node] = world.machines;
 	const [lotus] = world.callers as LotusMiner[];
-	Object.assign(lotus.server.methods, { StorageLocal: () => ({ a: '/mnt/a', b: '/mnt/b' }) });
+	// The paths before /mnt/b fill a statement.
+	const paths = [...Array(limits.extensionBytes / 6).fill('/mnt/c'), '/mnt/b'];
+	Object.assign(lotus.server.methods, { StorageLocal: () => ({ ...paths, a: '/mnt/a' }) });
 	await node.start();
-	await raised(world, node, 'sectors-at-risk', / also has \/mnt\/b/);
-	assert.match(await run(node, 'check --deadline 9'), / also has \/mnt\/b/);
+	await raised(world, node, 'sectors-at-risk', / also has \/mnt\/c, \/mnt\/b, which/);
+	assert.match(await run(node, 'check --deadline 9'), / also has \/mnt\/c, \/mnt\/b, which/);
 });

@@ -71,11 +71,17 @@ export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'s
 	const isNodeDown = place !== null && place.path === null;
 	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
 	const fullStop = /[.?!]$/.test(cause) ? '' : '.';
+	// A storage node with a full list forgets its oldest failures, and those sectors then look usable.
+	const { failed = [] } = situation.copies.inventories.find(({ member }) => member.name === place?.node) ?? {};
+	const isPartial = failed.reduce((sum, group) => sum + group.sectors.size, 0) >= limits.failedSectors;
+	const caveat = isPartial
+		? ` ${place?.node} remembers no more failures, so count them with \`poster-node check\`.`
+		: '';
 	return {
 		code: 'sectors-at-risk',
 		subject: shared?.subject ?? riskSubject(situation, place),
 		facts: {
-			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${fullStop} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
+			reason: `${isPartial ? 'At least ' : ''}${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven.${caveat} Sector ${firstSector}: ${cause}${fullStop} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
 			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
 			miner,
 			sectors,

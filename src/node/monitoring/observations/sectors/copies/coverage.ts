@@ -11,7 +11,9 @@
 
 import { Bitfield } from '../../../../../domain/bitfield.ts';
 import { needsProof, type PartitionState } from '../../../../../domain/chain.ts';
+import { chunksOf } from '../../../../../domain/chunks.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import { inTurns } from '../../../../../domain/turns.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
 import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import { forEachRun } from '../../../../proving/storage/pages.ts';
@@ -93,12 +95,16 @@ class RiskGroups {
 		}
 		if (lastPlace === null || last !== LAST_COPY.lost) return;
 		const lost = this.#lost.get(lastPlace) ?? [];
-		if (lost.length < LOSS_SECTORS) lost.push(sector);
+		lost.push(sector);
 		this.#lost.set(lastPlace, lost);
 	}
 
+	/** A large loss takes several entries. The places take turns, because the record may be cut at its end. */
 	losses(): readonly Loss[] {
-		return [...this.#lost].map(([place, sectors]) => ({ ...place, sectors: Bitfield.of(sectors) }));
+		const parts = [...this.#lost].flatMap(([place, all]) =>
+			chunksOf(all, LOSS_SECTORS).map((part) => ({ place, part })),
+		);
+		return inTurns(parts, ({ place }) => place).map(({ place, part }) => ({ ...place, sectors: Bitfield.of(part) }));
 	}
 }
 

@@ -2,7 +2,7 @@
  * Records where a miner's lost files were last seen. No inventory lists a file that is gone, so after a restart a
  * chain node could not say which disk had it. The records are shared values, which survive a restart.
  *
- * Invariant: a node's record fits in one shared value, and is published only when it changes. Places that do not fit
+ * Invariant: a node's record fits in one shared value, and is published only when it changes. Entries that do not fit
  * are dropped from its end, with a warning. Their sectors still count as at risk after a restart, but without a place.
  *
  * Example: sectors 7 and 8 vanish from a:/disk1, and the chain node restarts. `lostFiles` returns that place with both
@@ -22,7 +22,7 @@ import type { Place } from './copies.ts';
 
 export type Loss = Place & { readonly sectors: Bitfield };
 
-/** Sectors per place whose loss is recorded. */
+/** Sectors per entry of a record. Every release refuses a longer entry. */
 export const LOSS_SECTORS = 4096;
 
 /**
@@ -37,7 +37,7 @@ const LOST_FILES: ValueType<readonly Loss[]> = {
 };
 
 const TOO_MANY_PLACES =
-	'too many paths have lost files to record them all; note them from `poster-node status` before you restart this node';
+	'too many files are lost to record all their paths; note those from `poster-node status` before you restart this node';
 
 const encoded = (losses: readonly Loss[]): Uint8Array => encodeCbor(LOST_FILES.schema.encode(losses));
 
@@ -46,7 +46,7 @@ export class LossRecords {
 	readonly #self: NodeId;
 	readonly #subject: string;
 	readonly #log: Log;
-	/** True while the record lacks places. The warning is logged when that begins. */
+	/** True while the record lacks entries. The warning is logged when that begins. */
 	#isFull = false;
 
 	constructor({ values, log }: Needs<'values' | 'log'>, self: NodeId, miner: ActorId) {
@@ -67,7 +67,7 @@ export class LossRecords {
 		const kept = losses.slice(0, limits.riskAlarms);
 		while (encoded(kept).length > limits.extensionBytes) kept.pop();
 		const isFull = kept.length < losses.length;
-		if (isFull && !this.#isFull) this.#log.warn({ miner: this.#subject, places: losses.length }, TOO_MANY_PLACES);
+		if (isFull && !this.#isFull) this.#log.warn({ miner: this.#subject, entries: losses.length }, TOO_MANY_PLACES);
 		this.#isFull = isFull;
 		const known = this.#list().find(({ author }) => author === this.#self)?.value ?? [];
 		if (!equalBytes(encoded(kept), encoded(known))) this.#values.publish(LOST_FILES, this.#subject, kept);

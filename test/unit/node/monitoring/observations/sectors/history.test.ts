@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
-import { checkOn, holder, localMiners, partition } from '../../../../../support/local-miners.ts';
+import { LOSS_SECTORS } from '../../../../../../src/node/monitoring/observations/sectors/copies/loss-records.ts';
+import { checkOn, holder, localMiners, MINER, partition } from '../../../../../support/local-miners.ts';
 
 const a = { path: '/a', sectors: [1, 2] };
 const b = { path: '/b', sectors: [3, 4] };
@@ -153,6 +154,29 @@ test('a chain node warns once if it cannot record the place of every lost file',
 		await miners.pass(4);
 		assert.equal(miners.warnings.length, warnings);
 	}
+});
+
+test('a restarted chain node knows the place of more lost sectors than one entry of its record holds', async () => {
+	const sectors = range(LOSS_SECTORS + 1);
+	const store = holder('s1', { path: '/a', sectors });
+	const miners = localMiners({ 30: [partition(sectors)] }, [store]);
+	await miners.pass(1);
+	store.scan({ path: '/a', sectors: [] });
+	await miners.pass(1);
+	miners.restart();
+	assert.deepEqual(counts(await miners.pass(4)), { 'f01000 s1:/a': sectors.length });
+});
+
+test('the count is a lower bound once a storage node remembers no more failed sectors', async () => {
+	const sectors = range(limits.failedSectors + 1);
+	const store = holder('s1', { path: '/a', sectors });
+	const miners = localMiners({ 30: [partition(sectors)] }, [store]);
+	const fail = (number) =>
+		store.sectors.noteFailure({ miner: MINER }, { number }, { failure: 'failed', detail: 'test' });
+	sectors.slice(2).forEach(fail);
+	assert.match((await miners.pass(1))[0].facts.reason, /^16383 sectors/);
+	[0, 1].forEach(fail);
+	assert.match((await miners.pass(1))[0].facts.reason, /^At least 16384 sectors.*s1 remembers no more.*check/);
 });
 
 test('an index that is wrong about more stores than are listed gets the advice for the index on all', async () => {
