@@ -1,19 +1,16 @@
 /** Runs the real worker's compliance tests (test/integration/native.test.ts) on the fakes. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
 import { fakeCommR, fakeProof } from '../support/fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier, fakeSignature } from '../support/fakes/fake-prover.ts';
 import { FakeChecker, FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { proverCompliance } from './prover.ts';
 import { vanillaCompliance } from './vanilla.ts';
 import { verifierCompliance } from './verifier.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-fakes-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-fakes-');
 let paths = 0;
 const spoolPath = (): string => join(root, `spool-${paths++}`);
 

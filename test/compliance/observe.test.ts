@@ -1,16 +1,14 @@
-import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { createLog } from '../../src/io/observe/log.ts';
 import { createMetrics } from '../../src/io/observe/metrics.ts';
 import { type LogEntry, memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 import { logCompliance, metricsCompliance } from './observe.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'poster-observe-'));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-observe-');
 let files = 0;
 
 logCompliance('pino', () => {

@@ -1,21 +1,18 @@
 /** Runs the real worker's compliance tests (test/integration/native.test.ts) on the worker of the whole-node simulator. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { commROf, Disk, WINDOW_TYPE } from '../sim/whole/fakes/disk.ts';
 import { Hardware } from '../sim/whole/fakes/worker.ts';
 import { tagProof } from '../support/fakes/tag-verifier.ts';
 import { blsSigned, secpSigned } from '../support/signatures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { hurried } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { proverCompliance } from './prover.ts';
 import { storageFaultCompliance } from './storage-faults.ts';
 import { vanillaCompliance } from './vanilla.ts';
 import { verifierCompliance } from './verifier.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-simulated-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-simulated-');
 const miner = 1000;
 const sectors = [4, 5].map((number) => ({ number, commR: commROf(miner, number) }));
 const request = { proofType: WINDOW_TYPE, miner, randomness: `${'5b'.repeat(31)}1b`, sectors };

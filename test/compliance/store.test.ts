@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { nodeId } from '../../src/domain/ids.ts';
 import { openStore } from '../../src/io/level/store.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { storeCompliance } from './store.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-store-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-store-');
 const owner = nodeId('12D3KooWowner');
 let folders = 0;
 

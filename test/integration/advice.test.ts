@@ -1,19 +1,18 @@
 /** Each case provokes an error, does what its advice says, and then needs a node that works. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { appendFile, chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, chmod, copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { configuredRoles, parseConfig } from '../../src/node/base/config/config.ts';
 import { commandsIn } from '../support/advice.ts';
 import { residentCli } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
 import { nodeProcess } from '../support/node-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), "poster o'advice "));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder("poster o'advice ");
 const [op, member, backup] = ['op', 'member', 'member.backup'].map((name) => join(root, name));
 const LISTEN = ['--listen', '/ip4/127.0.0.1/tcp/0'];
 

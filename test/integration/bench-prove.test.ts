@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { BenchResult } from '../../src/node/proving/prover/bench-prove.ts';
 import { residentCli as cli } from '../support/cli.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
 import { assertReleasedJson } from '../support/release.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-bench-cli-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-bench-cli-');
 const home = join(root, 'no-home');
 
 test('after the self-test, benchmarks the built-in prover and rust-fil-proofs in the same slot', {

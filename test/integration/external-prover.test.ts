@@ -1,9 +1,7 @@
 /** Runs the real worker as an external prover, using only docs/development/worker-protocol.md, and verifies its proof. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { readProofKeys } from '../../src/node/proving/params/proof-keys.ts';
@@ -12,9 +10,9 @@ import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-external-real-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-external-real-');
 const never = new AbortController().signal;
 
 test('an external prover proves real sectors from checked vanilla proofs', { timeout: 300_000 }, async (t) => {

@@ -1,7 +1,5 @@
 /** The dashboard of 40 miners on 400 paths, in a browser. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { serveDashboard } from '../../src/node/operations/dashboard/server.ts';
@@ -10,14 +8,14 @@ import { fleetSituation } from '../support/fleet-situation.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { host } from '../support/system-host.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const WALL_MS = Date.UTC(2026, 2, 1, 23, 30);
 const HOUR_MS = 3_600_000;
 
 /** The page shows a change to the fleet after `update`. */
 async function openFleet(t, browser) {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-dashboard-', t);
 	const fleet = fleetSituation();
 	const { situation, modes, settle } = fleet;
 	const { summaries, members } = situation;

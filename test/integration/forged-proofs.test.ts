@@ -4,9 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
 import { NativeProverSlot } from '../../src/io/native/proving/prover.ts';
@@ -16,6 +13,7 @@ import { encodeSectorList } from '../../src/io/native/worker/sector-list.ts';
 import type { PostStatement } from '../../src/ports/verifier.ts';
 import { ensureNative, ensureParams, nativeChild, proverChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const FORGERIES = 1_000;
 /** Compressed points of a Groth16 proof: A, B (over the extension) and C. */
@@ -96,8 +94,7 @@ test(`the verifier rejects ${FORGERIES} forged or malformed proofs without crash
 }, async (t) => {
 	const native = await ensureNative();
 	const params = await ensureParams();
-	const folder = await mkdtemp(join(tmpdir(), 'poster-forged-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
+	const folder = temporaryFolder('poster-forged-', t);
 	const slot = new NativeProverSlot('forged', await proverChild(params), systemClock);
 	t.after(() => slot.close());
 	const child = await nativeChild('verify', '--params', params, '--test-params');

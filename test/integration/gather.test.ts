@@ -1,9 +1,8 @@
 /** Gathers real sectors over libp2p while one holder serves corrupt proofs and another crashes. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../src/codec/mesh/vanilla-wire.ts';
 import type { EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -27,12 +26,12 @@ import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { ensureParams, ensureSectors, nativeChild, proverChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 import { workOf } from '../support/work-items.ts';
 import { ZERO_SECTOR_TYPE, ZeroSectorSource, zeroManifest } from '../support/zero-sectors.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-gather-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-gather-test-');
 const sealed = await ensureSectors(MINER, 4);
 const manifest = sealed.sectors.slice(0, 2);
 const [zero, one] = manifest as [(typeof manifest)[0], (typeof manifest)[0]];

@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { killRun } from '../support/kill-run.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const KILLS = 24;
 
 test('a node killed around its writes reuses no sequence number and loses no result or message', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-kills-'));
-	t.after(() => rm(root, { recursive: true, force: true }));
+	const root = temporaryFolder('poster-kills-', t);
 	const { kills, ...found } = await killRun(root, KILLS, 1);
 	t.diagnostic(JSON.stringify({ kills, ...found }));
 	assert.ok(

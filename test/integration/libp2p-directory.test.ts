@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { actorId } from '../../src/domain/ids.ts';
 import { connectAll, createNode, stopAll } from '../support/libp2p-nodes.ts';
 import { releasedSource } from '../support/released-source.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 /** More than the 20 providers at which kad-dht ends its own lookups. */
@@ -62,8 +61,7 @@ test('a holder is found although most members have turned the DHT off', async (t
 const released = releasedSource('0.10');
 
 test("earlier releases, which use kad-dht's own queries, and current nodes find each other", released, async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-dht-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-dht-', t);
 	const earlier = await import(join(released.extractSimulator(folder), '../support/libp2p-nodes.ts'));
 	const nodes = await Promise.all([1, 2, 3, 4, 5, 6].map((seed) => (seed % 2 ? createNode : earlier.createNode)(seed)));
 	t.after(() => stopAll(nodes));

@@ -1,19 +1,18 @@
 /** The helper process through which a node reaches its operator's paths. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { MOUNT_FOLDER_CALLS } from '../../src/mounts/helper.ts';
 import { isolateMounts, mounts } from '../../src/mounts/index.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 /** A folder with one file, named `file`. */
 async function folderFor(t: TestContext): Promise<string> {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-mounts-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-mounts-', t);
 	await writeFile(join(folder, 'file'), 'content');
 	return folder;
 }

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdir, mkdtemp, rename, rm, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { NativeChecker } from '../../src/io/native/proving/checker.ts';
@@ -24,11 +23,11 @@ import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, ensureParams, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { blsSigned, secpSigned } from '../support/signatures.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 import { ZERO_SECTOR_TYPE, zeroManifest, zeroVanilla } from '../support/zero-sectors.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-native-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-native-test-');
 const never = new AbortController().signal;
 const params = await ensureParams();
 const sealed = await ensureSectors(1000, 4);

@@ -1,7 +1,6 @@
 /** How a node's slot chooses between the engines of the real worker. */
 import assert from 'node:assert/strict';
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NativeProverSlot } from '../../src/io/native/proving/prover.ts';
@@ -14,6 +13,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const WINDOW_2KIB = 10;
 const STEM =
@@ -24,8 +24,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	timeout: 300_000,
 }, async (t) => {
 	const native = await ensureNative();
-	const folder = await mkdtemp(join(tmpdir(), 'poster-own-engine-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
+	const folder = temporaryFolder('poster-own-engine-', t);
 	const shared = await ensureParams();
 	for (const name of [`${STEM}.params`, `${STEM}.vk`]) await copyFile(join(shared, name), join(folder, name));
 	const keys = ['--params', folder, '--test-params'];
@@ -80,8 +79,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 });
 
 test('a self-test that cannot run reports the reason', async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-self-test-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
+	const folder = temporaryFolder('poster-self-test-', t);
 	const command = [await ensureNative()];
 	const options = { command, keys: ['--params', '/nowhere'], decoded: '/nowhere', proofType: WINDOW_2KIB, env: {} };
 	for (const gpu of [false, true]) {

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, stat, symlink } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, rm, stat, symlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { configured } from '../support/founder.ts';
 import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const run = promisify(execFile);
 const repository = resolve(import.meta.dirname, '../..');
@@ -25,8 +25,7 @@ function brokenLinks(packed: readonly string[]): string[] {
 }
 
 test('the packed package runs elsewhere: compiled, with its native sources and example configs', async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-package-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
+	const folder = temporaryFolder('poster-package-', t);
 	const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder], { cwd: repository });
 	const [packed] = JSON.parse(stdout.slice(stdout.indexOf('[\n'))) as { filename: string; files: { path: string }[] }[];
 	assert.ok(packed);

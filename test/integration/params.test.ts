@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { residentCli as cli } from '../support/cli.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
 import { copyParams, ensureParams } from '../support/native-fixtures.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-params-cli-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-params-cli-');
 const home = join(root, 'no-home');
 
 test('fetch requires --for without a config', async () => {

@@ -1,7 +1,6 @@
 /** The cheap steps of the rehearsal name each fault of the spool, the workers and the parameter files. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
@@ -18,13 +17,13 @@ import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtu
 import { silentLog as log } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { host } from '../support/system-host.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 const attempt = { signal: new AbortController().signal, timeoutMs: 1_000 };
 
 async function partsOf(t: TestContext) {
-	const root = await mkdtemp(join(tmpdir(), 'poster-steps-'));
-	t.after(() => rm(root, { recursive: true, force: true }));
+	const root = temporaryFolder('poster-steps-', t);
 	return {
 		...host,
 		root,

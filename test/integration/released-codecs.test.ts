@@ -1,7 +1,5 @@
 /** Earlier releases ban a peer whose statement they cannot decode. Their own codecs judge what this release publishes. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isMisencoded, submissionOf } from '../../src/codec/mesh/submission.ts';
@@ -10,6 +8,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { DUE_CHALLENGE, seal } from '../support/core.ts';
 import { RELEASED_SOURCES } from '../support/released-source.ts';
 import { messageOf, of, paramsOf, SubmitBench, secondsOf, sectors, workOf } from '../support/submit-bench.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /** Every way to skip some of the partition's four sectors. */
 const SKIPS = Array.from({ length: 15 }, (_, mask) => Bitfield.of([...sectors].filter((_, bit) => (mask >> bit) & 1)));
@@ -18,8 +17,7 @@ for (const { version, skip, extract } of RELEASED_SOURCES) {
 	test(`release ${version} and this release accept each other's statements about any skip list`, {
 		skip,
 	}, async (t) => {
-		const folder = await mkdtemp(join(tmpdir(), 'poster-release-'));
-		t.after(() => rm(folder, { recursive: true }));
+		const folder = temporaryFolder('poster-release-', t);
 		const src = extract(folder);
 		const modules = ['envelope', 'work-id', 'miner-params'].map((name) => import(join(src, `codec/${name}.ts`)));
 		const old = Object.assign({}, ...(await Promise.all(modules)));

@@ -1,9 +1,8 @@
 /** Reloads of a real storage node: its signals, its logger, its directories and its lotus-miner. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { stringify } from 'smol-toml';
 import { connectControl } from '../../src/cli/control-client.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
@@ -14,10 +13,10 @@ import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
 import { nodeProcess } from '../support/node-process.ts';
 import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/programs/lotus/api.ts';
 import { addIndexedSector } from '../support/sector-farm.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-reload-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-reload-');
 
 test('a reload', async (t) => {
 	const [home, first, moved, attached] = ['home', 'first', 'moved', 'attached'].map((name) => join(root, name));

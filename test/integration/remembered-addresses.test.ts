@@ -1,19 +1,18 @@
 /** A restarted node rejoins its mesh even if every bootstrap address is dead. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { REMEMBERED_ADDRESSES } from '../../src/io/libp2p/connections/address-book.ts';
 import { addressFile } from '../../src/node/base/home/address-file.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { createNode, idOf, stopAll } from '../support/libp2p-nodes.ts';
 import { hurriedClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-addresses-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-addresses-');
 
 const unlisted = (...nodes: readonly { readonly id: TestNode['id'] }[]): MeshMember[] =>
 	nodes.map(({ id }) => ({ id, addresses: [] }));

@@ -14,6 +14,7 @@ import { findSuspects, REPAIR_LISTINGS } from '../../src/node/operations/repair/
 import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 const MINER = 1100;
@@ -29,15 +30,9 @@ function cache(root, sector) {
 	return join(root, 'cache', `s-t0${MINER}-${sector}`);
 }
 
-function temporary(t) {
-	const folder = fs.mkdtempSync(join(tmpdir(), 'poster-repair-'));
-	t.after(() => fs.rmSync(folder, { recursive: true }));
-	return folder;
-}
-
 /** Sector 0 has lost its cache. */
 function storage(t) {
-	const root = temporary(t);
+	const root = temporaryFolder('poster-repair-', t);
 	fs.cpSync(sealed.dir, root, { recursive: true });
 	fs.rmSync(cache(root, 0), { recursive: true });
 	return root;
@@ -55,7 +50,7 @@ async function repair(paths, run = {}, plan = {}) {
 
 test('the worker lists replicas without a cache, and reads only usable p_aux files', async (t) => {
 	const root = storage(t);
-	const apart = temporary(t);
+	const apart = temporaryFolder('poster-repair-', t);
 	fs.writeFileSync(join(cache(root, 1), 'p_aux'), Buffer.alloc(64));
 	fs.writeFileSync(join(cache(root, 2), 'p_aux'), 'short');
 	fs.mkdirSync(join(apart, 'update-cache'));
@@ -68,8 +63,8 @@ test('the worker lists replicas without a cache, and reads only usable p_aux fil
 
 test('the search for suspects goes on after a failed path among many', async (t) => {
 	const root = storage(t);
-	const broken = temporary(t);
-	const empty = temporary(t);
+	const broken = temporaryFolder('poster-repair-', t);
+	const empty = temporaryFolder('poster-repair-', t);
 	fs.symlinkSync('sealed', join(broken, 'sealed'));
 	// The first and the last path share a process.
 	const paths = [broken, ...Array(REPAIR_LISTINGS - 1).fill(empty), root];
@@ -95,7 +90,7 @@ test('a healthy cache gets another layout only with force', async (t) => {
 });
 
 test('a worker without the command gives an error with advice', async (t) => {
-	for (const other of [[join(temporary(t), 'absent')], [...worker, 'unknown']]) {
+	for (const other of [[join(temporaryFolder('poster-repair-', t), 'absent')], [...worker, 'unknown']]) {
 		const { error } = await repair([storage(t)], {}, { worker: other });
 		assert.equal(error.code, 'repair-worker');
 		assert.match(error.advice, /poster-native of this release/);
@@ -111,7 +106,7 @@ test('a read-only mount points to --out, which works', { skip: WITHOUT_FUSE }, a
 	const { error } = await repair([mount.path]);
 	assert.equal(error.code, 'repair-read-only');
 	assert.match(error.advice, /`poster-node sectors repair 0 --miner f01100 --out repaired`/);
-	const out = temporary(t);
+	const out = temporaryFolder('poster-repair-', t);
 	assert.equal((await repair([mount.path], { out })).status, 'repaired');
 	assert.deepEqual(fs.readFileSync(join(cache(out, 0), TREE)), original(0, TREE));
 
@@ -140,12 +135,15 @@ test('a hung mount ends each command, and later sectors do not wait for it', { s
 	assert.equal((await repair([mount.path], { unsearched, timeoutMs: SHORT_MS })).error.code, 'repair-hung');
 	assert.deepEqual([...unsearched.keys()], [mount.path]);
 	assert.equal((await repair([mount.path, storage(t)], { unsearched })).status, 'repaired');
-	assert.equal((await repair([mount.path, temporary(t)], { unsearched })).error.code, 'repair-hung');
+	assert.equal(
+		(await repair([mount.path, temporaryFolder('poster-repair-', t)], { unsearched })).error.code,
+		'repair-hung',
+	);
 });
 
 test('a repair runs at the lowest priority, and a kill leaves the cache alone', { skip: WITHOUT_FUSE }, async (t) => {
 	const root = storage(t);
-	const replicas = temporary(t);
+	const replicas = temporaryFolder('poster-repair-', t);
 	const replica = join(root, 'sealed', `s-t0${MINER}-0`);
 	fs.renameSync(replica, join(replicas, 'replica'));
 	await using mount = await slowMount(replicas);

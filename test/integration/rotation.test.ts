@@ -1,9 +1,8 @@
 /** Rotated mesh keys in the libp2p handshake, in invitations and in a real home. test/whole has the protocol. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { joinMesh, rejoinMesh } from '../../src/cli/commands/join.ts';
 import { connectControl } from '../../src/cli/control-client.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
@@ -11,11 +10,11 @@ import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { found, succeeds } from '../support/founder.ts';
 import { createNode, MESH_KEY, stopAll, withNodes } from '../support/libp2p-nodes.ts';
 import { nodeProcess } from '../support/node-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 Object.assign(process.env, NOTHING_TO_DISCOVER);
-const root = await mkdtemp(join(tmpdir(), 'poster-rotation-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-rotation-');
 const { signal } = new AbortController();
 const K0 = { meshKey: MESH_KEY };
 const keyOf = (keyGeneration, fill) => ({ meshKey: new Uint8Array(32).fill(fill), keyGeneration });

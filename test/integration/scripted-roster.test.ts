@@ -1,9 +1,7 @@
 /** Roster commands as a script runs them: many at once, and each more than once. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { joinMesh } from '../../src/cli/commands/join.ts';
 import { editRoster } from '../../src/cli/roster-edit.ts';
 import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';
@@ -11,10 +9,10 @@ import { withChangedPeer } from '../../src/node/base/membership/roster-changes.t
 import { NOTHING_TO_DISCOVER, residentCli } from '../support/cli.ts';
 import { configured, found, SENDER, succeeds } from '../support/founder.ts';
 import { nodeProcess } from '../support/node-process.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 Object.assign(process.env, NOTHING_TO_DISCOVER);
-const root = await mkdtemp(join(tmpdir(), 'poster-scripted-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-scripted-');
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
 async function founded(folder: string) {

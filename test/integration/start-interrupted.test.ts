@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { homePaths } from '../../src/node/base/home/home.ts';
@@ -11,11 +10,11 @@ import { CLI_MAIN } from '../support/cli.ts';
 import { alive } from '../support/descendants.ts';
 import { endlessProgram } from '../support/endless-program.ts';
 import { configured, found } from '../support/founder.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 test('SIGTERM during the first native build stops both the node and the build', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-interrupted-'));
-	t.after(() => rm(root, { recursive: true, force: true }));
+	const root = temporaryFolder('poster-interrupted-', t);
 	const home = join(root, 'home');
 	await found(home);
 	await configured(home, '[prover]\n');

@@ -1,10 +1,9 @@
 /** The fast test setup and the trapdoor prover, checked by the real verifier. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
@@ -14,11 +13,11 @@ import { forgeProof } from '../support/fakes/trapdoor.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, nativeChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { zeroManifest, zeroVanilla } from '../support/zero-sectors.ts';
 
 const native = await ensureNative();
-const root = await mkdtemp(join(tmpdir(), 'poster-test-setup-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-test-setup-');
 const never = new AbortController().signal;
 const challenge = { miner: actorId(1000), randomness: hex32(`${'5b'.repeat(31)}1b`) };
 const [keyName = '', parametersName = ''] = parameterFiles([10], true).map(({ name }) => name);

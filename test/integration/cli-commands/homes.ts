@@ -1,17 +1,14 @@
 /** Temporary homes and a fake node for the tests of this folder. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { openHome } from '../../../src/node/base/home/home.ts';
 import { readSigningKey } from '../../../src/node/base/home/operator-key-file.ts';
 import { loadRoster } from '../../../src/node/base/membership/roster-file.ts';
 import { FakeControlSource, serveFakeControl } from '../../support/fakes/control-source.ts';
 import { found } from '../../support/founder.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { holder, item, view } from '../../support/views.ts';
 
-export const root = await mkdtemp(join(tmpdir(), 'poster-cli-'));
-after(() => rm(root, { recursive: true, force: true }));
+export const root = temporaryFolder('poster-cli-');
 let homes = 0;
 
 export const address = '/ip4/192.0.2.1/tcp/4101/p2p/12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8';

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { Step } from '../../../src/core/api.ts';
 import { step } from '../../../src/core/poster.ts';
 import type { MonoMs } from '../../../src/domain/ids.ts';
@@ -16,13 +14,13 @@ import { memoryMetrics } from '../../support/memory-metrics.ts';
 import { replayed } from '../../support/recording.ts';
 import { SWEPT, sweep } from '../../support/sweep.ts';
 import { systemClock } from '../../support/system-clock.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { FAULT_CLASSES } from './faults.ts';
 import type { SimNode } from './node.ts';
 import { drawPlan } from './plan.ts';
 import { World } from './world.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-sim-recorder-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-sim-recorder-');
 const OTHER_CORE = 'cd'.repeat(32);
 const metrics = memoryMetrics();
 

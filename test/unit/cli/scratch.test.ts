@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { openScratch } from '../../../src/cli/scratch.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
-const base = await mkdtemp(join(tmpdir(), 'scratch-test-'));
-after(() => rm(base, { recursive: true, force: true }));
+const base = temporaryFolder('scratch-test-');
 
 /** A live pid with a different start time, as after pid reuse. */
 const DEAD = JSON.stringify({ pid: process.pid, started: 'before the last boot' });

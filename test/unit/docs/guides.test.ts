@@ -1,8 +1,7 @@
 /** The real CLI parses the guides' commands, and the real loader their snippets. test/e2e/guides.test.ts runs them. */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'smol-toml';
@@ -11,6 +10,7 @@ import { cli } from '../../support/cli.ts';
 import { applySnippet, blocksOf, GUIDES, guideCommands, needOf, PATH } from '../../support/guides.ts';
 import { page } from '../../support/pages.ts';
 import { parseOnly } from '../../support/parse-only.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const SENDER = 'f1abjxfbp274xpdqcpuaykwkfb43omjotacm2p3za';
 const pages = globSync('{*,guides/*}.md', { cwd: join(import.meta.dirname, '../../../docs') }).map((file) =>
@@ -66,8 +66,7 @@ test('the snippets for Curio and Damocles are TOML, and the CLI accepts their ar
 });
 
 test('every config snippet can be applied to a config that init wrote', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-snippets-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster-snippets-', t);
 	// Later tests share this process, and must not find the address of a real lotus-miner in it.
 	const { MINER_API_INFO = '' } = process.env;
 	t.after(() => Object.assign(process.env, { MINER_API_INFO }));

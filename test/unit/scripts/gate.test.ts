@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { HARNESSES } from '../../../scripts/gate/harnesses.ts';
@@ -13,16 +12,11 @@ import { PassRecord } from '../../../scripts/gate/record.ts';
 import { REPOSITORY } from '../../../scripts/stages.ts';
 import { STAGES as TESTS } from '../../../scripts/test.ts';
 import { stagesFor } from '../../../scripts/test-paths.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { until } from '../../support/until.ts';
 
 const PASSED = { ok: true, seconds: 1 };
 const namesOf = (choice) => Object.keys(planOf(HARNESSES, choice));
-
-function temporaryFolder(t) {
-	const folder = mkdtempSync(join(tmpdir(), 'poster-gate-'));
-	t.after(() => rmSync(folder, { recursive: true }));
-	return folder;
-}
 
 const find = (patterns = []) => globSync(patterns, { cwd: REPOSITORY }).sort();
 const read = (file) => readFileSync(join(REPOSITORY, file), 'utf8');
@@ -82,7 +76,7 @@ test('only --long has a drawn seed, which follows the commit', () => {
 });
 
 test('a stopped gate runs only what had not passed', async (t) => {
-	const folder = temporaryFolder(t);
+	const folder = temporaryFolder('poster-gate-', t);
 	const step = (name, rest) => ({
 		command: `cd ${folder} && echo ${name} >> ran && ${rest}`,
 		isAlone: true,
@@ -110,7 +104,7 @@ test('a stopped gate runs only what had not passed', async (t) => {
 });
 
 test('a pass counts only for its commit and its arguments, and until the harness fails', (t) => {
-	const path = join(temporaryFolder(t), 'passes.json');
+	const path = join(temporaryFolder('poster-gate-', t), 'passes.json');
 	const step = { command: 'play', options: ['--seed', '1'] };
 	const open = (commit, isFresh = false) => new PassRecord(path, () => commit, isFresh);
 	for (const [commit, isFresh] of [['b'], [undefined], ['a', true]]) {
@@ -125,7 +119,7 @@ test('a pass counts only for its commit and its arguments, and until the harness
 });
 
 test('a pass is not saved if the tree was edited during the run', (t) => {
-	const path = join(temporaryFolder(t), 'passes.json');
+	const path = join(temporaryFolder('poster-gate-', t), 'passes.json');
 	const commits = ['a', undefined];
 	new PassRecord(path, () => commits.shift(), false).add({ command: 'play' }, PASSED);
 	assert.equal(new PassRecord(path, () => 'a', false).passOf({ command: 'play' }), undefined);
@@ -153,7 +147,7 @@ test("the gate's JSON and its exit code report the outcome of a stage", () => {
 });
 
 test('CI and the gate divide the cases of a file, and a path runs them all', (t) => {
-	const file = join(temporaryFolder(t), 'a.test.mjs');
+	const file = join(temporaryFolder('poster-gate-', t), 'a.test.mjs');
 	writeFileSync(
 		file,
 		`import { test } from 'node:test';

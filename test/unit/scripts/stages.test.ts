@@ -1,11 +1,11 @@
 /** The runner of `npm test` and `npm run gate`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Outcomes, REPOSITORY, type Stages, simulations } from '../../../scripts/stages.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const SAMPLE: Stages = {
 	failing: { command: 'false' },
@@ -45,8 +45,7 @@ test('later stages run after a failure, and a stage that cannot run says why and
 });
 
 test('two lanes run two stages at once between those that run alone, and label their output', (t) => {
-	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
-	t.after(() => rmSync(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-stages-', t);
 	// Each of the two stages ends only when it has seen the other's file.
 	const meet = (own, other) => ({
 		command: `cd ${folder} && test -e first && touch ${own} && timeout 120 sh -c 'until test -e ${other}; do sleep 0.1; done' && sleep 0.2 && touch ${own}-ended && echo met`,
@@ -64,8 +63,7 @@ test('stages that rebuild dist/ never overlap, although a lane is free', () => {
 });
 
 test('an unhandled rejection fails a simulation, although the runner tracks no promises', (t) => {
-	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
-	t.after(() => rmSync(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-stages-', t);
 	const file = join(folder, 'a.test.mjs');
 	const stage = simulations([file]);
 	const run = (statement) => {
@@ -80,8 +78,7 @@ test('an unhandled rejection fails a simulation, although the runner tracks no p
 });
 
 test('a quiet run prints only the log of a failed stage, and ends with each failed test and the counts', (t) => {
-	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
-	t.after(() => rmSync(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-stages-', t);
 	const files = join(folder, 'a.test.mjs');
 	writeFileSync(files, "import { test } from 'node:test';\ntest('a rule', () => JSON.parse(''));\ntest('another');");
 	// A runner that inherits this variable reports to its parent, and prints nothing.

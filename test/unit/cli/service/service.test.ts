@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { checkService } from '../../../../src/cli/doctor/service.ts';
@@ -16,6 +16,7 @@ import { cliWith } from '../../../support/cli.ts';
 import { configured, found } from '../../../support/founder.ts';
 import { RELEASE_0_12 } from '../../../support/release.ts';
 import { fc } from '../../../support/seeded.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 const OWNER = { name: userInfo().username, folder: '/home/sp' };
 const GPU = '[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "/tmp/lotus" }]\n';
@@ -27,15 +28,9 @@ function unitFor(toml: string, home = '/srv/node', changes = {}) {
 
 const read = (text: string) => new InstalledUnit('node', text, true);
 
-async function scratch(t) {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-service-'));
-	t.after(() => rm(folder, { recursive: true }));
-	return folder;
-}
-
 /** Doctor's findings for a config and the files in the unit directory. */
 async function examine(t, toml: string, filesOf: (home: string) => Record<string, string>) {
-	const home = await scratch(t);
+	const home = temporaryFolder('poster-service-', t);
 	const paths = homePaths(home);
 	const files = { '../identity.key': '', '../config.toml': toml, 'multi-user.target.wants/node.service': '' };
 	for (const [name, text] of Object.entries({ ...files, ...filesOf(home) })) {
@@ -116,7 +111,7 @@ test('the unit of release 0.12 still tells which directories it shows', async ()
 });
 
 test('the config names the variables that it needs', async (t) => {
-	const file = join(await scratch(t), 'config.toml');
+	const file = join(temporaryFolder('poster-service-', t), 'config.toml');
 	for (const [toml, names] of [
 		['[chain]\nurl = "http://127.0.0.1:1234"', []],
 		['[chain]\n[lotus_worker]', ['FULLNODE_API_INFO', 'MINER_API_INFO']],
@@ -178,7 +173,7 @@ test('a directory that the unit keeps read-only ends the restarts, but one that 
 });
 
 test('`service` prints a unit without the token, and the command that installs it', async (t) => {
-	const home = join(await scratch(t), 'home');
+	const home = join(temporaryFolder('poster-service-', t), 'home');
 	await found(home);
 	await configured(home, '[chain]\n');
 	const env = { FULLNODE_API_INFO: 'aaaa.bbbb.cccc:/ip4/127.0.0.1/tcp/1234/http' };

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, attoFil } from '../../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
@@ -14,6 +13,7 @@ import { memoryLog } from '../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../support/memory-metrics.ts';
 import { scriptedNode } from '../../../support/scripted-node.ts';
 import { systemClock } from '../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { verifySignature } from '../../../support/verify-signature.ts';
 import { walletAnswers } from '../../../support/wallet-answers.ts';
 import { lotusKeys } from '../../../vectors/lotus-keys.ts';
@@ -21,8 +21,7 @@ import { lotusKeys } from '../../../vectors/lotus-keys.ts';
 const miner = actorId(1001);
 const gas = { limit: 1_000_000, feeCap: attoFil(100n), premium: attoFil(50n) };
 const optionsFor = (sender: string) => ({ miners: new Map([[miner, { sender }]]), maxFee: attoFil(10n ** 18n) });
-const folder = await mkdtemp(join(tmpdir(), 'poster-keys-'));
-after(() => rm(folder, { recursive: true, force: true }));
+const folder = temporaryFolder('poster-keys-');
 
 test('a remotely signed message must be unchanged and have a valid signature', async (t) => {
 	const { address: sender } = lotusKeys.secp256k1;

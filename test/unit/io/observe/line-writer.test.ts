@@ -2,17 +2,16 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, existsSync, mkdtempSync, openSync, readFileSync, readSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, constants, existsSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { LineWriter, LOG_STALL_MS, LOG_WAITING_CHARS } from '../../../../src/io/observe/line-writer.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { until } from '../../../support/until.ts';
 
 const FULL_DEVICE = '/dev/full';
-const root = mkdtempSync(join(tmpdir(), 'poster-log-'));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-log-');
 
 /** A process that logs to this descriptor. */
 function logging(t: TestContext, stderr: number, ...args: readonly string[]): ChildProcess {

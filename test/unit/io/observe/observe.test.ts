@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import tty from 'node:tty';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -13,10 +12,10 @@ import { LOOP_BLOCK_MS, monitorLoop } from '../../../../src/io/observe/loop-dela
 import { createMetrics } from '../../../../src/io/observe/metrics.ts';
 import type { Metrics } from '../../../../src/ports/metrics.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { until } from '../../../support/until.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'poster-observe-'));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-observe-');
 
 test('log lines are JSON with level, base facts and message; a coded error shows code, advice and facts, a bug its stack', async () => {
 	const file = join(root, 'log');

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import type { ParameterFile } from '../../../../src/domain/parameters.ts';
 import { type FetchStep, fetchParameterFile } from '../../../../src/io/params/fetch.ts';
@@ -15,9 +14,9 @@ import type { Clock } from '../../../../src/ports/clock.ts';
 import { type Answer, FileServer } from '../../../support/fakes/file-server.ts';
 import { type MadeFile, madeKey, madeParameters } from '../../../support/parameter-file.ts';
 import { systemClock } from '../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-params-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-params-');
 let folders = 0;
 
 /** A clock without retry delays. */

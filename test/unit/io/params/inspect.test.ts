@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import type { ParameterFile } from '../../../../src/domain/parameters.ts';
 import { inspectParameterFile } from '../../../../src/io/params/inspect.ts';
 import { madeKey, madeParameters } from '../../../support/parameter-file.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-inspect-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-inspect-');
 const made = madeParameters('right');
 const key = madeKey('key');
 const path = join(root, 'file');

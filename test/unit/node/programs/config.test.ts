@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { allowList, isLoopback, parseListen } from '../../../../src/compat/listen.ts';
 import { loadConfig, parseConfig } from '../../../../src/node/base/config/config.ts';
 import { minerTargets } from '../../../../src/node/base/config/resolve/compat-targets.ts';
 import { RECORDINGS } from '../../../support/lotus-recordings.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 test("storage paths come from Lotus's and Damocles' own files, which errors never quote", async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-stores-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster-stores-', t);
 	const write = async (name, text) => {
 		await mkdir(dirname(join(root, name)), { recursive: true });
 		await writeFile(join(root, name), text);

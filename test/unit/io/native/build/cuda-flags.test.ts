@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { nvccFlags } from '../../../../../src/io/native/build/cuda-flags.ts';
 import { page } from '../../../../support/pages.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const SOURCES = resolve(import.meta.dirname, '../../../../../native');
 /** What `nvcc --list-gpu-code` prints. */
@@ -13,8 +13,7 @@ const CUDA_12_9 = [...CUDA_12, 100, 101, 103, 120, 121];
 const CUDA_13 = [75, 80, 86, 87, 88, 89, 90, 100, 103, 110, 120, 121];
 
 async function compiled(t, known: readonly number[]): Promise<string[]> {
-	const bin = await mkdtemp(join(tmpdir(), 'poster-nvcc-'));
-	t.after(() => rm(bin, { recursive: true }));
+	const bin = temporaryFolder('poster-nvcc-', t);
 	await writeFile(join(bin, 'nvcc'), `#!/bin/sh\nprintf 'sm_%s\\n' ${known.join(' ')}\n`, { mode: 0o755 });
 	const flags = await nvccFlags(SOURCES, { PATH: bin });
 	assert.match(flags, /--fatbin --gpu-architecture=sm_90 /);

@@ -1,9 +1,8 @@
 /** External provers with the frame protocol and the Damocles protocol. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -18,10 +17,10 @@ import { FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { patiently } from '../../../../support/patiently.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
-const root = await mkdtemp(join(tmpdir(), 'poster-external-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-external-');
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
 let scratches = 0;

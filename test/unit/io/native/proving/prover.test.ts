@@ -1,9 +1,8 @@
 /** A slot over one worker: engine reports, cancelling and crash detection. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
@@ -14,12 +13,12 @@ import { alive } from '../../../../support/descendants.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const KNOWN_WITHIN_MS = 1_000;
-const root = await mkdtemp(join(tmpdir(), 'poster-prover-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-prover-test-');
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
 let scratches = 0;

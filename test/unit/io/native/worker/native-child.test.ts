@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { getPriority, tmpdir } from 'node:os';
+import { getPriority } from 'node:os';
 import { join, resolve } from 'node:path';
-import { after, describe, type TestContext, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NATIVE_JOBS, NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
@@ -11,12 +10,12 @@ import { NATIVE_STDERR_LINES } from '../../../../../src/io/native/worker/stderr-
 import type { WorkerOptions } from '../../../../../src/io/native/worker/worker-process.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const NOTHING = new Uint8Array(0);
-const root = await mkdtemp(join(tmpdir(), 'poster-child-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-child-test-');
 
 let scratches = 0;
 type Kind = Pick<WorkerOptions, 'isForeign' | 'isStoppable'>;

@@ -1,10 +1,8 @@
 /** Workers that survive SIGKILL because a disk or driver is hung. */
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -14,11 +12,11 @@ import { NATIVE_KILL_MS, NATIVE_STOP_MS } from '../../../../../src/io/native/wor
 import type { ProofJob } from '../../../../../src/ports/prover.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
-const root = await mkdtemp(join(tmpdir(), 'poster-unkillable-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-unkillable-test-');
 let scratches = 0;
 
 /** The worker is ready, and no signal reaches it until `release` is called. */

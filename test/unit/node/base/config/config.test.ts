@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { configReference } from '../../../../../scripts/config-reference.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
@@ -16,10 +16,10 @@ import {
 } from '../../../../../src/node/base/config/config.ts';
 import { configText } from '../../../../../src/node/base/config/show/template.ts';
 import { fc } from '../../../../support/seeded.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const repository = resolve(import.meta.dirname, '../../../../..');
-const root = await mkdtemp(join(tmpdir(), 'poster-config-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-config-');
 
 const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text, '/etc/poster/config.toml');
 

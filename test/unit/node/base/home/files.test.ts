@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError, type PosterError } from '../../../../../src/domain/errors.ts';
 import {
 	makeFolder,
@@ -11,9 +10,9 @@ import {
 	readSmallFile,
 	writeFileAtomic,
 } from '../../../../../src/node/base/home/files.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-files-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-files-');
 
 const ALL = 1 << 20;
 

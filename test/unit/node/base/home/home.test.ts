@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, readFile, rm, stat, unlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, readFile, rm, stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { createHome, type Home, homePaths, openHome } from '../../../../../src/node/base/home/home.ts';
 import { decodeMeshKey, encodeMeshKey } from '../../../../../src/node/base/home/mesh-key.ts';
 import { readSigningKey } from '../../../../../src/node/base/home/operator-key-file.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-home-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-home-');
 let homes = 0;
 
 const meshKey = Buffer.alloc(32, 7);

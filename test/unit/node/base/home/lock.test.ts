@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { lockHolder, lockHome } from '../../../../../src/node/base/home/lock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-lock-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-lock-');
 let locks = 0;
 const newPath = (): string => join(root, String(locks++), 'lock');
 

@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { openNodeStore } from '../../../../../src/node/base/home/store.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { randomBytes } from '../../../../support/seeded.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-store-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-store-');
 const owner = nodeId('owner');
 const ENTRIES = 200;
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { openEditJournal } from '../../../../../src/node/base/membership/edit-journal.ts';
@@ -16,9 +15,9 @@ import {
 } from '../../../../../src/node/base/membership/roster-changes.ts';
 import { SENDER } from '../../../../support/founder.ts';
 import { addKey, edited, FOUNDED, KEYS, peerOf, removeKey, rotate, set } from '../../../../support/roster-edits.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-edits-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-edits-');
 let files = 0;
 
 /** Opens the journal again for every step, as after a restart. */

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../../../../src/domain/ids.ts';
@@ -30,9 +29,9 @@ import {
 	verifyRoster,
 } from '../../../../../src/node/base/membership/roster-file.ts';
 import { fc } from '../../../../support/seeded.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-roster-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-roster-');
 
 const operator = Ed25519Identity.generate();
 const sender = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { makeMeshHomes } from '../../../../../src/cli/demo/mesh-homes.ts';
@@ -13,6 +11,7 @@ import { QUERY_TEXT_CHARS, sectorId, text } from '../../../../../src/node/base/m
 import { MINER_NODES, QUERIES_AT_ONCE, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const GREET = { name: 'greet', callers: 'members', request: z.string(), response: z.string() };
 const streams = new Map(['a', 'b'].map((id) => [id, new MemoryStreams(id, (peer) => streams.get(peer))]));
@@ -166,8 +165,7 @@ test('a failed query rejects with its cause', async () => {
 });
 
 test('the operator key authorizes its own node while the key is there, and no other node', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-queries-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster-queries-', t);
 	const members = ['operator', 'server', 'other'].map((name) => ({ name, example: 'bootstrap', roles: ['bootstrap'] }));
 	const miners = [{ miner: 1000, sender: 'f01000' }];
 	const homes = [...(await makeMeshHomes({ root, network: 'testing', miners, members, config: {} })).values()];

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readFile, rename, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { coreVersion, sourceVersion } from '../../../../../src/node/base/recorder/core-version.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const SOURCES = resolve(import.meta.dirname, '../../../../../src');
 
 test('the core version depends only on the names and contents of the core, codec and domain sources', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-core-version-'));
-	t.after(() => rm(root, { recursive: true, force: true }));
+	const root = temporaryFolder('poster-core-version-', t);
 	for (const folder of ['text', 'domain', 'codec', 'core', 'ports']) {
 		await cp(join(SOURCES, folder), join(root, folder), { recursive: true });
 	}

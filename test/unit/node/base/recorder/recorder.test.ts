@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, stat, truncate, utimes, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, stat, truncate, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import {
@@ -17,10 +16,10 @@ import {
 	type SegmentFolder,
 } from '../../../../../src/node/base/recorder/segment-files.ts';
 import { RecordedCore, replayed } from '../../../../support/recording.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-recorder-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-recorder-');
 let folders = 0;
 const folder = (): string => join(root, String(folders++));
 

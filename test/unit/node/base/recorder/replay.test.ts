@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import type { Event, Step } from '../../../../../src/core/api.ts';
 import { Packer } from '../../../../../src/core/recording/index.ts';
@@ -12,9 +11,9 @@ import { coreVersion } from '../../../../../src/node/base/recorder/core-version.
 import { encodeFrame, encodeHeader, MAGIC } from '../../../../../src/node/base/recorder/format.ts';
 import { RecordedCore, replayed, subject } from '../../../../support/recording.ts';
 import { fc } from '../../../../support/seeded.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-replay-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-replay-');
 let folders = 0;
 const folder = (): string => join(root, String(folders++));
 const OTHER_CORE = 'ab'.repeat(32);

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, stat } from 'node:fs/promises';
+import { mkdir, readFile, stat } from 'node:fs/promises';
 import { request } from 'node:http';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { CONTROL_IDLE_MS } from '../../../../../src/compat/listener.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, nodeId } from '../../../../../src/domain/ids.ts';
@@ -17,11 +16,11 @@ import { signRoster } from '../../../../../src/node/base/membership/roster-file.
 import type { ClaimsReport, StatusReport } from '../../../../../src/node/operations/control/api.ts';
 import { CLAIMS_SHOWN_EPOCHS } from '../../../../../src/node/operations/control/views.ts';
 import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { holder, item, result, self, submission, view } from '../../../../support/views.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-control-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-control-');
 let files = 0;
 
 const operator = Ed25519Identity.generate();

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { bannerOf } from '../../../../../src/node/operations/dashboard/banner.ts';
@@ -11,10 +10,10 @@ import { DASHBOARD_POINTS, trendOf } from '../../../../../src/node/operations/da
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { host } from '../../../../support/system-host.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 async function optionsFor(t) {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-dashboard-', t);
 	return {
 		...host,
 		file: join(folder, 'dashboard.json'),

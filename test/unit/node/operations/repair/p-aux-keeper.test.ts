@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PAGE_SECTORS } from '../../../../../src/codec/mesh/holdings-page.ts';
@@ -8,6 +7,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { P_AUX_BATCH_SECTORS, PAuxKeeper } from '../../../../../src/node/operations/repair/p-aux-keeper.ts';
 import { PAuxStore } from '../../../../../src/node/operations/repair/p-aux-store.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const MINER = 1000;
 const VECTORS = join(import.meta.dirname, '../../../../vectors/native');
@@ -21,8 +21,7 @@ function holdingsOf(sectors, problems = []) {
 
 /** Even sectors are on /even, and odd ones on /odd. `disk` gives the content of a sector's file. */
 async function world(t, paths = ['/even', '/odd']) {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-p-aux-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-p-aux-', t);
 	const self = {
 		disk: (_sector) => filled(1),
 		reads: [],

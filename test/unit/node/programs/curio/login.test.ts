@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { withLogin } from '../../../../../src/node/programs/curio/login.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 test("Curio's login arrives as systemd passes it, and without the file the shell's own is used", async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-login-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-login-', t);
 	const file = join(folder, 'curio.env');
 	const line = withLogin('printenv CURIO_DB_PASSWORD').replace('/etc/curio.env', file);
 	const env = { ...process.env, CURIO_DB_PASSWORD: 'own' };

@@ -1,10 +1,9 @@
 /** The current roster chooses the sender, and a nonce is never used for another address. */
 
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { minerAddress } from '../../../../../src/codec/chain/address.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
@@ -17,11 +16,11 @@ import { Wallets } from '../../../../../src/node/proving/chain/wallets.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import { FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 import { lotusKeys } from '../../../../vectors/lotus-keys.ts';
 
-const folder = await mkdtemp(join(tmpdir(), 'poster-wallets-'));
-after(() => rm(folder, { recursive: true }));
+const folder = temporaryFolder('poster-wallets-');
 const keyFile = join(folder, 'key');
 await writeFile(keyFile, lotusKeys.bls.keyFile, { mode: 0o600 });
 

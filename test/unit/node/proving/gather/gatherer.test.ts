@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
 import {
 	encodeVanillaEnd,
@@ -36,11 +35,11 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, type WorkOptions, workOf } from '../../../../support/work-items.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-gather-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-gather-');
 const self = nodeId('prover');
 /** 32 GiB: partitions of more than two sectors. The fakes make its proofs in microseconds. */
 const TYPE = 13;

@@ -1,10 +1,9 @@
 /** A submitter's requests to holders, with the real vanilla server and a fake worker. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../../../../src/codec/mesh/vanilla-wire.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
@@ -27,11 +26,11 @@ import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-questions-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-questions-');
 const self = nodeId('submitter');
 const HOLDER = nodeId('holder');
 /** 32 GiB: partitions of more than two sectors. */

@@ -1,9 +1,8 @@
 /** Parameter transfer between members, and from a running node to `params fetch`. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { type NodeId, nodeId } from '../../../../../src/domain/ids.ts';
 import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/parameters.ts';
@@ -19,10 +18,10 @@ import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/c
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { madeParameters } from '../../../../support/parameter-file.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { view } from '../../../../support/views.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-params-mesh-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-params-mesh-');
 const { signal } = new AbortController();
 const NAME = PUBLISHED_PARAMETERS[0]?.name ?? '';
 const them = nodeId('them');

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { type ParameterFile, PUBLISHED_PARAMETERS, parameterFiles } from '../../../../../src/domain/parameters.ts';
 import { folderSource } from '../../../../../src/io/params/source.ts';
@@ -10,10 +9,10 @@ import { lockHome, takeLock } from '../../../../../src/node/base/home/lock.ts';
 import { fetchParameters, verifyParameters } from '../../../../../src/node/proving/params/params.ts';
 import { madeKey, madeParameters } from '../../../../support/parameter-file.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-fetch-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-fetch-');
 let folders = 0;
 
 const made = [madeKey('one'), madeParameters('one')];

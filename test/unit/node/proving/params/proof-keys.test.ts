@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { hex32 } from '../../../../../src/domain/ids.ts';
 import { type Config, parseConfig } from '../../../../../src/node/base/config/config.ts';
@@ -11,9 +10,9 @@ import { FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { madeKey, madeParameters } from '../../../../support/parameter-file.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-keys-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-keys-');
 
 function config(text: string): Config {
 	return parseConfig(text, join(root, 'config.toml'));

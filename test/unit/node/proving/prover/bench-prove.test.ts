@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { keys, readNumbers } from '../../../../../src/core/runtime/index.ts';
 import { actorId, hex32, type MonoMs } from '../../../../../src/domain/ids.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
@@ -22,10 +21,10 @@ import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { fakeManifest } from '../../../../support/work-items.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-bench-test-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-bench-test-');
 const files: string[] = [];
 
 async function sample(proofType: number): Promise<ProofJob> {

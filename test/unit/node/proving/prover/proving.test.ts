@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { resultHash } from '../../../../../src/codec/mesh/work-id.ts';
@@ -19,6 +18,7 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { holdNext, supervised } from '../../../../support/supervised.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
@@ -112,8 +112,7 @@ async function oneSlot(t: TestContext, clock: Clock, options = {}) {
 	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
 	const manifestStore = new ManifestStore(new MemoryStore());
 	await manifestStore.put(manifest);
-	const folder = await mkdtemp(join(tmpdir(), 'poster-proving-'));
-	t.after(() => rm(folder, { recursive: true, force: true }));
+	const folder = temporaryFolder('poster-proving-', t);
 	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
 	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
 	const node = await supervised([slot], { clock, proofTimes, ...options });

@@ -1,18 +1,17 @@
 /** The engines are compared on each device, in the environment of its slot. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { SlotFilter } from '../../../../../src/core/api.ts';
 import { selfTest } from '../../../../../src/io/native/worker/self-test.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { planSelfTests } from '../../../../../src/node/proving/prover/self-tests.ts';
 import type { Told } from '../../../../support/fakes/told-worker.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/told-worker.ts');
-const root = await mkdtemp(join(tmpdir(), 'poster-self-tests-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-self-tests-');
 const never = new AbortController().signal;
 
 function plan(

@@ -1,19 +1,18 @@
 /** What a WinningPoSt program that opens the sector files itself is given. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { findReplicaIn } from '../../../../../src/io/native/storage/replica-files.ts';
 import { StoredSamples } from '../../../../../src/node/proving/winning/stored-samples.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const [WINNING_2KIB, WINNING_32GIB, WINNING_64GIB, WINDOW_32GIB, WINDOW_64GIB] = [0, 3, 4, 13, 14];
 const { signal } = new AbortController();
 
 test('a block gets the update of a snapped sector, and a cache in another storage path', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-stored-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster-stored-', t);
 	const snapped = ['a/update/s-t01-1', 'a/update-cache/s-t01-1'];
 	const split = ['a/sealed/s-t01-2', 'b/cache/s-t01-2'];
 	for (const path of [...snapped, ...split, 'a/sealed/s-t01-1', 'a/cache/s-t01-1'])

@@ -1,10 +1,9 @@
 /** WinningPoSt requests with faulty, busy or missing peers. */
 
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import {
 	decodeVanillaAnswer,
@@ -39,10 +38,10 @@ import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { supervised } from '../../../../support/supervised.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-winning-unit-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-winning-unit-');
 const never = new AbortController().signal;
 const miner = actorId(1000);
 const sector = { number: sectorNumber(7), commR: fakeCommR(1000, 7) };

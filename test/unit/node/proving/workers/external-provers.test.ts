@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { startWorkers } from '../../../../../src/node/proving/workers/workers.ts';
 import { fakeCommR, fakeProof } from '../../../../support/fakes/fake-proofs.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-externals-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-externals-');
 const program = (name: string): string => resolve(import.meta.dirname, '../../../../support/fakes', name);
 
 test('slots are ordered by weight, and an external prover proves local sectors', async (t) => {

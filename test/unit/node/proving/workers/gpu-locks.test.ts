@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { checkGpuLocks } from '../../../../../src/node/proving/workers/gpu-locks.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-locks-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-locks-');
 
 const check = (slots: string): Promise<void> =>
 	checkGpuLocks(parseConfig(`[prover]\nslots = ${slots}`, join(root, 'config.toml')));

@@ -1,9 +1,8 @@
 /** How GPU workers are started, and how two jobs share one process. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { startWorkers, type Workers } from '../../../../../src/node/proving/workers/workers.ts';
@@ -12,11 +11,11 @@ import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import type { Told } from '../../../../support/fakes/told-worker.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
 const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
-const root = await mkdtemp(join(tmpdir(), 'poster-gpu-slots-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-gpu-slots-');
 const never = new AbortController().signal;
 const bin = join(root, 'bin');
 const { PATH } = process.env;

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32 } from '../../../../../src/domain/ids.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
@@ -11,10 +9,10 @@ import { startWorkers, type Workers } from '../../../../../src/node/proving/work
 import type { ProofJob } from '../../../../../src/ports/prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
-const root = await mkdtemp(join(tmpdir(), 'poster-workers-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-workers-');
 
 const JOB: ProofJob = {
 	statement: { proofType: 10, miner: actorId(1000), randomness: hex32(`${'5b'.repeat(31)}1b`), sectors: [] },

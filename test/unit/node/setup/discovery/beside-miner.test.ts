@@ -4,9 +4,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { ProxySource } from '../../../../../src/compat/storage/proxy-source.ts';
 import { createClock } from '../../../../../src/io/observe/clock.ts';
 import { loadConfig, loadWithOrigins } from '../../../../../src/node/base/config/config.ts';
@@ -25,9 +24,9 @@ import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import { SENDER } from '../../../../support/founder.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'poster-beside-miner-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryFolder('poster-beside-miner-');
 const at = (path: string) => join(root, path);
 const extProver = (device: number) =>
 	`[[WdPost]]\nEnvs = { CUDA_VISIBLE_DEVICES = "${device}", TMPDIR = "${at(`lock-${device}`)}", FIL_PROOFS_PARAMETER_CACHE = "/params-${device}" }\n`;

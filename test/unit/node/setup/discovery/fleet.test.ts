@@ -1,9 +1,8 @@
 /** The readers that `init --from` and `roster miner import` share. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { configText } from '../../../../../src/node/base/config/show/template.ts';
@@ -13,9 +12,9 @@ import { checkImport, readImport } from '../../../../../src/node/setup/discovery
 import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
 import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-fleet-readers-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-fleet-readers-');
 const at = (path) => join(root, path);
 const storageJson = (...paths) => JSON.stringify({ StoragePaths: paths.map((path) => ({ Path: at(path) })) });
 const thread = (plan, more = '') => `[[sealing_thread]]\nplan = "${plan}"\n${more}\n`;

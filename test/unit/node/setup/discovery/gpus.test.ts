@@ -1,18 +1,17 @@
 /** The slots that `init` and a join write on a machine with NVIDIA cards. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
 import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
 import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'poster-gpus-'));
-after(() => rmSync(root, { recursive: true }));
+const root = temporaryFolder('poster-gpus-');
 
 const A = { uuid: 'GPU-aa' };
 const B = { uuid: 'GPU-bb' };

@@ -1,7 +1,6 @@
 /** `init` finds the program that proves each miner, records it, and saves no more power than the node needs. */
 import assert from 'node:assert/strict';
-import { appendFile, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, mkdir, mkdtemp, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse } from 'smol-toml';
@@ -16,11 +15,11 @@ import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 import { startCurio } from '../../../../support/programs/curio/real/cluster.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** A machine with its own files and process list, and a shell in which no variable names a repo. */
 async function openMachine(t: TestContext) {
-	const root = await mkdtemp(join(tmpdir(), 'poster-software-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster-software-', t);
 	const at = (path: string) => join(root, path);
 	const write = async (files: Record<string, string>) => {
 		for (const [path, text] of Object.entries(files)) {

@@ -1,9 +1,8 @@
 /** One node's rules for mesh keys, with real files and a manual clock. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { meshKeyId } from '../../../../../src/codec/mesh/mesh-key.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
@@ -15,11 +14,11 @@ import { KEY_LATE_MS, startRotation } from '../../../../../src/node/setup/rotati
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
 import { host } from '../../../../support/system-host.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const HOUR_MS = 3_600_000;
 const { signal } = new AbortController();
-const root = await mkdtemp(join(tmpdir(), 'poster-keyring-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-keyring-');
 const FIRST = { meshKey: Buffer.alloc(32, 7) };
 const NEXT = { meshKey: Buffer.alloc(32, 8), keyGeneration: 1 };
 const generations = (keys) => keys.map(({ keyGeneration = 0 }) => keyGeneration);

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { parse } from 'smol-toml';
 import { renderSenders } from '../../../../../src/cli/render/senders.ts';
 import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/chain/address.ts';
@@ -14,9 +13,9 @@ import { ownerSteps } from '../../../../../src/node/setup/senders/owner-steps.ts
 import { addWallet } from '../../../../../src/node/setup/senders/submitter-config.ts';
 import { SENDER } from '../../../../support/founder.ts';
 import { faultOf, findCommands } from '../../../../support/program-commands.ts';
+import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-senders-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-senders-');
 const keys = join(root, 'keys');
 await mkdir(keys);
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RpcClient } from '../../../../../../src/compat/rpc-client.ts';
@@ -9,6 +8,7 @@ import { parseConfig } from '../../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../../src/node/base/config/reload/live-config.ts';
 import { followClusterSecret, lotusWorkerMiners } from '../../../../../../src/node/base/config/reload/live-targets.ts';
 import { ADMIN_TOKEN, READ_TOKEN } from '../../../../../support/programs/lotus/api.ts';
+import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 
 const config = (text: string) => parseConfig(text, '/home/config.toml');
 
@@ -60,8 +60,7 @@ test('the token of an adapter is renewed in its running client, and another serv
 });
 
 test("Curio's secret is read again although the config is the same", async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-secret-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-secret-', t);
 	const file = join(folder, 'secret');
 	const save = (byte) => writeFile(file, Buffer.alloc(32, byte).toString('base64'), { mode: 0o600 });
 	await save(1);

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { loadWithOrigins } from '../../../../../../src/node/base/config/config.ts';
 import { flagOf, optionsOf, overridesOf, overrideText } from '../../../../../../src/node/base/config/load/origins.ts';
 import { Redaction } from '../../../../../../src/node/base/config/show/redaction.ts';
 import { listSettings } from '../../../../../../src/node/base/config/show/settings.ts';
 import { flagLayer } from '../../../../../../src/node/setup/discovery/machine-flags.ts';
+import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-settings-'));
-after(() => rm(root, { recursive: true }));
+const root = temporaryFolder('poster-settings-');
 const file = join(root, 'config.toml');
 const shared = join(root, 'shared.toml');
 

@@ -1,15 +1,15 @@
 /** Values as operators type them give the right result, in a flag and in the config alike. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import * as flags from '../../../../../../src/cli/options.ts';
 import { parseApiInfo, parseToken } from '../../../../../../src/io/chain/endpoint-url.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../../src/node/base/config/config.ts';
+import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-values-'));
-after(() => rm(root, { recursive: true, force: true }));
+const root = temporaryFolder('poster-values-');
 const TOKEN = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
 const parse = (text) => parseConfig(text, '/etc/poster/config.toml');
 const SUBMITTER = '[chain]\nurl = "h:1"\n[submitter]\nminers = { miner = 1000, wallet = "node" }\n';

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { homeSteps } from '../../../../../../src/node/monitoring/observations/rehearsal/home.ts';
 import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 
 test('a home that refuses a write raises store-stalled until it is repaired, and the test leaves no file', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster home-'));
-	t.after(() => rm(root, { recursive: true }));
+	const root = temporaryFolder('poster home-', t);
 	const core = { self: 'id', nameOf: () => 'chain-1' };
 	const [step] = homeSteps({ home: { paths: { root } }, core, clock: new ManualClock() })();
 	const run = () => step.run({ signal: t.signal, timeoutMs: 1_000 });

@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { keyFileSteps } from '../../../../../../src/node/monitoring/observations/rehearsal/key-files.ts';
 import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 import { lotusKeys } from '../../../../../vectors/lotus-keys.ts';
 
 const clock = new ManualClock();
 const attempt = { signal: new AbortController().signal, timeoutMs: 1 };
 
 test('a key file that would fail the next start raises an alarm until it is restored', async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-key-files-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-key-files-', t);
 	const path = join(folder, 'my key');
 	const config = { submitter: { miners: [{ wallet: path }, { wallet: path }, { wallet: 'node' }] } };
 	const [step, ...others] = keyFileSteps({ settings: { current: config }, clock, core: { nameOf: () => 'chain-1' } })();
@@ -27,8 +26,7 @@ test('a key file that would fail the next start raises an alarm until it is rest
 });
 
 test('deleting a key that is in use from a directory of keys raises the alarm', async (t) => {
-	const folder = await mkdtemp(join(tmpdir(), 'poster-key-files-'));
-	t.after(() => rm(folder, { recursive: true }));
+	const folder = temporaryFolder('poster-key-files-', t);
 	const settings = { current: { submitter: { miners: [], wallets: [folder] } } };
 	const wallet = { sendersInFiles: () => [lotusKeys.bls.address] };
 	const [step] = keyFileSteps({ settings, wallet, clock, core: { nameOf: () => 'chain-1' } })();
