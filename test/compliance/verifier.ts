@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
 import type { PostStatement, Verifier } from '../../src/ports/verifier.ts';
+import { flipped } from '../support/devnet-bench.ts';
 
 export interface VerifierSubject {
 	readonly verifier: Verifier;
@@ -17,12 +18,6 @@ export interface SignedText {
 	readonly address: Uint8Array;
 	readonly message: Uint8Array;
 	readonly signature: Uint8Array;
-}
-
-function flipped(bytes: Uint8Array, at: number): Uint8Array {
-	const copy = new Uint8Array(bytes);
-	copy[at] = (copy[at] ?? 0) ^ 1;
-	return copy;
 }
 
 export function verifierCompliance(name: string, open: () => Promise<VerifierSubject>): void {

@@ -1,46 +1,20 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeCbor } from '../../src/codec/cbor.ts';
 import { secpAddress } from '../../src/codec/chain/address.ts';
 import { callAsGuest } from '../../src/io/libp2p/connections/guests.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
-import type { StatusReport } from '../../src/node/operations/control/api.ts';
-import { CLI_MAIN, cli, residentCli } from '../support/cli.ts';
+import { cli, residentCli } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
+import { started, status } from '../support/running-home.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
-const root = await mkdtemp(join(tmpdir(), 'poster-join-'));
-const children: ChildProcess[] = [];
-after(async () => {
-	for (const child of children) child.kill('SIGKILL');
-	await rm(root, { recursive: true, force: true });
-});
-
-/** Starts the node of a home and waits until it runs. */
-async function started(home: string): Promise<ChildProcess & { told: () => string }> {
-	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', home, '--json'], {
-		stdio: ['ignore', 'pipe', 'pipe'],
-	});
-	children.push(child);
-	let told = '';
-	child.stderr.setEncoding('utf8').on('data', (text: string) => {
-		told += text;
-	});
-	const [line] = await once(child.stdout, 'data');
-	assert.equal(JSON.parse(String(line)).event, 'started', told);
-	return Object.assign(child, { told: () => told });
-}
-
-async function status(home: string): Promise<StatusReport> {
-	const { url, token } = JSON.parse(await readFile(homePaths(home).control, 'utf8'));
-	const response = await fetch(`${url}/status`, { headers: { authorization: `Bearer ${token}` } });
-	return (await response.json()) as StatusReport;
-}
+const root = temporaryFolder('poster-join-');
 
 /** Creates another home, starts its node and adds it to the roster. */
 async function joined(home: string, operatorHome: string, name: string): Promise<ChildProcess> {

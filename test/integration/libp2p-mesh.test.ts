@@ -14,6 +14,7 @@ import { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import { freePort } from '../support/free-port.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { connectAll, createNode, idOf, LOOPBACK, stopAll, withNodes } from '../support/libp2p-nodes.ts';
+import { framed } from '../support/requests.ts';
 import { hurriedClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
@@ -21,13 +22,6 @@ const listed = (...nodes: readonly TestNode[]): MeshMember[] =>
 	nodes.map(({ id, mesh }) => ({ id, addresses: mesh.addresses() }));
 const unlisted = (...nodes: readonly TestNode[]): MeshMember[] => nodes.map(({ id }) => ({ id, addresses: [] }));
 const refused = (node: TestNode, reason: string): number => node.metrics.total('poster_mesh_refused_total', { reason });
-
-function framed(bytes: Uint8Array): Uint8Array {
-	const frame = Buffer.alloc(4 + bytes.length);
-	frame.writeUInt32BE(bytes.length);
-	frame.set(bytes, 4);
-	return frame;
-}
 
 /** Starts a node in a child process, which is killed after the test. */
 async function withProcess(

@@ -1,43 +1,20 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import type { EventOf } from '../../src/core/api.ts';
 import type { NodeId } from '../../src/domain/ids.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { findRecordings } from '../../src/node/base/recorder/replay.ts';
 import { SegmentReader } from '../../src/node/base/recorder/segment-reader.ts';
-import type { StatusReport } from '../../src/node/operations/control/api.ts';
-import { CLI_MAIN } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
+import { started, status } from '../support/running-home.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 const KILLS = 2;
-const root = await mkdtemp(join(tmpdir(), 'poster-recorder-'));
-const children: ChildProcess[] = [];
-after(async () => {
-	for (const child of children) child.kill('SIGKILL');
-	await rm(root, { recursive: true, force: true });
-});
-
-async function started(home: string): Promise<ChildProcess> {
-	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', home, '--json'], {
-		stdio: ['ignore', 'pipe', 'inherit'],
-	});
-	children.push(child);
-	const [line] = await once(child.stdout, 'data');
-	assert.equal(JSON.parse(String(line)).event, 'started');
-	return child;
-}
-
-async function connected(home: string): Promise<number> {
-	const { url, token } = JSON.parse(await readFile(homePaths(home).control, 'utf8'));
-	const response = await fetch(`${url}/status`, { headers: { authorization: `Bearer ${token}` } });
-	return ((await response.json()) as StatusReport).connected;
-}
+const root = temporaryFolder('poster-recorder-');
 
 interface Heard {
 	readonly statements: readonly EventOf<'statement'>[];
@@ -97,7 +74,7 @@ test('a killed node can be replayed, publishes immediately on restart and reuses
 	const { id } = (await openHome(second)).identity;
 	let node = await started(second);
 	for (let kill = 0; kill < KILLS; kill++) {
-		await until('both are connected', async () => (await connected(second)) === 1);
+		await until('both are connected', async () => (await status(second)).connected === 1);
 		await until('its record has come', async () => (await heardOf(first, id)).spoken > kill);
 		await until('its own recording is on the disk', async () => {
 			const counts = await recordedSteps(second);
@@ -105,10 +82,10 @@ test('a killed node can be replayed, publishes immediately on restart and reuses
 		});
 		node.kill('SIGKILL');
 		await once(node, 'exit');
-		await until('the loss is noticed', async () => (await connected(first)) === 0);
+		await until('the loss is noticed', async () => (await status(first)).connected === 0);
 		node = await started(second);
 	}
-	await until('it is back', async () => (await connected(first)) === 1);
+	await until('it is back', async () => (await status(first)).connected === 1);
 	await until('its record has come', async () => (await heardOf(first, id)).spoken > KILLS);
 
 	const { statements } = await heardOf(first, id);

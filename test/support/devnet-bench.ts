@@ -286,9 +286,9 @@ export class Bench {
 	}
 }
 
-export function flipped(proof: Uint8Array): Uint8Array {
+export function flipped(proof: Uint8Array, at = 0): Uint8Array {
 	const copy = Uint8Array.from(proof);
-	copy[0] = (copy[0] ?? 0) ^ 1;
+	copy[at] ^= 1;
 	return copy;
 }
 

@@ -8,8 +8,9 @@ export const KEYS = Object.fromEntries(
 	['first', 'spare', 'second', 'third', 'other'].map((name) => [name, Ed25519Identity.generate()]),
 );
 
-export function peerOf(name: string) {
-	return { id: Ed25519Identity.generate().id, name, site: 'main', weight: 1, slots: 1, roles: ['prover'], miners: [] };
+export function peerOf(name: string, change = {}) {
+	const { id } = Ed25519Identity.generate();
+	return { id, name, site: 'main', weight: 1, slots: 1, roles: ['prover'], miners: [], ...change };
 }
 
 const peers = [peerOf('a'), peerOf('b')].sort((x, y) => (x.id < y.id ? -1 : 1));

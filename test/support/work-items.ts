@@ -1,6 +1,6 @@
 /** Partition and manifest fixtures. */
 import { type CommittedSector, encodeManifest, type Manifest, manifestRoot } from '../../src/codec/mesh/manifest.ts';
-import { type Hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
+import { type Hex32, hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';
 import { fakeCommR } from './fakes/fake-proofs.ts';
@@ -34,3 +34,11 @@ export function workOf(sectors: readonly CommittedSector[], options: WorkOptions
 		sectorRoot: manifestRoot(encodeManifest(sectors.map((sector) => ({ updated: false, ...sector })))),
 	};
 }
+
+/** A statement for the jobs of a fake worker. */
+export const ONE_SECTOR_STATEMENT = {
+	proofType: 10,
+	miner: MINER,
+	randomness: hex32(`${'5b'.repeat(31)}1b`),
+	sectors: [{ number: sectorNumber(1), commR: hex32('11'.repeat(32)) }],
+};

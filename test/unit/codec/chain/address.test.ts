@@ -71,11 +71,7 @@ test('a changed character or byte is refused', () => {
 	const good = 'f17uoq6tp427uzv7fztkbsnn64iwotfrristwpryy';
 	for (let i = 0; i < good.length; i++) {
 		const bad = `${good.slice(0, i)}${good[i] === 'b' ? 'c' : 'b'}${good.slice(i + 1)}`;
-		assert.throws(
-			() => parseAddress(bad),
-			(error) => isPosterError(error, 'bad-address'),
-			bad,
-		);
+		assert.throws(() => parseAddress(bad), { code: 'bad-address' }, bad);
 	}
 });
 
@@ -97,12 +93,7 @@ test('malformed text and bytes are refused, never crash', () => {
 		'f17uoq6tp427uzv7fztkbsnn64iwotfrristwpryy=',
 		'f3',
 	];
-	for (const text of bad)
-		assert.throws(
-			() => parseAddress(text),
-			(error) => isPosterError(error, 'bad-address'),
-			text,
-		);
+	for (const text of bad) assert.throws(() => parseAddress(text), { code: 'bad-address' }, text);
 	fc.assert(
 		fc.property(
 			fc.oneof(

@@ -126,19 +126,10 @@ test('garbage is refused, never crashes', () => {
 		{ numRuns: 2000 },
 	);
 	const nested = new Uint8Array(60_000).fill(0x81);
-	assert.throws(
-		() => decodeMessage(nested),
-		(error) => isPosterError(error, 'bad-cbor'),
-	);
+	assert.throws(() => decodeMessage(nested), { code: 'bad-cbor' });
 	const longList = Uint8Array.of(0x9a, 0xff, 0xff, 0xff, 0xff);
-	assert.throws(
-		() => decodeMessage(longList),
-		(error) => isPosterError(error, 'bad-cbor'),
-	);
-	assert.throws(
-		() => decodeMessage(new Uint8Array(65_537)),
-		(error) => isPosterError(error, 'bad-cbor'),
-	);
+	assert.throws(() => decodeMessage(longList), { code: 'bad-cbor' });
+	assert.throws(() => decodeMessage(new Uint8Array(65_537)), { code: 'bad-cbor' });
 });
 
 test('token amounts have one canonical encoding', () => {
@@ -159,10 +150,7 @@ test('every recorded sealed CID is the CID of its comm_r', () => {
 	assert.ok(count > 20);
 	assert.throws(() => commROfSealedCid(cidOfCbor(Uint8Array.of(0x80))), /sealed sector/);
 	assert.throws(() => cidBytes(`${cidOfCbor(Uint8Array.of(0x80))}=`), { code: 'bad-cid' });
-	assert.throws(
-		() => cidBytes('nocid'),
-		(error) => isPosterError(error, 'bad-cid'),
-	);
+	assert.throws(() => cidBytes('nocid'), { code: 'bad-cid' });
 	fc.assert(
 		fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
 			const commR = hex32(Buffer.from(bytes).toString('hex'));

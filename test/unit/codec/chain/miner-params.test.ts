@@ -163,13 +163,7 @@ test('a submission must have one partition, one proof and 32 bytes of randomness
 	]) {
 		const bytes = encodeSubmitWindowedPoSt(changed);
 		assert.deepEqual(decodeSubmitWindowedPoSt(bytes), changed);
-		assert.throws(
-			() => decodeMinerCall(5, bytes),
-			(error) => isPosterError(error, 'bad-params'),
-		);
+		assert.throws(() => decodeMinerCall(5, bytes), { code: 'bad-params' });
 	}
-	assert.throws(
-		() => decodeMinerCall(24, Uint8Array.of(0x82, 0, 0)),
-		(error) => isPosterError(error, 'bad-params'),
-	);
+	assert.throws(() => decodeMinerCall(24, Uint8Array.of(0x82, 0, 0)), { code: 'bad-params' });
 });

@@ -9,7 +9,6 @@ import {
 	encodePull,
 	encodePullAnswer,
 } from '../../../../src/codec/mesh/sync.ts';
-import { isPosterError } from '../../../../src/domain/errors.ts';
 import { fc } from '../../../support/seeded.ts';
 import { digest, plain, pull } from '../mesh-arbitraries.ts';
 
@@ -28,10 +27,7 @@ test('garbage on the sync protocol is refused with a code', () => {
 	fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
 			for (const decode of [decodeDigest, decodePull, decodePullAnswer]) {
-				assert.throws(
-					() => decode(bytes),
-					(error) => isPosterError(error, 'bad-cbor'),
-				);
+				assert.throws(() => decode(bytes), { code: 'bad-cbor' });
 			}
 		}),
 	);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
-import { isPosterError } from '../../../../src/domain/errors.ts';
 import { nodeId } from '../../../../src/domain/ids.ts';
 import { Ed25519Identity, peerIdOf, publicKeyOf } from '../../../../src/io/identity/ed25519.ts';
 
@@ -54,9 +53,6 @@ test('malformed keys and mismatched key pairs are rejected', () => {
 	const other = Ed25519Identity.generate().toProtobuf();
 	const mixed = Buffer.concat([bytes.subarray(0, 36), other.subarray(36)]);
 	for (const bad of [new Uint8Array(), bytes.subarray(1), Buffer.concat([bytes, bytes]), mixed]) {
-		assert.throws(
-			() => Ed25519Identity.fromProtobuf(bad),
-			(error) => isPosterError(error, 'key-bad'),
-		);
+		assert.throws(() => Ed25519Identity.fromProtobuf(bad), { code: 'key-bad' });
 	}
 });

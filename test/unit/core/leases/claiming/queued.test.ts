@@ -8,16 +8,12 @@ import { claimDelayMs, currentLoad } from '../../../../../src/core/leases/index.
 import { createJob } from '../../../../../src/core/leases/jobs.ts';
 import { neededMs } from '../../../../../src/core/leases/planning/load.ts';
 import { claimOf } from '../../../../../src/core/leases/state.ts';
-import { epoch, hex32, partitionIndex } from '../../../../../src/domain/ids.ts';
+import { epoch } from '../../../../../src/domain/ids.ts';
 import type { PoStProofType } from '../../../../../src/domain/proof.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../../../support/core.ts';
+import { dueOf } from '../../../../support/submit-bench.ts';
 
 const NOW = challenge.challenge + 5;
-const dueOf = (partition: number) => ({
-	partition: partitionIndex(partition),
-	sectorCount: 4,
-	sectorRoot: hex32('33'.repeat(32)),
-});
 const idOf = (partition: number) => workItem('corenet', challenge, dueOf(partition)).id;
 
 /** Two synced provers and five partitions. Nobody stores a sector. */

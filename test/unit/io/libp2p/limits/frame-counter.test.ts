@@ -2,18 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { FrameCounter } from '../../../../../src/io/libp2p/limits/frame-counter.ts';
+import { varint } from '../../../../support/protobuf.ts';
 import { fc } from '../../../../support/seeded.ts';
 
 const MAX = 1000;
 
-function varint(value: number): number[] {
-	const bytes: number[] = [];
-	let rest = value;
-	for (; rest > 0x7f; rest = Math.floor(rest / 128)) bytes.push((rest & 0x7f) | 0x80);
-	return [...bytes, rest];
-}
-
-const frame = (length: number): Buffer => Buffer.concat([Buffer.from(varint(length)), Buffer.alloc(length, 0xff)]);
+const frame = (length: number): Buffer => Buffer.concat([varint(length), Buffer.alloc(length, 0xff)]);
 
 test('the frame count does not depend on chunk boundaries', () => {
 	fc.assert(
@@ -46,7 +40,7 @@ test('an oversized frame is detected from its prefix alone', () => {
 		fc.property(fc.integer({ min: MAX + 1, max: 2 ** 53 - 1 }), (length) => {
 			const counter = new FrameCounter(MAX);
 			assert.equal(counter.count(frame(3)), 1);
-			assert.equal(counter.count(Uint8Array.from(varint(length))), undefined);
+			assert.equal(counter.count(varint(length)), undefined);
 		}),
 	);
 });

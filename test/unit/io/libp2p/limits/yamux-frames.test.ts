@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Uint8ArrayList } from 'uint8arraylist';
 import { YamuxFrames } from '../../../../../src/io/libp2p/limits/yamux-frames.ts';
+import { yamuxFrame } from '../../../../support/flooding.ts';
 import { fc } from '../../../../support/seeded.ts';
 
 const DATA = 0;
@@ -21,12 +22,7 @@ interface Frame {
 
 /** Only data frames have a payload. */
 function bytesOf({ type, flags, stream, length }: Frame): Buffer {
-	const header = Buffer.alloc(12);
-	header.writeUInt8(type, 1);
-	header.writeUInt16BE(flags, 2);
-	header.writeUInt32BE(stream, 4);
-	header.writeUInt32BE(length, 8);
-	return Buffer.concat([header, Buffer.alloc(type === DATA ? length : 0, 0xff)]);
+	return Buffer.concat([yamuxFrame(type, flags, stream, length), Buffer.alloc(type === DATA ? length : 0, 0xff)]);
 }
 
 const frame = fc.record({

@@ -4,7 +4,6 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
-import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
 import { NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
@@ -15,6 +14,7 @@ import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
+import { ONE_SECTOR_STATEMENT } from '../../../../support/work-items.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const KNOWN_WITHIN_MS = 1_000;
@@ -23,15 +23,7 @@ const never = new AbortController().signal;
 const ignore = (): void => undefined;
 let scratches = 0;
 
-const job: ProofJob = {
-	statement: {
-		proofType: 10,
-		miner: actorId(1000),
-		randomness: hex32(`${'5b'.repeat(31)}1b`),
-		sectors: [{ number: sectorNumber(1), commR: hex32('11'.repeat(32)) }],
-	},
-	spool: { path: join(root, 'spool'), slotOf: () => 0 },
-};
+const job: ProofJob = { statement: ONE_SECTOR_STATEMENT, spool: { path: join(root, 'spool'), slotOf: () => 0 } };
 
 function slotOf(
 	t: TestContext,

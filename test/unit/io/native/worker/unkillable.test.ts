@@ -4,7 +4,6 @@ import { ChildProcess } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NativeProverSlot } from '../../../../../src/io/native/proving/prover.ts';
 import { NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../../src/io/native/worker/native-child.ts';
@@ -14,6 +13,7 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
+import { ONE_SECTOR_STATEMENT } from '../../../../support/work-items.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../../support/fakes/native-worker.ts');
 const root = temporaryFolder('poster-unkillable-test-');
@@ -61,15 +61,7 @@ test('an unkillable worker fails its jobs and is replaced', async (t) => {
 	assert.notEqual((await child.start())['pid'], pid);
 });
 
-const job: ProofJob = {
-	statement: {
-		proofType: 10,
-		miner: actorId(1000),
-		randomness: hex32(`${'5b'.repeat(31)}1b`),
-		sectors: [{ number: sectorNumber(1), commR: hex32('11'.repeat(32)) }],
-	},
-	spool: { path: join(root, 'spool'), slotOf: () => 0 },
-};
+const job: ProofJob = { statement: ONE_SECTOR_STATEMENT, spool: { path: join(root, 'spool'), slotOf: () => 0 } };
 
 test('an unkillable prover keeps its slot out of service until it exits', async (t) => {
 	const { child, clock, release } = await hanging(t, 'mute', false);

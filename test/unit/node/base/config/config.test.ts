@@ -160,10 +160,7 @@ test('a source of parameters is a gateway, a folder or the mesh', () => {
 test('test parameters are refused only on public networks', () => {
 	const config = parse('[proofs]\ntest_parameters = "x"');
 	for (const network of ['mainnet', 'testnetnet', 'calibrationnet']) {
-		assert.throws(
-			() => checkNetwork(config, network),
-			(error) => isPosterError(error, 'config-test-parameters'),
-		);
+		assert.throws(() => checkNetwork(config, network), { code: 'config-test-parameters' });
 	}
 	checkNetwork(config, 'testing');
 	checkNetwork(parse(''), 'mainnet');

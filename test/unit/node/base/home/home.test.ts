@@ -123,10 +123,7 @@ test('a mesh key has the three lines and the 95 bytes of a libp2p swarm key', ()
 	];
 	for (const variant of variants) assert.deepEqual(decodeMeshKey(Buffer.from(variant), 'f'), { meshKey });
 	for (const bad of ['', text.slice(0, -1), `${text}0`, text.replace('base16', 'base64'), text.replace('7', 'g')]) {
-		assert.throws(
-			() => decodeMeshKey(Buffer.from(bad), 'f'),
-			(error) => isPosterError(error, 'key-bad'),
-		);
+		assert.throws(() => decodeMeshKey(Buffer.from(bad), 'f'), { code: 'key-bad' });
 	}
 });
 

@@ -28,6 +28,7 @@ import {
 	supersedes,
 	verifyRoster,
 } from '../../../../../src/node/base/membership/roster-file.ts';
+import { peerOf } from '../../../../support/roster-edits.ts';
 import { fc } from '../../../../support/seeded.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -36,11 +37,6 @@ const root = temporaryFolder('poster-roster-');
 const operator = Ed25519Identity.generate();
 const sender = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 const otherSender = secpAddress(new Uint8Array(65).fill(2));
-
-function peerOf(name: string, change: Partial<RosterPeer> = {}): RosterPeer {
-	const { id } = Ed25519Identity.generate();
-	return { id, name, site: 'main', weight: 1, slots: 1, roles: ['prover'], miners: [], ...change };
-}
 
 const first: Roster = {
 	network: 'testing',

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DeadlineInfo } from '../../../../../src/domain/chain.ts';
-import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { deadlineIndex, epoch } from '../../../../../src/domain/ids.ts';
 import { deadlineAfter, dueDeadlines } from '../../../../../src/node/proving/chain/due-deadlines.ts';
 import { fc } from '../../../../support/seeded.ts';
@@ -81,10 +80,6 @@ test('implausible deadline info cannot cause an endless loop', () => {
 		{ currentEpoch: epoch(1_000_000_000) },
 	];
 	for (const change of bad) {
-		assert.throws(
-			() => dueDeadlines({ ...good, ...change }),
-			(error) => isPosterError(error, 'chain-bad-answer'),
-			JSON.stringify(change),
-		);
+		assert.throws(() => dueDeadlines({ ...good, ...change }), { code: 'chain-bad-answer' }, JSON.stringify(change));
 	}
 });

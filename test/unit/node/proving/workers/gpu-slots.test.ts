@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { startWorkers, type Workers } from '../../../../../src/node/proving/workers/workers.ts';
 import type { ProofJob, ProofPhase, ProverSlot } from '../../../../../src/ports/prover.ts';
@@ -13,6 +12,7 @@ import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
+import { ONE_SECTOR_STATEMENT } from '../../../../support/work-items.ts';
 
 const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
 const root = temporaryFolder('poster-gpu-slots-');
@@ -41,15 +41,7 @@ function workers(t: TestContext, text: string, gpuCommand: readonly string[]): W
 }
 
 function jobOf(fate: 'quick' | 'held' | 'dies' | 'leaves'): ProofJob {
-	return {
-		statement: {
-			proofType: 10,
-			miner: actorId(1000),
-			randomness: hex32(`${'5b'.repeat(31)}1b`),
-			sectors: [{ number: sectorNumber(1), commR: hex32('11'.repeat(32)) }],
-		},
-		spool: { path: join(root, fate), slotOf: () => 0 },
-	};
+	return { statement: ONE_SECTOR_STATEMENT, spool: { path: join(root, fate), slotOf: () => 0 } };
 }
 
 test('a GPU worker gets only its device, the engine setting and an empty directory', async (t) => {
