@@ -7,10 +7,7 @@ import { renderTransfer, shareOf } from './render/transfer.ts';
 const WINDOW_MS = 3_000;
 const PAINT_MS = 100;
 
-export function watchTransfer(
-	line: ProgressLine,
-	nowMs: () => number = () => performance.now(),
-): (step: ParamsStep) => void {
+export function watchTransfer(line: ProgressLine): (step: ParamsStep) => void {
 	let currentTask = '';
 	let samples: { readonly ms: number; readonly done: number }[] = [];
 	let paintedMs = Number.NEGATIVE_INFINITY;
@@ -20,7 +17,7 @@ export function watchTransfer(
 			line.note(`${step.what === 'retrying' ? 'Will retry' : 'Giving up on'} ${step.source}: ${step.reason}`);
 			return;
 		}
-		const ms = nowMs();
+		const ms = performance.now();
 		const isNewTask = task !== currentTask;
 		if (isNewTask) samples = [];
 		currentTask = task;

@@ -7,6 +7,7 @@
 
 import { realpath } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
+import { chunksOf } from '../../domain/chunks.ts';
 import { assert, expected, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
 import { Ed25519Identity } from '../../io/identity/ed25519.ts';
@@ -119,8 +120,8 @@ async function signSettingsAgain(node: ControlClient | undefined, operator: Iden
 		});
 	}
 	const signed = settings.flatMap((text) => signAgain(operator, removed, Buffer.from(text, 'base64')) ?? []);
-	for (let i = 0; i < signed.length; i += SETTINGS_BATCH) {
-		await Promise.all(signed.slice(i, i + SETTINGS_BATCH).map((bytes) => node.post('/operator', bytes)));
+	for (const batch of chunksOf(signed, SETTINGS_BATCH)) {
+		await Promise.all(batch.map((bytes) => node.post('/operator', bytes)));
 	}
 }
 

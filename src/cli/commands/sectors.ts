@@ -1,5 +1,6 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
 
+import { chunksOf } from '../../domain/chunks.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { type MinerSummary, rangesText, type SectorFilter, type SectorLocation } from '../../node/entry/reports.ts';
@@ -92,9 +93,8 @@ async function locate(
 	numbers: readonly number[],
 ): Promise<{ readonly miner: string; readonly sectors: readonly SectorLocation[] }> {
 	const found: SectorLocation[] = [];
-	for (let from = 0; from < numbers.length; from += limits.sectorsLocated) {
-		const body = { miner: minerId, sectors: numbers.slice(from, from + limits.sectorsLocated) };
-		found.push(...(await node.post('/sectors/locate', body, limits.computeStartMs)).sectors);
+	for (const sectors of chunksOf(numbers, limits.sectorsLocated)) {
+		found.push(...(await node.post('/sectors/locate', { miner: minerId, sectors }, limits.computeStartMs)).sectors);
 	}
 	return { miner, sectors: found };
 }

@@ -5,6 +5,7 @@
 import { parseAddress } from '../../codec/chain/address.ts';
 import { messageCid } from '../../codec/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
+import { min } from '../../domain/fees.ts';
 import { type ActorId, actorId, type CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
 import { effectivePremium } from '../chain/base-fee.ts';
@@ -13,7 +14,7 @@ import type { CallContext } from './context.ts';
 import type { ChainEvent } from './events.ts';
 import { gasOf, overestimationGas } from './gas.ts';
 import { eventOf, type Invoked, invalidMethod, invokeMiner } from './invoke.ts';
-import { fil, minBigInt } from './monies.ts';
+import { fil } from './monies.ts';
 import { type Account, type Miner, type StateTree, withAccount, withMiner } from './state.ts';
 
 export interface Receipt {
@@ -128,9 +129,9 @@ function chargeFees(
 	if (fees === undefined) return world;
 	const account = world.accounts.get(sender) as Account;
 	const burntGas = BigInt(gasUsed) + overestimationGas(BigInt(gasUsed), BigInt(message.gasLimit));
-	const burnt = minBigInt(fees.baseFee, message.gasFeeCap) * burntGas;
+	const burnt = min(fees.baseFee, message.gasFeeCap) * burntGas;
 	const tip = effectivePremium(message, fees.baseFee) * BigInt(message.gasLimit);
-	const balance = account.balance - minBigInt(account.balance, burnt + tip);
+	const balance = account.balance - min(account.balance, burnt + tip);
 	return { ...withAccount(world, { ...account, balance }), burnt: world.burnt + burnt };
 }
 

@@ -4,11 +4,12 @@
  */
 import type { DisputeWindowedPoStParams } from '../../codec/chain/miner-params.ts';
 import { unionOf } from '../../domain/bitfield.ts';
+import { min } from '../../domain/fees.ts';
 import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';
 import { Abort, ensure, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
-import { applyPenalty, minBigInt } from './monies.ts';
+import { applyPenalty } from './monies.ts';
 import { addFaults, partitionAt, withPartition } from './partition.ts';
 import { activeSectors, type Deadline, type Miner, type RecordedPost, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
@@ -76,6 +77,6 @@ function fault(deadline: Deadline, postIndex: number, post: RecordedPost): Deadl
 
 function punish({ policy }: CallContext, miner: Miner, sectors: number): Disputed {
 	const paid = applyPenalty(miner, invalidPostFee(policy, sectors) + policy.disputeReward);
-	const reward = minBigInt(paid.burnt, policy.disputeReward);
+	const reward = min(paid.burnt, policy.disputeReward);
 	return { miner: paid.miner, reward, burnt: paid.burnt - reward };
 }

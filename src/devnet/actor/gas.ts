@@ -4,8 +4,8 @@
  * `domain/gas.ts` must share no code with this file, or tests could not find its errors.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
+import { min } from '../../domain/fees.ts';
 import type { Message } from '../../domain/message.ts';
-import { minBigInt } from './monies.ts';
 
 export type GasClass =
 	| 'send'
@@ -101,7 +101,7 @@ function parentsOf(children: Iterable<number>, width: number): ReadonlySet<numbe
 
 /** The unused gas that is burnt if the limit is over 110% of the gas used. Source: Lotus `chain/vm/burn.go`. */
 export function overestimationGas(used: bigint, limit: bigint): bigint {
-	const over = minBigInt(limit - (11n * used) / 10n, used);
+	const over = min(limit - (11n * used) / 10n, used);
 	return over <= 0n ? 0n : ((limit - used) * over) / used;
 }
 

@@ -1,4 +1,6 @@
 /** Miner penalties and fee debt. Source: builtin-actors `state.rs`. */
+
+import { min } from '../../domain/fees.ts';
 import { ensure, exitCode } from './abort.ts';
 import type { Miner } from './state.ts';
 
@@ -12,7 +14,7 @@ export interface Paid {
 /** Adds a fee and pays as much of the debt as the balance allows. */
 export function applyPenalty(miner: Miner, fee: bigint): Paid {
 	const debt = miner.feeDebt + fee;
-	const burnt = minBigInt(debt, miner.balance);
+	const burnt = min(debt, miner.balance);
 	return { miner: { ...miner, balance: miner.balance - burnt, feeDebt: debt - burnt }, burnt };
 }
 
@@ -23,11 +25,6 @@ export function repayDebtsOrAbort(miner: Miner): Paid {
 		`${CANNOT_REPAY}: ${CANNOT_REPAY} (${fil(miner.balance)} < ${fil(miner.feeDebt)})`,
 	);
 	return applyPenalty(miner, 0n);
-}
-
-export function minBigInt(a: bigint, b: bigint): bigint {
-	if (a < b) return a;
-	return b;
 }
 
 /** attoFIL as Rust prints a token amount: at least one digit after the point. */

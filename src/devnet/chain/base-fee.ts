@@ -1,7 +1,8 @@
 /** The base fee follows the premiums that a tipset paid. Sources: FIP-0115, Lotus `chain/store/basefee.go`. */
+
+import { min } from '../../domain/fees.ts';
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
-import { minBigInt } from '../actor/monies.ts';
 
 /** Lowest base fee of the protocol, attoFIL per gas. */
 export const MINIMUM_BASE_FEE = attoFil(100n);
@@ -19,7 +20,7 @@ export interface Bid {
 
 /** The part of the premium that the fee cap leaves after the base fee. */
 export function effectivePremium(message: Pick<Message, 'gasFeeCap' | 'gasPremium'>, baseFee: bigint): bigint {
-	return message.gasFeeCap < baseFee ? 0n : minBigInt(message.gasFeeCap - baseFee, message.gasPremium);
+	return message.gasFeeCap < baseFee ? 0n : min(message.gasFeeCap - baseFee, message.gasPremium);
 }
 
 /** `bids` holds effective premiums. Unused gas counts as a premium of zero. */
@@ -35,7 +36,7 @@ export function percentilePremium(bids: readonly Bid[]): bigint {
 /** The base fee rises while the percentile premium exceeds an eighth of it, and falls otherwise. */
 export function nextBaseFee(baseFee: bigint, premium: bigint): AttoFil {
 	const maxChange = (baseFee + MAX_CHANGE_DENOMINATOR - 1n) / MAX_CHANGE_DENOMINATOR;
-	const next = baseFee + minBigInt(maxChange, premium - maxChange);
+	const next = baseFee + min(maxChange, premium - maxChange);
 	return next < MINIMUM_BASE_FEE ? MINIMUM_BASE_FEE : attoFil(next);
 }
 

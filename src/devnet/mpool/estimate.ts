@@ -2,10 +2,11 @@
  * Gas estimation. The message runs at the head's epoch, after the head's messages and the sender's pending ones. A
  * message that would fail is refused. Sources: Lotus `node/impl/full/gas.go`, `chain/stmgr/call.go`.
  */
+
+import { min } from '../../domain/fees.ts';
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
 import { type Applied, resolve } from '../actor/apply.ts';
-import { minBigInt } from '../actor/monies.ts';
 import type { StateTree } from '../actor/state.ts';
 import { type Bid, BLOCK_GAS_LIMIT, highestFirst } from '../chain/base-fee.ts';
 import { competingBids, type TipSetNode } from '../chain/tipset.ts';
@@ -120,6 +121,6 @@ async function withPending(node: FullNode, message: Message, at: TipSetNode, poo
 }
 
 function capped(message: Message, maxFee: bigint): Message {
-	const gasFeeCap = attoFil(minBigInt(message.gasFeeCap, maxFee / BigInt(message.gasLimit)));
-	return { ...message, gasFeeCap, gasPremium: attoFil(minBigInt(message.gasPremium, gasFeeCap)) };
+	const gasFeeCap = attoFil(min(message.gasFeeCap, maxFee / BigInt(message.gasLimit)));
+	return { ...message, gasFeeCap, gasPremium: attoFil(min(message.gasPremium, gasFeeCap)) };
 }

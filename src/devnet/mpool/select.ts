@@ -5,9 +5,9 @@
  * Example: a sender's nonce 7 pays 1 per gas, and its nonce 8 pays 9 for as much gas. They form one chain that pays 5.
  */
 import { assert } from '../../domain/errors.ts';
+import { min } from '../../domain/fees.ts';
 import type { Message } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
-import { minBigInt } from '../actor/monies.ts';
 import type { StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { PendingMessage } from '../chain/chain.ts';
@@ -52,7 +52,7 @@ export function selectMessages(
 
 /** What the block producer earns. It is negative if the fee cap is below the base fee. */
 function rewardOf({ gasLimit, gasPremium, gasFeeCap }: Message, baseFee: bigint): bigint {
-	const reward = BigInt(gasLimit) * minBigInt(gasFeeCap - baseFee, gasPremium);
+	const reward = BigInt(gasLimit) * min(gasFeeCap - baseFee, gasPremium);
 	return reward < 0n ? reward * PENALTY_FACTOR : reward;
 }
 

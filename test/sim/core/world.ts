@@ -21,7 +21,7 @@ import { Lender } from './lender.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
 import { SimNode } from './node.ts';
-import { allSectors, firstSector, type Plan } from './plan.ts';
+import { firstSector, type Plan } from './plan.ts';
 import { RESERVE } from './prover.ts';
 import { sealOwn } from './seal.ts';
 import type { Tipset } from './tipset.ts';
@@ -338,10 +338,6 @@ export class World {
 	/** Sector files vanish from every disk. */
 	lose(sectors: readonly number[]): void {
 		this.lost = this.lost.union(Bitfield.of(sectors));
-	}
-
-	get allSectors(): readonly number[] {
-		return allSectors(this.plan);
 	}
 }
 

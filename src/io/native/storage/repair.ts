@@ -70,11 +70,10 @@ export interface RepairOutcome {
 	readonly fault: RepairFault | null;
 }
 
-/** `progress` gets the bytes of the current replica. Rejects with `repair-worker` or the signal's reason. */
+/** `progress` gets the bytes of the current replica. Rejects with `repair-worker`. */
 export async function repairSector(
 	job: RepairJob,
 	progress: (done: number, total: number) => void,
-	signal?: AbortSignal,
 ): Promise<RepairOutcome> {
 	const options = {
 		sector: job.sector,
@@ -88,7 +87,7 @@ export async function repairSector(
 	};
 	const copies: RepairedCopy[] = [];
 	const unsearched: RepairFault[] = [];
-	const fault = await run('repair', job, options, signal, (line) => {
+	const fault = await run('repair', job, options, undefined, (line) => {
 		if (line.progress) progress(line.progress.done, line.progress.total);
 		if (line.copy) copies.push(line.copy);
 		if (line.unsearched) unsearched.push(line.unsearched);
@@ -96,7 +95,7 @@ export async function repairSector(
 	return { copies, unsearched, fault };
 }
 
-/** The sectors that have a replica, whether or not they have a cache. Rejects like `repairSector`. */
+/** The sectors that have a replica, whether or not they have a cache. Rejects with `repair-worker` or the signal's reason. */
 export async function listReplicas(search: StorageSearch, signal?: AbortSignal): Promise<Bitfield | RepairFault> {
 	let replicas = Bitfield.empty;
 	const fault = await run('replicas', search, {}, signal, ({ sectors = [] }) => {

@@ -1,5 +1,6 @@
 /** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
 import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import { chunksOf } from '../../../domain/chunks.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -45,8 +46,7 @@ export class NativeVanillaSource implements VanillaSource {
 
 	/** Requests one chunk at a time, so a slow consumer holds one chunk of proofs and no worker thread. */
 	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
-		for (let from = 0; from < request.sectors.length; from += VANILLA_CHUNK_SECTORS) {
-			const sectors = request.sectors.slice(from, from + VANILLA_CHUNK_SECTORS);
+		for (const sectors of chunksOf(request.sectors, VANILLA_CHUNK_SECTORS)) {
 			for await (const result of this.#generateChunk({ ...request, sectors }, signal)) {
 				yield 'proof' in result ? result : { ...result, detail: await this.#obstacles.ofSector(result.detail) };
 			}

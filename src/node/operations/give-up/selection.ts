@@ -6,6 +6,7 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
+import { chunksOf } from '../../../domain/chunks.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -70,10 +71,9 @@ async function unreadable(parts: SelectionParts, miner: ActorId, only: number | 
 }
 
 async function locate({ health }: SelectionParts, miner: ActorId, set: Bitfield): Promise<readonly SectorLocation[]> {
-	const numbers = [...set];
 	const found: SectorLocation[] = [];
-	for (let from = 0; from < numbers.length; from += limits.sectorsLocated) {
-		found.push(...(await health.ask(LOCATE, { miner, sectors: numbers.slice(from, from + limits.sectorsLocated) })));
+	for (const sectors of chunksOf([...set], limits.sectorsLocated)) {
+		found.push(...(await health.ask(LOCATE, { miner, sectors })));
 	}
 	return found;
 }

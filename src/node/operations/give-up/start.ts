@@ -8,6 +8,7 @@
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeGiveUp, type GiveUp } from '../../../codec/mesh/give-up.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
+import { chunksOf } from '../../../domain/chunks.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -95,9 +96,8 @@ async function lastCloseOf({ core }: Node, health: HealthMonitor, miner: ActorId
 async function publish({ core, clock, enqueue, log }: Node, decision: Omit<GiveUp, 'version'>): Promise<void> {
 	const { miner, undo, sectors } = decision;
 	let version = Math.max(clock.wallMs(), ...core.giveUps(miner).map((known) => known.version));
-	const { runs } = sectors;
-	for (let from = 0; from < runs.length; from += limits.giveUpRuns) {
-		const part = Bitfield.ofRuns(runs.slice(from, from + limits.giveUpRuns));
+	for (const runs of chunksOf(sectors.runs, limits.giveUpRuns)) {
+		const part = Bitfield.ofRuns(runs);
 		enqueue({ type: 'publish-extension', ...encodeGiveUp({ ...decision, sectors: part, version: ++version }) });
 	}
 	const until = clock.now() + limits.operatorAnswerMs;

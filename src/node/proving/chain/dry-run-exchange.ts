@@ -13,6 +13,7 @@ import { cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } fr
 import { announcementTuple, readAnnouncement } from '../../../codec/mesh/announcement.ts';
 import { U32_MAX, U53_MAX } from '../../../codec/mesh/wire.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
+import { chunksOf } from '../../../domain/chunks.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, deadlineIndex, type NodeId, partitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -89,10 +90,7 @@ function serveFirstRelease(
 			if (preparingFor.has(peer) || preparingFor.size >= DRY_RUNS_MADE) throw busy();
 			preparingFor.add(peer);
 			const { challenge, due } = await service.start(request, peer).finally(() => preparingFor.delete(peer));
-			const pages = [];
-			for (let from = 0; from < due.length; from += limits.announcementItems) {
-				pages.push(announcementTuple({ challenge, items: due.slice(from, from + limits.announcementItems) }));
-			}
+			const pages = chunksOf(due, limits.announcementItems).map((items) => announcementTuple({ challenge, items }));
 			return encodeCbor([pages]);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;

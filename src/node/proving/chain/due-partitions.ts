@@ -10,6 +10,7 @@
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { type PartitionState, type SectorOnChain, sectorsToProve, type TipSetKey } from '../../../domain/chain.ts';
+import { chunksOf } from '../../../domain/chunks.ts';
 import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
 	type ActorId,
@@ -156,8 +157,7 @@ export class DuePartitions {
 		found: Map<string, LoadedPartition>,
 	): Promise<void> {
 		const partitions = listed.filter(({ toProve }) => toProve.size > 0);
-		for (let from = 0; from < partitions.length; from += CHAIN_PARTITIONS_PER_CALL) {
-			const batch = partitions.slice(from, from + CHAIN_PARTITIONS_PER_CALL);
+		for (const batch of chunksOf(partitions, CHAIN_PARTITIONS_PER_CALL)) {
 			const union = batch.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
 			for (const { key, index, size, runs, toProve, recovering } of batch) {
