@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Envelope } from '../../src/codec/mesh/envelope.ts';
-import { sha256Hex } from '../../src/codec/mesh/work-id.ts';
 import type { CoreConfig, Effect, Event, EventOf } from '../../src/core/api.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
 import { keys, readStatement, writeStatement } from '../../src/core/runtime/index.ts';
@@ -88,7 +87,7 @@ async function live(
 	loop.start();
 	if (aside.length > 0) enqueue({ type: 'set-aside', keys: aside });
 	for (const event of inputs) {
-		if (event.type !== 'statement' || !quarantine.has(sha256Hex(event.raw))) enqueue(event);
+		if (event.type !== 'statement' || !quarantine.holds(event)) enqueue(event);
 	}
 	t.after(() => loop.stop());
 	const end = async (): Promise<readonly string[]> => {

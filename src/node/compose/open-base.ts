@@ -92,7 +92,7 @@ export async function openBase(
 	});
 	const inbound = new Inbound(
 		{ identity: home.identity, clock, metrics },
-		{ network: initial.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
+		{ network: initial.roster.network, quarantined: (event) => quarantine.holds(event), enqueue },
 		initial.roster,
 	);
 	const hub = new EventHub(

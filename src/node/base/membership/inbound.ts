@@ -8,7 +8,6 @@
  */
 
 import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/mesh/envelope.ts';
-import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { EventOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -41,8 +40,8 @@ export interface InboundPorts {
 
 export interface InboundOptions {
 	readonly network: string;
-	/** True for the SHA-256 of a statement that crashed the core before. See quarantine.ts. */
-	readonly quarantined: (hash: string) => boolean;
+	/** True for a statement that crashed the core before. See quarantine.ts. */
+	readonly quarantined: (event: EventOf<'statement'>) => boolean;
 	readonly enqueue: (event: EventOf<'statement'>) => void;
 }
 
@@ -102,7 +101,8 @@ export class Inbound {
 		const quota = this.#quotas.get(envelope.from);
 		// The relay may have a different roster version, so it is not penalized.
 		if (quota === undefined) return this.#drop('ignore', 'not-member');
-		if (this.#options.quarantined(sha256Hex(raw))) return this.#drop('ignore', 'quarantined');
+		const event: EventOf<'statement'> = { type: 'statement', envelope, raw, relay, ageMs };
+		if (this.#options.quarantined(event)) return this.#drop('ignore', 'quarantined');
 		const direct = relay === envelope.from;
 		if (delivery === 'gossip' && !direct && this.#quotas.get(relay)?.forwarded.take(1) === false) {
 			return this.#drop('flood', 'relay-quota');
@@ -118,7 +118,7 @@ export class Inbound {
 		if (envelope.kind === 'res') {
 			for (const refusal of envelope.body.refusals) this.#takeRefusal(relay, refusal, ageMs, delivery);
 		}
-		this.#options.enqueue({ type: 'statement', envelope, raw, relay, ageMs });
+		this.#options.enqueue(event);
 		return 'accept';
 	}
 

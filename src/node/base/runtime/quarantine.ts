@@ -72,16 +72,11 @@ export class Quarantine {
 		return this.#epoch;
 	}
 
-	/** Whether the statement with this hash is quarantined. */
-	has(hash: string): boolean {
-		return this.#isQuarantined(STATEMENT + hash);
-	}
-
-	/** Whether the input is quarantined. */
+	/** Whether the input is quarantined. Hashing every statement is costly, and most nodes have never crashed. */
 	holds(event: Event): boolean {
 		if (this.#crashesByInput.size === 0) return false;
 		const name = inputName(event);
-		return name !== undefined && this.#isQuarantined(name);
+		return name !== undefined && (this.#crashesByInput.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
 	}
 
 	/** Records a crash. Blames an input only if it is the sole suspect. `epoch` is -1 if unknown. */
@@ -113,10 +108,6 @@ export class Quarantine {
 		this.#crashes = 0;
 		this.#unexplained = 0;
 		await this.#save();
-	}
-
-	#isQuarantined(name: string): boolean {
-		return (this.#crashesByInput.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
 	}
 
 	async #save(): Promise<void> {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Envelope, sealEnvelope } from '../../../../../src/codec/mesh/envelope.ts';
-import { sha256Hex } from '../../../../../src/codec/mesh/work-id.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { actorId, epoch, monoMs, workIdOf } from '../../../../../src/domain/ids.ts';
@@ -50,14 +49,14 @@ function statement(by: Ed25519Identity, change: Partial<Envelope> = {}): Uint8Ar
 	return sealEnvelope(envelope, (bytes) => by.sign(bytes));
 }
 
-function setup(roster = rosterOf(author), quarantined = new Set<string>(), identity: Identity = author) {
+function setup(roster = rosterOf(author), quarantined = new Set<Uint8Array>(), identity: Identity = author) {
 	const events: EventOf<'statement'>[] = [];
 	const metrics = memoryMetrics();
 	// The clock is frozen, so quotas do not refill.
 	const clock = { ...systemClock, now: () => monoMs(0) };
 	const inbound = new Inbound(
 		{ identity, clock, metrics },
-		{ network: NETWORK, quarantined: (hash) => quarantined.has(hash), enqueue: (event) => events.push(event) },
+		{ network: NETWORK, quarantined: ({ raw }) => quarantined.has(raw), enqueue: (event) => events.push(event) },
 		roster,
 	);
 	const take = (raw: Uint8Array, relay = author.id) => inbound.take(relay, raw);
@@ -214,7 +213,7 @@ test('pulled statements are exempt from quotas', () => {
 
 test('a quarantined statement is ignored', () => {
 	const raw = statement(author);
-	const { take, events } = setup(rosterOf(author), new Set([sha256Hex(raw)]));
+	const { take, events } = setup(rosterOf(author), new Set([raw]));
 	assert.equal(take(raw), 'ignore');
 	assert.equal(events.length, 0);
 });

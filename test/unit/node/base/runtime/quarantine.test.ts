@@ -18,11 +18,11 @@ test('a statement is quarantined after two crashes, across restarts', async () =
 	const path = join(folder, 'twice.json');
 	await (await Quarantine.load(path)).blame([statement(1)], 7);
 	const second = await Quarantine.load(path);
-	assert.equal(second.has(sha256Hex(rawOf(1))), false, 'once may have been chance');
+	assert.equal(second.holds(statement(1)), false, 'once may have been chance');
 	await second.blame([statement(1)], 7);
 	const third = await Quarantine.load(path);
-	assert.equal(third.has(sha256Hex(rawOf(1))), true);
-	assert.equal(third.has(sha256Hex(rawOf(2))), false);
+	assert.equal(third.holds(statement(1)), true);
+	assert.equal(third.holds(statement(2)), false);
 });
 
 test('a crash on a local event or on several inputs quarantines nothing but enables safe mode', async () => {
@@ -75,7 +75,7 @@ test('names in an older format are dropped, and the crash count is kept', async 
 	const bare = sha256Hex(rawOf(1));
 	await writeFile(path, JSON.stringify({ failures: { [bare]: 2 }, crashes: 3, epoch: 7 }));
 	const older = await Quarantine.load(path);
-	assert.deepEqual([older.has(bare), older.crashes, older.epoch], [false, 3, 7]);
+	assert.deepEqual([older.holds(statement(1)), older.crashes, older.epoch], [false, 3, 7]);
 	await older.blame([statement(2)], 8);
 	assert.equal((await readFile(path, 'utf8')).includes(bare), false);
 });
@@ -88,8 +88,8 @@ test('the list evicts its oldest entries, and a damaged file counts as empty', a
 		await quarantine.blame([statement(id)], 7);
 	}
 	const loaded = await Quarantine.load(path);
-	assert.equal(loaded.has(sha256Hex(rawOf(0))), false);
-	assert.equal(loaded.has(sha256Hex(rawOf(MAX_QUARANTINED))), true);
+	assert.equal(loaded.holds(statement(0)), false);
+	assert.equal(loaded.holds(statement(MAX_QUARANTINED)), true);
 	await writeFile(path, '{"not');
-	assert.equal((await Quarantine.load(path)).has(sha256Hex(rawOf(5))), false);
+	assert.equal((await Quarantine.load(path)).holds(statement(5)), false);
 });
