@@ -26,7 +26,7 @@ export class MemoryStore implements Store {
 	constructor(options: MemoryStoreOptions = {}, disk: ReadonlyMap<string, Uint8Array> = new Map()) {
 		this.#options = { syncs: true, mustSync: MUST_SYNC, ...options };
 		this.#disk = new Map(disk);
-		this.#seen = new Map(disk);
+		this.#seen = this.#options.syncs ? this.#disk : new Map(disk);
 	}
 
 	/** The next writes fail with these codes, one each; they leave nothing behind. */
@@ -78,8 +78,10 @@ export class MemoryStore implements Store {
 			const lost = batch.find((item) => this.#options.mustSync.test(item.key));
 			assert(lost === undefined, `${lost?.key} was written without a sync`);
 		}
-		apply(this.#seen, batch);
-		if (this.#options.syncs) apply(this.#disk, batch);
+		for (const item of batch) {
+			if (item.type === 'put') this.#seen.set(item.key, item.value.slice());
+			else this.#seen.delete(item.key);
+		}
 		this.batches.push(batch);
 	}
 
@@ -96,12 +98,5 @@ export class MemoryStore implements Store {
 
 	#alive(): void {
 		if (this.#closed) throw new PosterError('store-io', 'the store is closed');
-	}
-}
-
-function apply(map: Map<string, Uint8Array>, batch: readonly Write[]): void {
-	for (const item of batch) {
-		if (item.type === 'put') map.set(item.key, item.value.slice());
-		else map.delete(item.key);
 	}
 }
