@@ -56,7 +56,10 @@ async function world(t, { isShare = false } = {}) {
 		core,
 		source,
 		own: new OwnSectors(source, host.random),
-		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
+		roster: () => ({
+			peers: [{ id: 'self', roles: ['storage'], miners: [] }, ...mesh.chain],
+			miners: [{ miner: MINER }],
+		}),
 		replicas: (minerId, one) => listReplicas({ worker, storage: [one], minerId, timeoutMs: 30_000 }),
 		caches: async (minerId, one, sectors) =>
 			Bitfield.of(
@@ -164,7 +167,7 @@ test('damaged files raise an alarm, also if no sector is left to show the sector
 
 test('a miner with a chain node is left to it', async (t) => {
 	const w = await world(t);
-	w.mesh.chain = [{ id: 'chain' }];
+	w.mesh.chain = [{ id: 'chain', roles: ['chain'], miners: [] }];
 	for (const sector of [0, 1, 2]) await w.remove(sector);
 	assert.deepEqual(await w.problems(), []);
 	w.mesh.chain = [];

@@ -6,6 +6,7 @@
  * updates at this pace (compose/open-base.ts).
  */
 import type { CoreReader } from '../../../core/reader.ts';
+import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
 
 const MS_PER_MINER = 400;
@@ -23,6 +24,11 @@ interface Paced {
 export function routinePauseMs({ core, roster }: Paced): number {
 	const { miners, peers } = roster();
 	return Math.min(core.shortEpochMs() / 2, miners.length * MS_PER_MINER + peers.length * MS_PER_MEMBER);
+}
+
+/** The pause of the tasks that keep the history of partitions and blocks. A quiet member only holds copies. */
+export function historyPauseMs(node: Paced & { readonly core: Pick<CoreReader, 'hasQuietRoles'> }): number {
+	return Math.max(limits.historyPollMs, node.core.hasQuietRoles() ? routinePauseMs(node) : 0);
 }
 
 /**

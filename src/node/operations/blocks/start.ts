@@ -15,6 +15,7 @@ import { queryAmount, queryMiner, serve, withQuery } from '../../base/control/ro
 import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { historyPauseMs } from '../../base/runtime/pace.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
 import { fetchChanges, historySources, Replicator } from '../../monitoring/observations/history/replication.ts';
 import { jsonBody, unknownMiner } from '../../monitoring/observations/history/start.ts';
@@ -104,7 +105,8 @@ export function startBlocks(
 		announce();
 	});
 
-	const repeatAfterLoad = (name: string, pauseMs: number, task: Task): void =>
+	const pauseMs = (): number => historyPauseMs(node);
+	const repeatAfterLoad = (name: string, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
 	const check = chain && watchChain(node, chain, { table, gaps });
 	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
@@ -123,11 +125,11 @@ export function startBlocks(
 			if (isChainNode) await fetchChanges(gaps, GAP_CHANGES, queries, id, signal);
 		},
 	});
-	repeatAfterLoad('exchange', limits.historyPollMs, (signal) => replicator.run(signal));
-	repeatAfterLoad('save', limits.historyPollMs, save);
+	repeatAfterLoad('exchange', (signal) => replicator.run(signal));
+	repeatAfterLoad('save', save);
 	node.stack.defer(() => loaded.then(save));
 
-	repeatAfterLoad('report', limits.historyPollMs, () => {
+	repeatAfterLoad('report', () => {
 		announce();
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
 		// Without a chain node, nobody finds a row's outcome. The member that took the request then raises the alarm

@@ -11,6 +11,7 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { isGranted } from '../../../domain/roster.ts';
 import { isDenied, isIoError } from '../../../io/native/storage/storage-texts.ts';
 import type { Holdings, StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
@@ -97,7 +98,7 @@ export class FileWatch {
 	}
 
 	#lacksChainNode(miner: ActorId): boolean {
-		return this.#ports.core.members('chain', miner).length === 0;
+		return !this.#ports.roster().peers.some((peer) => isGranted(peer, 'chain', miner));
 	}
 
 	async #run(miners: readonly ActorId[], attempt: Attempt): Promise<readonly Problem[]> {

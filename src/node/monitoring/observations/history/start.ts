@@ -13,6 +13,7 @@ import { minerIds, type Roster } from '../../../../domain/roster.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { queryAmount, queryMiner, type Streamed, serve, withQuery } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { historyPauseMs } from '../../../base/runtime/pace.ts';
 import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts';
 import type { Task } from '../../../base/runtime/tasks.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
@@ -120,7 +121,7 @@ export function startHistory(
 	tasks.onChange('history/chain', limits.operationsPollMs, () => observer.watchChain());
 	tasks.onChange('history/times', limits.operationsPollMs, afterLoad(addTimes));
 	tasks.every('history/exchange', limits.historyPollMs, afterLoad(exchange));
-	tasks.every('history/save', limits.historyPollMs, afterLoad(save));
+	tasks.every('history/save', () => historyPauseMs(node), afterLoad(save));
 	stack.defer(() =>
 		load()
 			.then(save)

@@ -69,10 +69,11 @@ type Values = Pick<SharedValues, 'list'>;
 
 /** The machines that the running members probe for this miner. */
 export function probedMachines(values: Values, members: readonly Member[], miner: ActorId): SoftwareMachine[] {
+	const membersById = new Map(members.map((member) => [member.id, member]));
 	return values.list(MACHINES).flatMap(({ author, value }) => {
-		const namedBy = members.find(({ id, state }) => id === author && state !== 'down');
+		const namedBy = membersById.get(author);
 		const cluster = value.find(({ miners }) => miners.includes(miner));
-		if (namedBy === undefined || cluster === undefined) return [];
+		if (namedBy === undefined || namedBy.state === 'down' || cluster === undefined) return [];
 		return cluster.machines.map(({ provesFor, ...machine }) => {
 			const isWorker = machine.workerFor?.includes('window') ?? false;
 			return { ...machine, namedBy, proves: isWorker || provesFor.includes(miner), isWorker };
