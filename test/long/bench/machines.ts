@@ -21,12 +21,26 @@ const round = (value: number): number => Number(value.toFixed(2));
 const cpuMinutes = (): number => round((process.cpuUsage().user + process.cpuUsage().system) / 60e6);
 const peakGb = (): number => round((peakRssMb(process.pid) * 2 ** 20) / 1e9);
 
+/**
+ * A real store is on disk, but the fake ones would take gigabytes of memory. So they keep no log of their writes, and
+ * share the statements, which every member stores under the same key.
+ */
+function shrinkStores({ machines }: World): void {
+	const latest = new Map<string, Uint8Array>();
+	for (const { store } of machines) {
+		store.batches.push = () => 0;
+		store.copyOf = (key, value) => {
+			if (!latest.has(key) || Buffer.compare(latest.get(key), value) !== 0) latest.set(key, value.slice());
+			return latest.get(key);
+		};
+	}
+}
+
 /** Returns the figures of each phase, by its name. A story that fails still gives those of its earlier phases. */
 async function measure(members: number, story: typeof startSite) {
 	console.log(`Starting ${members} members.`);
 	using world = await World.create(siteLayout({ ...size, members }));
-	// The fake store keeps every write for tests of their order, which would take gigabytes here.
-	for (const { store } of world.machines) store.batches.push = () => 0;
+	shrinkStores(world);
 	using turns = new Turns(world);
 	const phases: Record<string, Record<string, number>> = {};
 	let before = { ms: world.time.now, notifications: 0 };

@@ -22,6 +22,8 @@ export class MemoryStore implements Store {
 	#closed = false;
 	/** Batches that were written, for tests of their order. */
 	readonly batches: (readonly Write[])[] = [];
+	/** A simulation of many members can replace this, to share equal values among their stores. */
+	copyOf = (_key: string, value: Uint8Array): Uint8Array => value.slice();
 
 	constructor(options: MemoryStoreOptions = {}, disk: ReadonlyMap<string, Uint8Array> = new Map()) {
 		this.#options = { syncs: true, mustSync: MUST_SYNC, ...options };
@@ -79,7 +81,7 @@ export class MemoryStore implements Store {
 			assert(lost === undefined, `${lost?.key} was written without a sync`);
 		}
 		for (const item of batch) {
-			if (item.type === 'put') this.#seen.set(item.key, item.value.slice());
+			if (item.type === 'put') this.#seen.set(item.key, this.copyOf(item.key, item.value));
 			else this.#seen.delete(item.key);
 		}
 		this.batches.push(batch);
