@@ -19,8 +19,8 @@ import type { NodeId } from '../../domain/ids.ts';
 import type { Role } from '../../domain/roster.ts';
 import type { ChainView, EventOf, SectorFault } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
-import { publishExtension } from '../extensions/index.ts';
-import { membersWith, selfHasRole } from '../membership/index.ts';
+import { extensionsWith, publishExtension } from '../extensions/index.ts';
+import { hasRole, selfHasRole } from '../membership/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
 import { holdersOf, holdingsOf } from './holdings.ts';
 import type { Uses } from './state.ts';
@@ -94,10 +94,10 @@ function publishArrivals(
 }
 
 function listedByAny(state: Uses<'roster' | 'extensions'>, type: ArrivalType, subject: ArrivalSubject): Bitfield {
-	return membersWith(state, AUTHORS[type], subject.miner).reduce(
-		(all, id) => all.union(listedBy(state, id, type, subject)),
-		Bitfield.empty,
-	);
+	const key = arrivalKey(type, subject);
+	return extensionsWith(state, `${type}/`)
+		.filter(({ from, body }) => body.key === key && hasRole(state, from, AUTHORS[type], subject.miner))
+		.reduce((all, { from }) => all.union(listedBy(state, from, type, subject)), Bitfield.empty);
 }
 
 function listedBy(state: Uses<'extensions'>, author: NodeId, type: ArrivalType, subject: ArrivalSubject): Bitfield {

@@ -5,6 +5,7 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { ROLES } from '../../domain/roster.ts';
 import type { Partition } from '../deadlines/index.ts';
+import { extensionsOf, extensionsWith } from '../extensions/index.ts';
 import { hasRole } from '../membership/index.ts';
 import { derived, type StatementOf } from '../runtime/index.ts';
 import type { Uses } from './state.ts';
@@ -25,9 +26,9 @@ export function mayGiveUp(state: Uses<'roster'>, id: NodeId, miner: ActorId): bo
 
 /** The decisions about the miner, oldest first. Of two with one version, the undo comes last. */
 export function giveUpsOf(state: Uses<'roster' | 'extensions'>, miner: ActorId): readonly MemberGiveUp[] {
-	return state.extensions
-		.values()
-		.flatMap((statements) => decisionsIn(statements))
+	const authors = new Set(extensionsWith(state, 'give-up/').map(({ from }) => from));
+	return [...authors]
+		.flatMap((author) => decisionsIn(extensionsOf(state, author)))
 		.filter((decision) => decision.miner === miner && mayGiveUp(state, decision.author, miner))
 		.sort((a, b) => a.version - b.version || Number(a.undo) - Number(b.undo));
 }

@@ -11,10 +11,12 @@ import { intersectPages } from '../../codec/mesh/holdings-page.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { extensionsWith } from '../extensions/index.ts';
 import { hasRole, isNewer, membersWith } from '../membership/index.ts';
 import {
 	del,
 	derived,
+	epochNow,
 	grouped,
 	ignore,
 	isEpochReached,
@@ -58,16 +60,53 @@ export function holdingsOf(
 	return isOld ? null : envelope.body.sectors;
 }
 
+export interface Listing {
+	readonly id: NodeId;
+	/** Those of the sectors that the member's holdings list. Null if its holdings are unknown. */
+	readonly listed: Bitfield | null;
+}
+
+/** A cache outside the state: the last result of `listingsOf` for these sectors, with all that it depends on. */
+const listingsCache = new WeakMap<Bitfield, { readonly inputs: unknown[]; readonly listings: readonly Listing[] }>();
+const byMiner = grouped(({ envelope }: StatementOf<'hold'>) => envelope.body.miner);
+
+/**
+ * Every storage member of the miner, by node id. Each run of the rules asks this for every partition with missing
+ * sectors. With 200 members, that would take most of a node's CPU time, so the answer is cached.
+ */
+export function listingsOf(
+	state: Uses<'roster' | 'extensions' | 'holdings'>,
+	miner: ActorId,
+	sectors: Bitfield,
+): readonly Listing[] {
+	const holds = byMiner(state.holdings.statements).get(miner)?.values();
+	const pages = extensionsWith(state, 'holdings/');
+	// Holdings expire with the epoch.
+	const inputs = [miner, holds, pages, state.holdings.own.get(miner), state.roster.roster, epochNow(state)];
+	const cached = listingsCache.get(sectors);
+	if (cached?.inputs.every((input, i) => input === inputs[i])) return cached.listings;
+	const listings = membersWith(state, 'storage', miner).map((id) => ({
+		id,
+		listed: holdingsOf(state, id, miner)?.intersect(sectors) ?? null,
+	}));
+	listingsCache.set(sectors, { inputs, listings });
+	return listings;
+}
+
 /** The storage members whose holdings list any of the sectors, by node id. */
 export function holdersOf(
 	state: Uses<'roster' | 'extensions' | 'holdings'>,
 	miner: ActorId,
 	sectors: Bitfield,
 ): readonly NodeId[] {
-	return membersWith(state, 'storage', miner).filter((id) => {
-		const held = holdingsOf(state, id, miner);
-		return held !== null && held.intersect(sectors).size > 0;
-	});
+	if (sectors.size === 0) return [];
+	return listingsOf(state, miner, sectors)
+		.filter(listsAny)
+		.map(({ id }) => id);
+}
+
+export function listsAny({ listed }: Listing): boolean {
+	return listed !== null && listed.size > 0;
 }
 
 /** A cache outside the state, keyed by all of a member's pages for one miner. */

@@ -9,17 +9,13 @@
  */
 
 import type { Bitfield } from '../../domain/bitfield.ts';
-import type { ActorId, NodeId } from '../../domain/ids.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import type { EventOf, HowFound } from '../api.ts';
-import { membersWith } from '../membership/index.ts';
-import { holdingsOf } from './holdings.ts';
+import { type Listing, listingsOf, listsAny } from './holdings.ts';
 import type { Uses } from './state.ts';
 
-export interface Source {
-	readonly id: NodeId;
+export interface Source extends Listing {
 	readonly found: HowFound;
-	/** Those of the sectors that its holdings list. Null if its holdings are unknown. */
-	readonly listed: Bitfield | null;
 }
 
 /** Every storage member of the miner. The likeliest holders of the sectors come first. */
@@ -28,11 +24,10 @@ export function sourcesOf(
 	miner: ActorId,
 	sectors: Bitfield,
 ): readonly Source[] {
-	const providers = state.providers.get(miner) ?? [];
-	const sources = membersWith(state, 'storage', miner).map((id): Source => {
-		const listed = holdingsOf(state, id, miner)?.intersect(sectors) ?? null;
+	const providers = new Set(state.providers.get(miner));
+	const sources = listingsOf(state, miner, sectors).map(({ id, listed }): Source => {
 		if (id === state.config.self) return { id, listed, found: 'local' };
-		if (providers.includes(id)) return { id, listed, found: 'dht' };
+		if (providers.has(id)) return { id, listed, found: 'dht' };
 		return { id, listed, found: listed !== null && listed.size > 0 ? 'gossip' : 'roster' };
 	});
 	return sources.sort((a, b) => rankOf(a) - rankOf(b));
@@ -51,10 +46,6 @@ export function isLikelyHolder(source: Source): boolean {
 /** The member stores sectors of the miner, and nothing says which. So it may have any of them. */
 export function isFoundOnlyInDht({ found, listed }: Source): boolean {
 	return found === 'dht' && listed === null;
-}
-
-function listsAny({ listed }: Source): boolean {
-	return listed !== null && listed.size > 0;
 }
 
 export function onHoldersFound(state: Uses<'providers'>, { miner, peers }: EventOf<'holders-found'>): void {

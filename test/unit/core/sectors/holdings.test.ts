@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodePages } from '../../../../src/codec/mesh/holdings-page.ts';
 import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { SectorFault } from '../../../../src/core/api.ts';
-import { holdingsOf } from '../../../../src/core/sectors/index.ts';
+import { holdersOf, holdingsOf } from '../../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32, partitionIndex, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Role } from '../../../../src/domain/roster.ts';
 import type { DuePartition } from '../../../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER, OTHER_MINER, published } from '../../../support/core.ts';
+import { fc } from '../../../support/seeded.ts';
 
 const sectors = Bitfield.of([1, 2, 3, 4]);
 
@@ -47,6 +49,37 @@ test('peer holdings last seven days, counted from the first known epoch if they 
 	assert.deepEqual(counting(100 + limits.holdingsEpochs), [true, true]);
 	assert.deepEqual(counting(101 + limits.holdingsEpochs), [false, true]);
 	assert.deepEqual(counting(102 + limits.holdingsEpochs), [false, false]);
+});
+
+test('the cached holders of a set of sectors follow every change of the holdings, the roster and the epoch', () => {
+	const members = { self: ['storage', 'chain'], a: ['storage'], b: ['storage'] };
+	const change = fc.record({
+		kind: fc.constantFrom('own', 'hold', 'page', 'roster', 'head'),
+		name: fc.constantFrom('a', 'b'),
+		miner: fc.constantFrom(MINER, OTHER_MINER),
+		held: fc.constantFrom(Bitfield.of([2]), Bitfield.of([9])),
+	});
+	const play = (changes): void => {
+		const bench = new CoreBench(members);
+		let now = 100;
+		bench.give({ type: 'head', epoch: epoch(now) });
+		for (const [step, { kind, name, miner, held }] of changes.entries()) {
+			const page = { key: `holdings/${miner}/0`, expires: now + 1, data: encodePages(held, 1).get(0) };
+			const roster = bench.rosterOf({ ...members, [name]: held.has(2) ? ['storage'] : ['prover'] }, 2 + step);
+			if (kind === 'own') bench.give({ type: 'holdings', miner, sectors: held });
+			if (kind === 'hold') bench.receive(name, { kind: 'hold', body: { miner, sectors: held } }, now);
+			if (kind === 'page') bench.receive(name, { kind: 'ext', body: page }, now);
+			if (kind === 'roster') bench.give({ type: 'roster', roster, hash: hex32(String(step).padStart(64, '0')) });
+			if (kind === 'head') now += limits.holdingsEpochs + 1;
+			bench.give({ type: 'head', epoch: epoch(now) });
+			const ids = Object.keys(members).map((one) => bench.id(one));
+			for (const asked of [MINER, miner, MINER]) {
+				const direct = ids.filter((id) => holdingsOf(bench.state, id, asked)?.intersect(sectors).size > 0);
+				assert.deepEqual(holdersOf(bench.state, asked, sectors), direct.sort());
+			}
+		}
+	};
+	fc.assert(fc.property(fc.array(change, { minLength: 10 }), play), { numRuns: 50 });
 });
 
 const kept = (bench: CoreBench): readonly string[] => [...bench.disk.keys()].filter((key) => key.startsWith('h/'));
