@@ -7,6 +7,7 @@
  * gets "The mesh can prove every sector. Curio must request and send the proofs, which only a deadline can test."
  */
 
+import { isSetToSendFirst } from '../../../domain/standby.ts';
 import { hasConfig, unreadText } from '../../programs/common/setup.ts';
 import { isFaulty } from '../alarms/faults.ts';
 import type { Verdict } from './api.ts';
@@ -17,8 +18,6 @@ import { isSubmitting, isUnfollowed } from './path/situation.ts';
 import { unwatchedParts } from './software-machines.ts';
 
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
-const UNKNOWN_PROGRAM =
-	' The mesh does not know which miner software you run, and does not check it, so its failure shows only as a late proof. `poster-node doctor` says how to record it.';
 
 export function safeReason(
 	path: MinerPath,
@@ -51,9 +50,17 @@ function attachedText(path: MinerPath, software: AttachedSoftware | undefined): 
 /** For a program whose proofs do not depend on the mesh. */
 function softwareText(path: MinerPath): string {
 	const { kind, program, setup } = softwareOf(path);
-	if (kind === undefined) return UNKNOWN_PROGRAM;
-	const sentences = [` ${program.name} must send the proofs, which only a deadline can test.`];
-	if (probersOf(path, 'caller-process').length === 0) sentences.push('No [[miner_software]] entry names its API.');
+	// If the mesh is always first, no proof is ever late, and only a probe can show a failure.
+	const isFirst = isSetToSendFirst(path.situation.standbyEpochs(path.miner) ?? 0);
+	const failure = `so its failure ${isFirst ? 'goes unnoticed while the mesh sends first' : 'shows only as a late proof'}`;
+	if (kind === undefined)
+		return ` The mesh does not know which miner software you run, and does not check it, ${failure}. \`poster-node doctor\` says how to record it.`;
+	const duty = isFirst
+		? 'sends after the mesh, so no deadline tests it'
+		: 'must send the proofs, which only a deadline can test';
+	const sentences = [` ${program.name} ${duty}.`];
+	if (probersOf(path, 'caller-process').length === 0)
+		sentences.push(`No [[miner_software]] entry names its API, ${failure}.`);
 	else if (probersOf(path, 'caller-full-node').length === 0)
 		sentences.push('No [[miner_software]] entry names its full node.');
 	if (!hasConfig(setup)) sentences.push(`Its settings are unknown.${unreadText(setup)}`);

@@ -1,7 +1,7 @@
 /** Standby with `--before-close 59`, which sends every whole batch at the opening. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Layout, range } from '../../../../sim/whole/layout.ts';
+import { type Layout, type MachineLayout, range } from '../../../../sim/whole/layout.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, expectAmong, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
@@ -9,8 +9,12 @@ import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const { challenge, open, close } = epochsOf(1);
 
-async function start(caller: Layout['caller'], more: Partial<Layout> = {}): Promise<World> {
-	const one = { ...complete('one'), hasRecord: true, proveMs: 8_000, disks: { '/a': { 1000: range(4) } } };
+async function start(
+	caller: Layout['caller'],
+	more: Partial<Layout> = {},
+	record: Partial<MachineLayout> = { hasRecord: true },
+): Promise<World> {
+	const one = { ...complete('one'), ...record, proveMs: 8_000, disks: { '/a': { 1000: range(4) } } };
 	const miners = [{ id: 1000, mode: 'standby', partitionSectors: 2, deadlines: { 1: range(4) } }] as const;
 	const times = { epochMs: 4_000, proveMs: 32_000, startEpoch: challenge - 10 };
 	const world = await World.start(layoutOf([one], { caller, miners, ...times, ...more }));
@@ -49,3 +53,11 @@ test(
 		assert.deepEqual(world.chain.faults(1000), []);
 	},
 );
+
+test('a safe verdict says that nothing shows the failure of miner software that is not probed', LONG, async () => {
+	for (const config of [{}, { miner_software: [{ program: 'lotus', miners: ['f01000'] }] }]) {
+		using world = await start('lotus', {}, { config });
+		await world.runTo(open + 3);
+		assert.match((await world.verdicts())[0].reason, /its failure goes unnoticed/);
+	}
+});
