@@ -50,7 +50,8 @@ export interface State
 
 /**
  * A run of the rules takes longer with more partitions. So after a run, events wait 1 ms for every 16 partitions before
- * they cause the next. With 3,000 partitions, that allows five runs a second.
+ * they cause the next. With 3,000 partitions, that allows five runs a second. In a large mesh, each peer counts like a
+ * partition, because several rules look at all peers.
  */
 const PARTITIONS_PER_MS = 16;
 const HOUSEKEEPING_MS = 1_000;
@@ -98,7 +99,8 @@ export function step(state: State, event: Event, now: number): Step {
 	if (!PASSIVE_EVENTS.has(event.type)) wakeAtNextTick(state);
 	(HANDLERS[event.type] as (state: State, event: Event) => void)(state, event);
 	if (state.dirty) wakeAtNextTick(state);
-	const pauseMs = Math.floor(state.partitions.size / PARTITIONS_PER_MS);
+	const peers = membership.isLarge(state) ? state.peers.size : 0;
+	const pauseMs = Math.floor((state.partitions.size + peers) / PARTITIONS_PER_MS);
 	const areRulesDue = event.type === 'tick' ? now >= state.wakeAt : state.dirty && now - state.decidedAt >= pauseMs;
 	if (areRulesDue) runRules(state);
 	if (areRulesDue || now >= state.syncAt) runSync(state);

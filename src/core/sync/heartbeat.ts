@@ -26,6 +26,11 @@ import { messagesToAcknowledge } from '../submission/index.ts';
 import { isSameHave } from './peer-records.ts';
 import type { SyncContext, Uses } from './state.ts';
 
+/**
+ * A quiet member looks at all its peers' releases no more often than this. A peer that arrives in between gets the usual
+ * heartbeats anyway, and for longer (`answerRollCall`).
+ */
+const PEER_CHECK_MS = 10_000;
 /** A claim is repeated after these delays, in case a message is lost. */
 const CLAIM_REPEAT_MS = [300, 1_200] as const;
 /** Size of all acknowledgements in a REC. The other fields take under 20 KiB, so the REC fits `limits.gossipBytes`. */
@@ -98,13 +103,17 @@ function holderRenewalMs(state: Uses<'peerLeases'>): number {
 }
 
 /** True while this node may send fewer heartbeats. A running member of a release before 0.7 would take it for dead. */
-export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extensions'>): boolean {
+export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extensions' | 'heartbeat'>): boolean {
 	if (!hasQuietRoles(state, state.config.self)) return false;
 	const { answersFrom, answersUntil } = state.liveness;
 	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
+	const { heartbeat, now } = state;
+	if (heartbeat.peersCheckedAt !== null && now < heartbeat.peersCheckedAt + PEER_CHECK_MS) return true;
 	// The releases that know of quiet members are recognized by this extension, which only they publish.
 	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, ADDRESSES_KEY) !== undefined;
-	return state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
+	const doAllKnow = state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
+	if (doAllKnow) heartbeat.peersCheckedAt = now;
+	return doAllKnow;
 }
 
 /** Chain nodes are the other nodes' clock, so they publish at least every few epochs. */

@@ -21,6 +21,8 @@ export interface Heartbeat {
 	cachedHave: { readonly revision: number; readonly have: NodeRecord['have'] } | null;
 	/** The renewal jitter, valid for one sequence number. */
 	cachedJitter: { readonly sequence: number; readonly draw: number } | null;
+	/** When this node last saw that every running peer knows of quiet members. */
+	peersCheckedAt: number | null;
 }
 
 export interface AntiEntropy {
@@ -86,7 +88,14 @@ export type Uses<K extends keyof SyncContext> = Runtime & Pick<SyncContext, K>;
 
 export function createSyncState(): SyncState {
 	return {
-		heartbeat: { sentAt: Number.MIN_SAFE_INTEGER, own: null, repeatsAt: [], cachedHave: null, cachedJitter: null },
+		heartbeat: {
+			sentAt: Number.MIN_SAFE_INTEGER,
+			own: null,
+			repeatsAt: [],
+			cachedHave: null,
+			cachedJitter: null,
+			peersCheckedAt: null,
+		},
 		sync: {
 			active: null,
 			nextAt: 0,
