@@ -150,5 +150,8 @@ function countAnswered({ core, values }: Needs<'core' | 'values'>, miner: ActorI
 /** Looks up what a member has published about its rehearsal of a miner's proofs. */
 function rehearsalOutcomes({ values }: Needs<'values'>): Situation['outcomes'] {
 	const byKey = new Map(values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]));
-	return (member, miner) => byKey.get(`${member}/${minerAddress(miner)}`)?.outcomes ?? [];
+	return (member, miner) => {
+		const own = byKey.get(`${member}/${minerAddress(miner)}`);
+		return (own?.sameAs ? byKey.get(`${member}/${own.sameAs}`) : own)?.outcomes ?? [];
+	};
 }

@@ -111,6 +111,8 @@ const Profile = z.object({
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),
+	/** The node understands `sameAs` in a rehearsal's evidence. Absent before release 0.14. */
+	readsSameAs: z.boolean().optional(),
 });
 export type Profile = z.infer<typeof Profile>;
 

@@ -30,6 +30,11 @@ const Evidence = z.object({
 	enabled: z.boolean(),
 	/** One for each step that the author runs for the miner. */
 	outcomes: z.array(Outcome),
+	/**
+	 * The address of another miner, whose outcomes apply instead. Every member receives all evidence, and with 40 miners
+	 * on 200 machines each prover's equal lists would come to 850 kB.
+	 */
+	sameAs: z.string().optional(),
 });
 export type Evidence = z.infer<typeof Evidence>;
 

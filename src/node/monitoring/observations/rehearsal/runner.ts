@@ -48,6 +48,8 @@ export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' 
 	readonly miners: () => readonly ActorId[];
 	/** Unchanged evidence is published again after this many rounds. @default 1 */
 	readonly renewalRounds?: () => number;
+	/** Whether a miner's evidence may refer to the equal evidence of another miner. @default false */
+	readonly mayShare?: () => boolean;
 }
 
 /** The most steps that one tick starts. In a large mesh, each may need a connection of its own. */
@@ -78,14 +80,17 @@ interface Progress {
 	running: AbortController | undefined;
 }
 
-/** The evidence that was last published for one miner. */
-interface Published {
+/** The current evidence for one miner. */
+interface Draft {
+	readonly miner: ActorId;
+	readonly steps: readonly Progress[];
 	/** The settings and results as one string, without their times. It shows whether anything has changed since. */
 	readonly summary: string;
 	/** The result of each step, by `keyOf`. */
 	readonly results: ReadonlyMap<string, boolean | null>;
-	readonly atMs: number;
 }
+
+type Published = Pick<Draft, 'summary' | 'results'> & { readonly atMs: number };
 
 export class RehearsalRunner {
 	readonly #ports: RunnerPorts;
@@ -234,31 +239,52 @@ export class RehearsalRunner {
 	#publish(): void {
 		const { values } = this.#ports;
 		const miners = this.#ports.miners();
-		for (const miner of this.#published.keys()) {
-			if (!miners.includes(miner) && this.#published.delete(miner)) values.retract(EVIDENCE, minerAddress(miner));
+		const gone = [...this.#published.keys()].filter((miner) => !miners.includes(miner));
+		for (const miner of gone) {
+			this.#published.delete(miner);
+			values.retract(EVIDENCE, minerAddress(miner));
 		}
-		for (const miner of miners) this.#publishIfDue(miner);
+		const mayShare = this.#ports.mayShare?.() ?? false;
+		const all = miners.map((miner) => this.#draftOf(miner, mayShare));
+		const due = all.filter((draft) => this.#isDue(draft));
+		// Evidence that refers to another miner's must stay equal to it, so all miners are then published together.
+		const isAllDue = mayShare && due.length + gone.length > 0;
+		for (const draft of isAllDue ? all : due) {
+			const first = mayShare ? all.find(({ summary }) => summary === draft.summary) : undefined;
+			this.#send(draft, first === draft ? undefined : first?.miner);
+		}
 	}
 
-	/** Publishes a miner's evidence when a result changes, and otherwise often enough that it does not become stale. */
-	#publishIfDue(miner: ActorId): void {
-		const { clock, core, values } = this.#ports;
-		const { enabled } = this.#config();
+	#draftOf(miner: ActorId, mayShare: boolean): Draft {
 		const listed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
 		const results = new Map(listed.map(([key, one]) => [key, passedFor(one, miner)]));
-		const summary = [enabled, this.#renewalEpochs(), ...results].join();
+		const summary = [this.#config().enabled, mayShare, this.#renewalEpochs(), ...results].join();
+		return { miner, steps: listed.map(([, progress]) => progress), results, summary };
+	}
+
+	/** A miner's evidence is published when a result changes, and otherwise often enough that it does not become stale. */
+	#isDue({ miner, results, summary }: Draft): boolean {
+		const { clock, core } = this.#ports;
 		const before = this.#published.get(miner);
-		const publishedResult = (key: string): boolean | null => before?.results.get(key) ?? null;
-		const isWorse = results.entries().some(([key, passed]) => !passed && passed !== publishedResult(key));
+		if (before === undefined) return true;
+		const isWorse = results.entries().some(([key, passed]) => !passed && passed !== (before.results.get(key) ?? null));
 		// Each member that starts adds a step, which then passes. A large mesh collects such changes for an epoch, to
 		// publish less often. A result that has become worse is never delayed.
 		const publishesAtOnce = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1;
 		const collectEpochs = publishesAtOnce ? 0 : 1;
-		const waitEpochs = before?.summary === summary ? this.#renewalEpochs() : collectEpochs;
-		if (before && clock.now() - before.atMs < waitEpochs * core.shortEpochMs()) return;
+		const waitEpochs = before.summary === summary ? this.#renewalEpochs() : collectEpochs;
+		return clock.now() - before.atMs >= waitEpochs * core.shortEpochMs();
+	}
+
+	#send({ miner, steps, results, summary }: Draft, sameAs: ActorId | undefined): void {
+		const { clock, values } = this.#ports;
 		this.#published.set(miner, { summary, results, atMs: clock.now() });
-		const outcomes = listed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
-		values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
+		const listed = sameAs === undefined ? steps.slice(0, REHEARSAL_OUTCOMES) : [];
+		values.publish(EVIDENCE, minerAddress(miner), {
+			enabled: this.#config().enabled,
+			outcomes: listed.map((progress) => this.#outcomeOf(progress, miner)),
+			...(sameAs !== undefined && { sameAs: minerAddress(sameAs) }),
+		});
 	}
 
 	#renewalEpochs(): number {

@@ -8,6 +8,7 @@ import { adviceOf } from '../../../../domain/setup.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import { serve } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { PROFILE } from '../members/profile.ts';
 import { setups } from '../members/setup.ts';
 import { type RehearsalCheck, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
@@ -28,9 +29,16 @@ export function startRehearsal(
 	// relay therefore publish none.
 	const miners = () => (node.core.hasQuietRoles() ? [] : servedMinerIds(node.roster(), node.core.self));
 	const renewalRounds = (): number => (isLargeMesh(node.roster().peers) ? LARGE_MESH_ROUNDS : 1);
+	// A release before 0.14 would take evidence that refers to another miner's for missing.
+	const mayShare = (): boolean =>
+		isLargeMesh(node.roster().peers) && node.values.list(PROFILE).every(({ value }) => value.readsSameAs);
 	const sources = checks.flatMap(({ steps }) => steps ?? []);
 	node.settings.follow(['rehearsal']);
-	new RehearsalRunner({ ...node, miners, renewalRounds }, () => node.settings.current.rehearsal, sources).start();
+	new RehearsalRunner(
+		{ ...node, miners, renewalRounds, mayShare },
+		() => node.settings.current.rehearsal,
+		sources,
+	).start();
 	// `facts.step` names a repair whose command depends on this node's setup, such as its kind of full node. The CLI
 	// does not know that setup, so the command is added to the advice here.
 	const withFullAdvice = <Found extends Problem>(problem: Found): Found => {

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RehearsalRunner } from '../../../../../../src/node/monitoring/observations/rehearsal/runner.ts';
 import { recordedAlarms } from '../../../../../support/alarms.ts';
 import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { fc } from '../../../../../support/seeded.ts';
 import { silentLog } from '../../../../../support/silent-log.ts';
 import { strictTasks } from '../../../../../support/tasks.ts';
 
@@ -71,6 +72,33 @@ test('a large mesh publishes new steps at most once per epoch, but a pass that n
 	state.fields = { isOverdue: true };
 	await epochs(0.2);
 	assert.equal(outcome().passed, null);
+});
+
+test('evidence that refers to another miner gives the results of separate evidence, with fewer outcomes', async () => {
+	const MINERS = [1000, 1001, 1002];
+	const some = fc.subarray(MINERS, { minLength: 1 });
+	const play = async (changes): Promise<void> => {
+		let mayShare = true;
+		const [shared, separate] = [world({}, { mayShare: () => mayShare }), world()];
+		const latest = ({ published }, miner: string) => published.findLast(({ subject }) => subject === miner);
+		const results = (one, miner: string) =>
+			latest(one, latest(one, miner).sameAs ?? miner).outcomes.map(({ target, passed }) => [target, passed]);
+		for (const { miners, failing, hasOldMember } of changes) {
+			mayShare = !hasOldMember;
+			const run = async () => failing.map((miner) => ({ ...BROKEN[0], miners: [miner] }));
+			for (const one of [shared, separate]) {
+				Object.assign(one.state, { miners, fields: { miners: MINERS, run } });
+				await one.epochs(12);
+			}
+			const served = miners.map((miner) => `f0${miner}`);
+			for (const miner of served) assert.deepEqual(results(shared, miner), results(separate, miner));
+			const lists = served.filter((miner) => latest(shared, miner).outcomes.length > 0);
+			const distinct = new Set(served.map((miner) => results(separate, miner).join()));
+			assert.equal(lists.length, mayShare ? distinct.size : served.length);
+		}
+	};
+	const change = fc.record({ miners: some, failing: fc.subarray(MINERS), hasOldMember: fc.boolean() });
+	await fc.assert(fc.asyncProperty(fc.array(change, { minLength: 4 }), play), { numRuns: 20 });
 });
 
 test('a failure that lasts only two epochs raises no alarm and is not published', async () => {
