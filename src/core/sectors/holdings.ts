@@ -66,30 +66,38 @@ export interface Listing {
 	readonly listed: Bitfield | null;
 }
 
+interface Listings {
+	/** Every storage member of the miner, by node id. */
+	readonly all: readonly Listing[];
+	/** Those that list any of the sectors. */
+	readonly holders: readonly NodeId[];
+}
+
 /** A cache outside the state: the last result of `listingsOf` for these sectors, with all that it depends on. */
-const listingsCache = new WeakMap<Bitfield, { readonly inputs: unknown[]; readonly listings: readonly Listing[] }>();
+const listingsCache = new WeakMap<Bitfield, Listings & { readonly inputs: readonly unknown[] }>();
 const byMiner = grouped(({ envelope }: StatementOf<'hold'>) => envelope.body.miner);
 
 /**
- * Every storage member of the miner, by node id. Each run of the rules asks this for every partition with missing
- * sectors. With 200 members, that would take most of a node's CPU time, so the answer is cached.
+ * Each run of the rules asks this for every partition with missing sectors. With 200 members, that would take most of a
+ * node's CPU time, so the answer is cached.
  */
 export function listingsOf(
 	state: Uses<'roster' | 'extensions' | 'holdings'>,
 	miner: ActorId,
 	sectors: Bitfield,
-): readonly Listing[] {
+): Listings {
 	const holds = byMiner(state.holdings.statements).get(miner)?.values();
 	const pages = extensionsWith(state, 'holdings/');
 	// Holdings expire with the epoch.
 	const inputs = [miner, holds, pages, state.holdings.own.get(miner), state.roster.roster, epochNow(state)];
 	const cached = listingsCache.get(sectors);
-	if (cached?.inputs.every((input, i) => input === inputs[i])) return cached.listings;
-	const listings = membersWith(state, 'storage', miner).map((id) => ({
+	if (cached?.inputs.every((input, i) => input === inputs[i])) return cached;
+	const all = membersWith(state, 'storage', miner).map((id) => ({
 		id,
 		listed: holdingsOf(state, id, miner)?.intersect(sectors) ?? null,
 	}));
-	listingsCache.set(sectors, { inputs, listings });
+	const listings = { inputs, all, holders: all.filter(listsAny).map(({ id }) => id) };
+	listingsCache.set(sectors, listings);
 	return listings;
 }
 
@@ -99,10 +107,7 @@ export function holdersOf(
 	miner: ActorId,
 	sectors: Bitfield,
 ): readonly NodeId[] {
-	if (sectors.size === 0) return [];
-	return listingsOf(state, miner, sectors)
-		.filter(listsAny)
-		.map(({ id }) => id);
+	return sectors.size === 0 ? [] : listingsOf(state, miner, sectors).holders;
 }
 
 export function listsAny({ listed }: Listing): boolean {

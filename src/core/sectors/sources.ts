@@ -25,7 +25,7 @@ export function sourcesOf(
 	sectors: Bitfield,
 ): readonly Source[] {
 	const providers = new Set(state.providers.get(miner));
-	const sources = listingsOf(state, miner, sectors).map(({ id, listed }): Source => {
+	const sources = listingsOf(state, miner, sectors).all.map(({ id, listed }): Source => {
 		if (id === state.config.self) return { id, listed, found: 'local' };
 		if (providers.has(id)) return { id, listed, found: 'dht' };
 		return { id, listed, found: listed !== null && listed.size > 0 ? 'gossip' : 'roster' };
