@@ -47,7 +47,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		minutes: 8,
 	},
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, rebuildsDist: true, minutes: 43 },
-	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 49 },
+	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 52 },
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
 	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 12 },
