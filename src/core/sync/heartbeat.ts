@@ -107,12 +107,12 @@ export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extension
 	if (!hasQuietRoles(state, state.config.self)) return false;
 	const { answersFrom, answersUntil } = state.liveness;
 	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
-	const { heartbeat, now } = state;
-	if (heartbeat.peersCheckedAt !== null && now < heartbeat.peersCheckedAt + PEER_CHECK_MS) return true;
+	const { heartbeat } = state;
+	if (heartbeat.peersCheckedAt !== null && !isReached(state, heartbeat.peersCheckedAt + PEER_CHECK_MS)) return true;
 	// The releases that know of quiet members are recognized by this extension, which only they publish.
 	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, ADDRESSES_KEY) !== undefined;
 	const doAllKnow = state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
-	if (doAllKnow) heartbeat.peersCheckedAt = now;
+	if (doAllKnow) heartbeat.peersCheckedAt = state.now;
 	return doAllKnow;
 }
 

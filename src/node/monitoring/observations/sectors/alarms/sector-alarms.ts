@@ -75,7 +75,7 @@ export function riskAlarm(situation: MinerSectors, risk: Shared<Risk>): Alarm<'s
 	const { failed = [] } = situation.copies.inventories.find(({ member }) => member.name === place?.node) ?? {};
 	const isPartial = failed.reduce((sum, group) => sum + group.sectors.size, 0) >= limits.failedSectors;
 	const caveat = isPartial
-		? ` ${place?.node} remembers no more failures, so count them with \`poster-node check\`.`
+		? ` ${place?.node} remembers no more failures, so test each deadline, starting with \`poster-node check --miner ${miner} --deadline ${deadline}\`.`
 		: '';
 	return {
 		code: 'sectors-at-risk',
