@@ -29,7 +29,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],
 	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
 	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.8', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
-	machines: ['the faults and the CPU time of a site with 200 members and 40 miners, in virtual time', own('machines', '--max-old-space-size=12000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2 --disks 2'],
+	machines: ['the faults and the CPU time of a site with 200 members and 40 miners, in virtual time', own('machines', '--max-old-space-size=16000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2 --disks 2'],
 };
 
 const isShort = process.argv[2] === '--short';
