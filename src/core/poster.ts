@@ -100,7 +100,8 @@ export function step(state: State, event: Event, now: number): Step {
 	(HANDLERS[event.type] as (state: State, event: Event) => void)(state, event);
 	if (state.dirty) wakeAtNextTick(state);
 	const peers = membership.isLarge(state) ? state.peers.size : 0;
-	const pauseMs = Math.floor((state.partitions.size + peers) / PARTITIONS_PER_MS);
+	// No tick follows the shutdown, so its work cannot wait.
+	const pauseMs = state.identity.stopping ? 0 : Math.floor((state.partitions.size + peers) / PARTITIONS_PER_MS);
 	const areRulesDue = event.type === 'tick' ? now >= state.wakeAt : state.dirty && now - state.decidedAt >= pauseMs;
 	if (areRulesDue) runRules(state);
 	if (areRulesDue || now >= state.syncAt) runSync(state);

@@ -66,7 +66,8 @@ export function publishRecord(state: SyncContext): void {
 	if (isOutdated && (isSynced(state) || !hasQuietRoles(state, state.config.self))) state.recordChanged = true;
 	const isRepeatDue = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
 	if (!state.recordChanged && !isRepeatDue && !isRenewalDue(state)) return;
-	if (!isReached(state, heartbeat.sentAt + recordPauseMs(state))) return;
+	// The last record releases the leases, and a node that stops has no later chance to send it.
+	if (!state.identity.stopping && !isReached(state, heartbeat.sentAt + recordPauseMs(state))) return;
 	heartbeat.repeatsAt = heartbeat.repeatsAt.filter((at) => at > state.now);
 	state.recordChanged = false;
 	heartbeat.sentAt = state.now;

@@ -6,6 +6,8 @@ import { epoch } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { drawPlan } from '../../sim/core/plan.ts';
 import { World } from '../../sim/core/world.ts';
+import { ClaimBench, itemOf } from '../../support/claim-bench.ts';
+import { published } from '../../support/core.ts';
 
 test('retiring a partition removes it from the tables of every module', () => {
 	const world = new World(drawPlan({ seed: 1, nodes: 2, kind: 'short', classes: [] }));
@@ -24,4 +26,15 @@ test('retiring a partition removes it from the tables of every module', () => {
 		assert.deepEqual(tables(), []);
 	}
 	assert.deepEqual([...used].sort(), ['claims', 'localReads', 'messages', 'partitions', 'results', 'submissions']);
+});
+
+test('a busy node that stops releases its leases at once, because no tick follows', () => {
+	const bench = new ClaimBench();
+	for (let partition = 0; partition < 64; partition++) bench.announce(itemOf(partition));
+	bench.second();
+	assert.ok(bench.state.jobs.size > 0);
+	// The rules have just run, and a record has just gone out.
+	bench.state.decidedAt = bench.state.heartbeat.sentAt = bench.now;
+	const [record] = published(bench.give({ type: 'stopping' }), 'rec');
+	assert.deepEqual(record?.body.leases, []);
 });
