@@ -28,7 +28,7 @@ export function sourcesOf(
 	const sources = listingsOf(state, miner, sectors).all.map(({ id, listed }): Source => {
 		if (id === state.config.self) return { id, listed, found: 'local' };
 		if (providers.has(id)) return { id, listed, found: 'dht' };
-		return { id, listed, found: listed !== null && listed.size > 0 ? 'gossip' : 'roster' };
+		return { id, listed, found: listsAny({ id, listed }) ? 'gossip' : 'roster' };
 	});
 	return sources.sort((a, b) => rankOf(a) - rankOf(b));
 }

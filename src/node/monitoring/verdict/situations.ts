@@ -26,7 +26,7 @@ import { probedMachines } from '../observations/miner-software/probes/machines.t
 import { outageOf } from '../observations/miner-software/probes/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probes/probe-results.ts';
 import { skipsConcerning } from '../observations/miner-software/skips/skipped-stores.ts';
-import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
+import { EVIDENCE, outcomesFor } from '../observations/rehearsal/evidence.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import { memoize } from './path/memoize.ts';
 import type { Situation } from './path/situation.ts';
@@ -150,8 +150,5 @@ function countAnswered({ core, values }: Needs<'core' | 'values'>, miner: ActorI
 /** Looks up what a member has published about its rehearsal of a miner's proofs. */
 function rehearsalOutcomes({ values }: Needs<'values'>): Situation['outcomes'] {
 	const byKey = new Map(values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]));
-	return (member, miner) => {
-		const own = byKey.get(`${member}/${minerAddress(miner)}`);
-		return (own?.sameAs ? byKey.get(`${member}/${own.sameAs}`) : own)?.outcomes ?? [];
-	};
+	return (member, miner) => outcomesFor(minerAddress(miner), (subject) => byKey.get(`${member}/${subject}`));
 }

@@ -45,3 +45,12 @@ export const EVIDENCE: ValueType<Evidence> = {
 	epochs: limits.operationsEpochs,
 	renew: true,
 };
+
+/**
+ * The outcomes for a miner, among one member's evidence by subject. A member's updates arrive one by one, so meanwhile a
+ * reference can lead to evidence that has just become a reference itself.
+ */
+export function outcomesFor(miner: string, evidenceOf: (miner: string) => Evidence | undefined): readonly Outcome[] {
+	const follow = (one: Evidence | undefined): Evidence | undefined => (one?.sameAs ? evidenceOf(one.sameAs) : one);
+	return follow(follow(evidenceOf(miner)))?.outcomes ?? [];
+}

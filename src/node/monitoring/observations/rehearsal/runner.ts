@@ -240,10 +240,6 @@ export class RehearsalRunner {
 		const { values } = this.#ports;
 		const miners = this.#ports.miners();
 		const gone = [...this.#published.keys()].filter((miner) => !miners.includes(miner));
-		for (const miner of gone) {
-			this.#published.delete(miner);
-			values.retract(EVIDENCE, minerAddress(miner));
-		}
 		const mayShare = this.#ports.mayShare?.() ?? false;
 		const all = miners.map((miner) => this.#draftOf(miner, mayShare));
 		const due = all.filter((draft) => this.#isDue(draft));
@@ -252,6 +248,11 @@ export class RehearsalRunner {
 		for (const draft of isAllDue ? all : due) {
 			const first = mayShare ? all.find(({ summary }) => summary === draft.summary) : undefined;
 			this.#send(draft, first === draft ? undefined : first?.miner);
+		}
+		// Until now, other miners' evidence may have referred to these.
+		for (const miner of gone) {
+			this.#published.delete(miner);
+			values.retract(EVIDENCE, minerAddress(miner));
 		}
 	}
 

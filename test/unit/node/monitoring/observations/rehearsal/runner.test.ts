@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { outcomesFor } from '../../../../../../src/node/monitoring/observations/rehearsal/evidence.ts';
 import { RehearsalRunner } from '../../../../../../src/node/monitoring/observations/rehearsal/runner.ts';
 import { recordedAlarms } from '../../../../../support/alarms.ts';
 import { ManualClock } from '../../../../../support/manual-clock.ts';
@@ -82,9 +83,10 @@ test('evidence that refers to another miner gives the results of separate eviden
 		const [shared, separate] = [world({}, { mayShare: () => mayShare }), world()];
 		const latest = ({ published }, miner: string) => published.findLast(({ subject }) => subject === miner);
 		const results = (one, miner: string) =>
-			latest(one, latest(one, miner).sameAs ?? miner).outcomes.map(({ target, passed }) => [target, passed]);
+			outcomesFor(miner, (subject) => latest(one, subject)).map(({ target, passed }) => [target, passed]);
 		for (const { miners, failing, hasOldMember } of changes) {
 			mayShare = !hasOldMember;
+			const earlier = [...shared.published];
 			const run = async () => failing.map((miner) => ({ ...BROKEN[0], miners: [miner] }));
 			for (const one of [shared, separate]) {
 				Object.assign(one.state, { miners, fields: { miners: MINERS, run } });
@@ -95,6 +97,12 @@ test('evidence that refers to another miner gives the results of separate eviden
 			const lists = served.filter((miner) => latest(shared, miner).outcomes.length > 0);
 			const distinct = new Set(served.map((miner) => results(separate, miner).join()));
 			assert.equal(lists.length, mayShare ? distinct.size : served.length);
+			// A reader gets the records one by one, and no miner may lack its outcomes in between.
+			const known = served.filter((miner) => results({ published: earlier }, miner).length > 0);
+			for (const record of shared.published.slice(earlier.length)) {
+				earlier.push(record);
+				for (const miner of known) assert.notDeepEqual(results({ published: earlier }, miner), []);
+			}
 		}
 	};
 	const change = fc.record({ miners: some, failing: fc.subarray(MINERS), hasOldMember: fc.boolean() });
