@@ -39,7 +39,7 @@ impl Failure {
         Self {
             code: "threads",
             reason: format!("the computing threads cannot be started: {error}"),
-            advice: "raise the limits of processes and memory (ulimit -u and -v, TasksMax of a systemd unit), or use fewer --threads",
+            advice: "raise the limits of processes and memory (ulimit -u and -v, TasksMax of a systemd unit), or configure fewer threads",
         }
     }
 
