@@ -12,7 +12,8 @@ const MAIN = join(import.meta.dirname, 'main.ts');
 
 /** What each report must say about the small fleet, by node and command. */
 const FLEET_REPORTS: Readonly<Record<string, RegExp>> = {
-	'chain-1-status': /12 miners: 192 live sectors.*\nMode +6 active, 3 standby, 2 shadow, 1 watch/,
+	'chain-1-status':
+		/12 miners: 192 live sectors.*\nMode +6 active, 3 standby from 40 epochs before the close, 2 shadow, 1 watch/,
 	'chain-1-doctor': /^ok +coverage +all live sectors of 12 miners are stored$/m,
 	'chain-1-plan': /Tightest deadlines \(10 of 24\)/,
 	'chain-1-deadlines': /^f01000 +1 +1 +- +8 +0 +0 +0 /m,
