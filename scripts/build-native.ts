@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { progressText } from '../src/cli/demo/progress-text.ts';
-import { openLine } from '../src/cli/progress-line.ts';
+import { openLine } from '../src/cli/terminal/progress-line.ts';
 import { binaryVariable, defaultCacheDir, ensureNative } from '../src/io/native/build/build.ts';
 
 const line = openLine(process.stderr);

@@ -5,13 +5,13 @@
  */
 import nodeModule from 'node:module';
 import { join } from 'node:path';
-import { catchHangupsEarly } from './hangups.ts';
+import { catchHangupsEarly } from './process/hangups.ts';
 
 catchHangupsEarly();
 const OLDEST_NODE = 24;
 if (Number.parseInt(process.versions.node, 10) < OLDEST_NODE) {
 	process.stderr.write(`error: poster-node needs Node ${OLDEST_NODE} or newer; this is ${process.version}\n`);
-	process.exit((await import('./exit.ts')).EXIT.home);
+	process.exit((await import('./process/exit.ts')).EXIT.home);
 }
 nodeModule.enableCompileCache(join(import.meta.dirname, '../../node_modules/.cache/poster-node'));
 const { run } = await import('./run.ts');

@@ -3,8 +3,7 @@
 import { Command, Help } from 'commander';
 import { programVersion } from '../node/entry/home.ts';
 import { safeLines } from '../text/safe-text.ts';
-import { jsonOption, relaxChoices } from './options.ts';
-import { printJson, printText } from './output.ts';
+import { jsonOption, relaxChoices } from './arguments/options.ts';
 import { addBackupCommands } from './program/backup.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
@@ -19,6 +18,7 @@ import { addParamsCommands } from './program/params.ts';
 import { addRosterCommands } from './program/roster.ts';
 import { addServiceCommand } from './program/service.ts';
 import { addTroubleshootingCommands } from './program/troubleshooting.ts';
+import { printJson, printText } from './terminal/output.ts';
 
 /** The headings of `--help` in order, each with the functions that declare its commands. */
 const HELP_GROUPS = [

@@ -2,11 +2,11 @@
 
 import { CommanderError } from 'commander';
 import type { PosterError } from '../domain/errors.ts';
-import { chooseHome } from './choose-home.ts';
-import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './exit.ts';
-import { exitOnClosedStdout, printJson, printRemark } from './output.ts';
+import { chooseHome } from './home/choose-home.ts';
 import { separatePrivileges } from './privileges/index.ts';
+import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './process/exit.ts';
 import { HELP_ADVICE, program, wantsJson, wordsOf } from './program.ts';
+import { exitOnClosedStdout, printJson, printRemark } from './terminal/output.ts';
 
 export async function run(): Promise<void> {
 	const root = program().hook('preAction', async (_root, command) => {

@@ -14,7 +14,7 @@ import { withIncident } from '../../src/cli/doctor/causes.ts';
 import { examine } from '../../src/cli/doctor/examine.ts';
 import { checkClock, checkPeers } from '../../src/cli/doctor/mesh.ts';
 import { reportText } from '../../src/cli/doctor/report.ts';
-import { editRoster } from '../../src/cli/roster-edit.ts';
+import { editRoster } from '../../src/cli/roster/roster-edit.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { withoutSender } from '../../src/domain/roster.ts';

@@ -6,7 +6,7 @@ import { copyFile, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { findControl } from '../../src/cli/control-client.ts';
+import { findControl } from '../../src/cli/client/control-client.ts';
 import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { CLI_MAIN, residentCli as cli } from '../support/cli.ts';

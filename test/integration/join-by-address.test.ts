@@ -12,7 +12,7 @@ import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
-import { hostName } from '../../src/cli/new-home.ts';
+import { hostName } from '../../src/cli/home/new-home.ts';
 import { encodeCbor } from '../../src/codec/cbor.ts';
 import { meshKeyId } from '../../src/codec/mesh/mesh-key.ts';
 import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';

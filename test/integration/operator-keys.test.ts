@@ -7,7 +7,7 @@ import { mkdtemp, readFile, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { connectControl } from '../../src/cli/control-client.ts';
+import { connectControl } from '../../src/cli/client/control-client.ts';
 import { checkOperatorKeys } from '../../src/cli/doctor/mesh.ts';
 import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';
 import { createHome, homePaths, openHome } from '../../src/node/base/home/home.ts';

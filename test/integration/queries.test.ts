@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
 import { z } from 'zod';
-import { connectControl } from '../../src/cli/control-client.ts';
+import { connectControl } from '../../src/cli/client/control-client.ts';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
 import { decodeCbor, encodeCbor } from '../../src/codec/cbor.ts';
 import { encodeMeshBitfield } from '../../src/codec/chain/rle-plus.ts';

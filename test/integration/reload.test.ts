@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'smol-toml';
-import { connectControl } from '../../src/cli/control-client.ts';
+import { connectControl } from '../../src/cli/client/control-client.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import { lockHolder } from '../../src/node/base/home/lock.ts';
 import { residentCli } from '../support/cli.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { joinMesh } from '../../src/cli/commands/join.ts';
-import { editRoster } from '../../src/cli/roster-edit.ts';
+import { editRoster } from '../../src/cli/roster/roster-edit.ts';
 import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';
 import { withChangedPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { NOTHING_TO_DISCOVER, residentCli } from '../support/cli.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { stringify } from 'smol-toml';
-import { EXIT } from '../../src/cli/exit.ts';
+import { EXIT } from '../../src/cli/process/exit.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import { cli } from '../support/cli.ts';
 import { found } from '../support/founder.ts';

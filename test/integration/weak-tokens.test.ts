@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
-import { findControl } from '../../src/cli/control-client.ts';
+import { findControl } from '../../src/cli/client/control-client.ts';
 import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { loadConfig } from '../../src/node/base/config/config.ts';

@@ -13,7 +13,7 @@ import { Cluster } from '../../src/cli/demo/cluster.ts';
 import type { GenesisFile } from '../../src/cli/demo/genesis-file.ts';
 import type { MemberPlan, MeshPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { prepareNative } from '../../src/cli/demo/preparation.ts';
-import { onEnd } from '../../src/cli/end-signals.ts';
+import { onEnd } from '../../src/cli/process/end-signals.ts';
 import { REAL_POLICY } from '../../src/devnet/policy.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { sendsNothing } from '../../src/domain/mode.ts';

@@ -4,13 +4,13 @@
 
 import { limits } from '../../domain/limits.ts';
 import type { ReceiverRow, SilenceReport } from '../../node/entry/reports.ts';
-import { connectControl, type Posts } from '../control-client.ts';
-import { EXIT, usageError } from '../exit.ts';
-import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
+import { connectControl, type Posts } from '../client/control-client.ts';
+import { EXIT, usageError } from '../process/exit.ts';
 import { incidentsIn, renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
 import { dateText } from '../render/date.ts';
 import { isBrief, requireMiners, type Scope } from '../render/fleet.ts';
 import { renderVerdicts } from '../render/verdict.ts';
+import { type CommonOptions, printJson, printRemark, printResult, printText } from '../terminal/output.ts';
 
 const CAUSES_SHOWN = 10;
 

@@ -20,10 +20,10 @@ import { loadConfig } from '../../node/entry/config.ts';
 import { type Home, homeFlag, homePaths, openHome, programVersion, startCommandFor } from '../../node/entry/home.ts';
 import { loadRoster, readSigningKey } from '../../node/entry/roster.ts';
 import { bytesText, countOf } from '../../text/format.ts';
-import { findControl } from '../control-client.ts';
-import { type CommonOptions, printRemark, printResult } from '../output.ts';
+import { findControl } from '../client/control-client.ts';
 import { askRoot, becomeOwner, showConfiguredPaths } from '../privileges/index.ts';
 import { dateText } from '../render/date.ts';
+import { type CommonOptions, printRemark, printResult } from '../terminal/output.ts';
 
 const HOLDS_LOAN =
 	"It also holds the rescue's token, which can sign with every key of the full node and stays valid. Once the borrowed key has gone back, make a new backup and delete this one.";

@@ -1,8 +1,8 @@
 /** `bans` lists and lifts the running node's bans for protocol violations. */
 
-import { connectControl } from '../control-client.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
 import { renderBans } from '../render/bans.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 export async function bansShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);

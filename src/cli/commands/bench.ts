@@ -33,11 +33,9 @@ import {
 import { type Config, gpuCommand, loadConfig, parseConfig } from '../../node/entry/config.ts';
 import { defaultHome, homePaths, isHome, openHome, personalHome, takeLock } from '../../node/entry/home.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { onEnd } from '../end-signals.ts';
-import { EXIT, usageError } from '../exit.ts';
-import { nativeWorker } from '../native-worker.ts';
-import { type CommonOptions, printJson, printText } from '../output.ts';
-import { openLine } from '../progress-line.ts';
+import { onEnd } from '../process/end-signals.ts';
+import { EXIT, usageError } from '../process/exit.ts';
+import { openScratch } from '../process/scratch.ts';
 import {
 	cardCheckTitle,
 	type DeviceSelfTest,
@@ -46,7 +44,9 @@ import {
 	renderCardCheck,
 	renderSelfTest,
 } from '../render/bench.ts';
-import { openScratch } from '../scratch.ts';
+import { type CommonOptions, printJson, printText } from '../terminal/output.ts';
+import { openLine } from '../terminal/progress-line.ts';
+import { nativeWorker } from '../work/native-worker.ts';
 
 const STDERR = 2;
 

@@ -6,11 +6,11 @@ import type { ActorId } from '../../domain/ids.ts';
 import type { CheckProgress, CheckReport } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { type ControlClient, connectControl, errorOf, type Posts } from '../control-client.ts';
-import { EXIT } from '../exit.ts';
-import { forMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
-import { openLine } from '../progress-line.ts';
+import { type ControlClient, connectControl, errorOf, type Posts } from '../client/control-client.ts';
+import { forMiners, isSeveral, type MinersOptions } from '../client/for-miners.ts';
+import { EXIT } from '../process/exit.ts';
 import { renderCheck } from '../render/sectors.ts';
+import { openLine } from '../terminal/progress-line.ts';
 
 export interface CheckOptions extends MinersOptions {
 	readonly deadline: number;

@@ -8,11 +8,11 @@ import { limits } from '../../domain/limits.ts';
 import { parseList } from '../../input/values.ts';
 import type { ClaimRow } from '../../node/entry/reports.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/entry/roster.ts';
-import { connectControl } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import { deliveryText, requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
-import { printJson, printText } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { usageError } from '../process/exit.ts';
 import { claimName } from '../render/claims.ts';
+import { deliveryText, requireOperator, type SigningOptions, sendOperatorCommand } from '../roster/operator.ts';
+import { printJson, printText } from '../terminal/output.ts';
 
 const ID_ADVICE = 'Nothing was changed. `poster-node claims --all` lists the IDs.';
 

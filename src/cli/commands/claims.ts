@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport } from '../../node/entry/reports.ts';
-import { type ControlClient, connectControl, findControl } from '../control-client.ts';
-import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';
-import { liveText } from '../progress-line.ts';
+import { type ControlClient, connectControl, findControl } from '../client/control-client.ts';
 import { renderClaims } from '../render/claims.ts';
+import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../terminal/output.ts';
+import { liveText } from '../terminal/progress-line.ts';
 
 export interface ClaimsOptions extends CommonOptions {
 	readonly watch?: boolean;

@@ -5,14 +5,14 @@ import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ComputeState } from '../../node/entry/reports.ts';
 import { phaseText } from '../../text/phases.ts';
-import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
-import { EXIT } from '../exit.ts';
-import { HANGUP } from '../hangups.ts';
-import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
+import { type ControlClient, connectControl, type Posts } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
-import { liveText } from '../progress-line.ts';
+import { EXIT } from '../process/exit.ts';
+import { HANGUP } from '../process/hangups.ts';
 import { waitNotes } from '../render/claims.ts';
 import { renderCompute } from '../render/compute.ts';
+import { type CommonOptions, printRemark, printResult, safeScreen } from '../terminal/output.ts';
+import { liveText } from '../terminal/progress-line.ts';
 
 export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute']['body']> {
 	readonly strict?: boolean;

@@ -15,9 +15,9 @@ import {
 } from '../../node/entry/config.ts';
 import { homePaths } from '../../node/entry/home.ts';
 import type { ReloadReport } from '../../node/entry/reports.ts';
-import { findControl, noAnswerOf, unlessOlder } from '../control-client.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { findControl, noAnswerOf, unlessOlder } from '../client/control-client.ts';
 import { padding } from '../render/width.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 interface ConfigOptions extends CommonOptions {
 	readonly config?: string;

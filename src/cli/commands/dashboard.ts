@@ -2,8 +2,8 @@
 
 import { hostname } from 'node:os';
 import { isLoopback } from '../../compat/listen.ts';
-import { connectControl } from '../control-client.ts';
-import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { type CommonOptions, printJson, printRemark, printText } from '../terminal/output.ts';
 
 export async function dashboard(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);

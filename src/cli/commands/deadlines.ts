@@ -5,9 +5,8 @@ import { limits } from '../../domain/limits.ts';
 import type { FaultRow, MinerSummary, MinersReport, PartitionRow } from '../../node/entry/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
-import { EXIT } from '../exit.ts';
-import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';
+import { type ControlClient, connectControl } from '../client/control-client.ts';
+import { EXIT } from '../process/exit.ts';
 import {
 	renderDeadline,
 	renderDeadlines,
@@ -16,6 +15,7 @@ import {
 	renderFleetFaults,
 } from '../render/deadlines.ts';
 import { groupRows, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
+import { type CommonOptions, printRemark, printResult, printText } from '../terminal/output.ts';
 
 export type ReportOptions = CommonOptions & Scope;
 

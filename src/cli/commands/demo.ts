@@ -5,9 +5,9 @@ import { runDemo } from '../demo/run-demo.ts';
 import { openScreen } from '../demo/screen.ts';
 import { summaryText } from '../demo/summary.ts';
 import type { VictimKind } from '../demo/victim-kinds.ts';
-import { EXIT } from '../exit.ts';
-import { HANGUP } from '../hangups.ts';
-import { printResult } from '../output.ts';
+import { EXIT } from '../process/exit.ts';
+import { HANGUP } from '../process/hangups.ts';
+import { printResult } from '../terminal/output.ts';
 
 export interface DemoCommandOptions {
 	readonly keep?: boolean;

@@ -13,9 +13,9 @@ import { shellCommand } from '../../text/shell.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
 import { type PreparationProgress, prepareNative, prepareParameters, prepareSectors } from '../demo/preparation.ts';
 import { progressText } from '../demo/progress-text.ts';
-import { untilShutdown } from '../end-signals.ts';
-import { printJson, printRemark, printText } from '../output.ts';
-import { openScratch } from '../scratch.ts';
+import { untilShutdown } from '../process/end-signals.ts';
+import { openScratch } from '../process/scratch.ts';
+import { printJson, printRemark, printText } from '../terminal/output.ts';
 
 export interface DevnetCommandOptions {
 	/** Tokens, key files, and the sectors of the default miner. */

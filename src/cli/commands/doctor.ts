@@ -6,11 +6,11 @@ import { openHome } from '../../node/entry/home.ts';
 import { loadRoster } from '../../node/entry/roster.ts';
 import type { Log } from '../../ports/log.ts';
 import { examine, type Target } from '../doctor/examine.ts';
-import { EXIT } from '../exit.ts';
-import { printRemark, printResult } from '../output.ts';
 import { askRoot } from '../privileges/index.ts';
+import { EXIT } from '../process/exit.ts';
 import { renderDoctor } from '../render/doctor.ts';
 import { requireMiners, type Scope } from '../render/fleet.ts';
+import { printRemark, printResult } from '../terminal/output.ts';
 
 interface DoctorOptions extends Target, Scope {
 	readonly report?: string;

@@ -28,16 +28,16 @@ import {
 	surveySoftware,
 } from '../../node/entry/setup.ts';
 import { safeJson } from '../../text/safe-text.ts';
-import { EXIT, usageError } from '../exit.ts';
-import { HANGUP } from '../hangups.ts';
-import { nativeWorker } from '../native-worker.ts';
-import { hostName } from '../new-home.ts';
-import { printResult } from '../output.ts';
-import { openLine } from '../progress-line.ts';
+import { hostName } from '../home/new-home.ts';
+import { EXIT, usageError } from '../process/exit.ts';
+import { HANGUP } from '../process/hangups.ts';
+import { openScratch } from '../process/scratch.ts';
 import { type Choice, choicesOf, renderChoices } from '../render/choices.ts';
 import { type Evaluation, nextCommand, renderEvaluation, renderProgress } from '../render/evaluation.ts';
-import { openScratch } from '../scratch.ts';
-import { watchTransfer } from '../transfer-watch.ts';
+import { printResult } from '../terminal/output.ts';
+import { openLine } from '../terminal/progress-line.ts';
+import { watchTransfer } from '../terminal/transfer-watch.ts';
+import { nativeWorker } from '../work/native-worker.ts';
 import { minersOf } from './init.ts';
 
 export interface EvaluateOptions extends SurveyFlags {

@@ -15,8 +15,8 @@ import { loadConfig } from '../../node/entry/config.ts';
 import { retryUntilLate, type Stage, serveExtProver, type WindowBatch } from '../../node/entry/ext-prover.ts';
 import { ControlErrorBody, openHome } from '../../node/entry/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
-import { announceExtProver } from '../announce-ext-prover.ts';
-import { connectControl, errorOf } from '../control-client.ts';
+import { announceExtProver } from '../client/announce-ext-prover.ts';
+import { connectControl, errorOf } from '../client/control-client.ts';
 
 const RESPONSE = z.union([
 	z.object({ proof: z.string().nullable(), skipped: z.array(sectorField).default([]) }),

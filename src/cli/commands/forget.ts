@@ -2,8 +2,8 @@
 
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { connectControl } from '../control-client.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 export async function forget({ home, json }: CommonOptions): Promise<void> {
 	const report = await (await connectControl(home)).post('/sectors/forget', {});

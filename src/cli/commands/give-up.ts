@@ -2,10 +2,10 @@
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { limits } from '../../domain/limits.ts';
-import { connectControl } from '../control-client.ts';
-import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';
-import { printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { forMiners, type MinersOptions, requireOneMiner } from '../client/for-miners.ts';
 import { renderGiveUp, renderGiveUpList } from '../render/give-up.ts';
+import { printResult } from '../terminal/output.ts';
 
 interface GiveUpOptions extends MinersOptions {
 	readonly deadline?: number;

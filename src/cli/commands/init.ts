@@ -41,10 +41,10 @@ import {
 	surveyMiner,
 	surveySoftware,
 } from '../../node/entry/setup.ts';
-import { usageError } from '../exit.ts';
-import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
-import { printJson, printResult, printText } from '../output.ts';
+import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../home/new-home.ts';
+import { usageError } from '../process/exit.ts';
 import { renderChoices, renderSteps } from '../render/choices.ts';
+import { printJson, printResult, printText } from '../terminal/output.ts';
 
 export interface InitOptions extends NewHomeOptions {
 	readonly site: string;

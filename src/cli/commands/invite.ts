@@ -21,12 +21,12 @@ import {
 	revokeInvitation,
 } from '../../node/entry/roster.ts';
 import { shellCommand } from '../../text/shell.ts';
-import { usageError } from '../exit.ts';
-import { unreachableNotes } from '../other-machines.ts';
-import { printJson, printRemark, printResult, printText } from '../output.ts';
+import { unreachableNotes } from '../home/other-machines.ts';
 import { askRoot } from '../privileges/index.ts';
-import { type MeshState, readMesh } from '../roster-edit.ts';
-import { withRosterLock } from '../roster-turn.ts';
+import { usageError } from '../process/exit.ts';
+import { type MeshState, readMesh } from '../roster/roster-edit.ts';
+import { withRosterLock } from '../roster/roster-turn.ts';
+import { printJson, printRemark, printResult, printText } from '../terminal/output.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {
 	readonly home: string;

@@ -6,8 +6,7 @@ import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles } from '../../node/entry/config.ts';
 import { homeFlag, homePaths, lockHome, namedPeer, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
 import { awaitAdmission, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';
-import { usageError } from '../exit.ts';
-import { hostName } from '../new-home.ts';
+import { hostName } from '../home/new-home.ts';
 import {
 	checkMachine,
 	createMember,
@@ -16,10 +15,11 @@ import {
 	type JoinReport,
 	loadOwnConfig,
 	ownConfigFile,
-} from '../new-member.ts';
-import { type CommonOptions, printRemark, printResult } from '../output.ts';
+} from '../home/new-member.ts';
 import { asOwner } from '../privileges/index.ts';
+import { usageError } from '../process/exit.ts';
 import { notify } from '../service/supervisor.ts';
+import { type CommonOptions, printRemark, printResult } from '../terminal/output.ts';
 
 /** An interrupted join keeps its identity, so the printed command stays valid. */
 export async function joinByAddress(options: JoinOptions & CommonOptions, signal: AbortSignal): Promise<JoinReport> {

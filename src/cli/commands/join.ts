@@ -50,8 +50,7 @@ import {
 	surveyMiner,
 } from '../../node/entry/setup.ts';
 import { shellCommand } from '../../text/shell.ts';
-import { usageError } from '../exit.ts';
-import { hasOwnConfig, hostName, isManualSetup, writeConfig } from '../new-home.ts';
+import { hasOwnConfig, hostName, isManualSetup, writeConfig } from '../home/new-home.ts';
 import {
 	addRoster,
 	checkMachine,
@@ -60,10 +59,11 @@ import {
 	type JoinOptions,
 	type JoinReport,
 	rosterSlots,
-} from '../new-member.ts';
-import { printRemark } from '../output.ts';
+} from '../home/new-member.ts';
 import { asOwner, becomeOwner } from '../privileges/index.ts';
+import { usageError } from '../process/exit.ts';
 import { renderChoices } from '../render/choices.ts';
+import { printRemark } from '../terminal/output.ts';
 
 export async function joinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<JoinReport> {
 	await requireNewHome(options.home);

@@ -19,13 +19,13 @@ import { parseMinerList } from '../../node/entry/home.ts';
 import { type Delivery, inOneVersion, MODE, type ModeRow, withSender } from '../../node/entry/roster.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
-import { connectControl } from '../control-client.ts';
-import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
-import { forecastWarnings } from '../forecast-warnings.ts';
-import { commandToPaste, deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
-import { printJson, printRemark, printResult, printText } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { chosenMiners, isSeveral, type MinersOptions } from '../client/for-miners.ts';
 import { standbyText } from '../render/status.ts';
-import { editRoster, readMesh, requireUpgradedMembers } from '../roster-edit.ts';
+import { forecastWarnings } from '../roster/forecast-warnings.ts';
+import { commandToPaste, deliveryText, type SigningOptions, sendOperatorCommand } from '../roster/operator.ts';
+import { editRoster, readMesh, requireUpgradedMembers } from '../roster/roster-edit.ts';
+import { printJson, printRemark, printResult, printText } from '../terminal/output.ts';
 import { type Borrowing, borrowKeys } from './roster-borrow.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {

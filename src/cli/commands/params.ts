@@ -18,14 +18,14 @@ import { type ParamsFinding, type ParamsOptions, verifyParameters } from '../../
 import { homePaths, isSeparated } from '../../node/entry/home.ts';
 import { bytesText } from '../../text/format.ts';
 import { shellCommand } from '../../text/shell.ts';
-import { connectControl } from '../control-client.ts';
-import { onEnd } from '../end-signals.ts';
-import { EXIT, usageError } from '../exit.ts';
-import { nativeWorker } from '../native-worker.ts';
-import { type CommonOptions, printJson, printResult, printText } from '../output.ts';
-import { downloadParameters, type Fetched, type Source, withProgress } from '../params-download.ts';
+import { connectControl } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
+import { onEnd } from '../process/end-signals.ts';
+import { EXIT, usageError } from '../process/exit.ts';
 import { fileTitle } from '../render/transfer.ts';
+import { type CommonOptions, printJson, printResult, printText } from '../terminal/output.ts';
+import { nativeWorker } from '../work/native-worker.ts';
+import { downloadParameters, type Fetched, type Source, withProgress } from '../work/params-download.ts';
 
 const KINDS = { window: ['window'], winning: ['winning'], both: ['window', 'winning'] } as const;
 

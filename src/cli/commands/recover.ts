@@ -5,11 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoverReport } from '../../node/entry/reports.ts';
-import { connectControl } from '../control-client.ts';
-import { EXIT, usageError } from '../exit.ts';
-import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';
-import { openLine } from '../progress-line.ts';
+import { connectControl } from '../client/control-client.ts';
+import { forMiners, type MinersOptions, requireOneMiner } from '../client/for-miners.ts';
+import { EXIT, usageError } from '../process/exit.ts';
 import { recoverProgress, renderRecoveries } from '../render/recover.ts';
+import { openLine } from '../terminal/progress-line.ts';
 
 export async function recover(sectors: readonly number[], options: MinersOptions): Promise<void> {
 	if (sectors.length > limits.recoverSectors) {

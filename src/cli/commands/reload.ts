@@ -3,8 +3,8 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { overrideText, PATH_KEYS } from '../../node/entry/config.ts';
 import type { ReloadReport } from '../../node/entry/reports.ts';
-import { connectControl } from '../control-client.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 export async function reload({ home, json }: CommonOptions): Promise<void> {
 	const node = await connectControl(home);

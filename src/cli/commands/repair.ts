@@ -11,13 +11,13 @@ import { limits } from '../../domain/limits.ts';
 import type { RepairPlan, RepairRow } from '../../node/entry/files.ts';
 import { isSeparated } from '../../node/entry/home.ts';
 import { countOf } from '../../text/format.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
-import { EXIT } from '../exit.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { type ControlClient, connectControl } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
-import type { ProgressLine } from '../progress-line.ts';
+import { EXIT } from '../process/exit.ts';
 import { type RepairReport, renderRepair } from '../render/repair.ts';
-import { type RepairFlags, repairAll, repairLine } from '../repair-run.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
+import type { ProgressLine } from '../terminal/progress-line.ts';
+import { type RepairFlags, repairAll, repairLine } from '../work/repair-run.ts';
 
 /** The node's time to list its replicas, or to check one batch of sectors. */
 const REPAIR_PLAN_MS = 600_000;

@@ -2,9 +2,9 @@
 
 import { isPosterError } from '../../domain/errors.ts';
 import { findRecordings, openReplay, type ReplayedStep } from '../../node/entry/replay.ts';
-import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printResult, printText } from '../output.ts';
+import { EXIT } from '../process/exit.ts';
 import { renderHead, renderReplayed, renderSummary, type SegmentReport } from '../render/replay.ts';
+import { printJson, printRemark, printResult, printText } from '../terminal/output.ts';
 
 export interface ReplayOptions {
 	readonly from?: number;

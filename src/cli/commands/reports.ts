@@ -4,14 +4,14 @@ import { minerAddress } from '../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { connectControl, type Gets } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import { type CommonOptions, printText } from '../output.ts';
+import { connectControl, type Gets } from '../client/control-client.ts';
+import { usageError } from '../process/exit.ts';
 import { blocksCsv, renderBlocks } from '../render/blocks.ts';
 import { requireMiners, type Scope } from '../render/fleet.ts';
 import { historyCsv, renderHistory } from '../render/history.ts';
 import { renderNodes } from '../render/nodes.ts';
 import { renderMaintenance, renderPlan } from '../render/plan.ts';
+import { type CommonOptions, printText } from '../terminal/output.ts';
 
 export interface HistoryOptions extends CommonOptions {
 	readonly miner?: ActorId;

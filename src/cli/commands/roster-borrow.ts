@@ -17,11 +17,11 @@ import { inOneVersion, MODE, type ModeRow, withSender, withSubmitter } from '../
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { connectControl, unlessOlder } from '../control-client.ts';
-import { chosenMiners } from '../for-miners.ts';
-import { commandToPaste, requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
-import { printRemark, printResult, printText } from '../output.ts';
-import { type Edited, editRoster } from '../roster-edit.ts';
+import { connectControl, unlessOlder } from '../client/control-client.ts';
+import { chosenMiners } from '../client/for-miners.ts';
+import { commandToPaste, requireOperator, type SigningOptions, sendOperatorCommand } from '../roster/operator.ts';
+import { type Edited, editRoster } from '../roster/roster-edit.ts';
+import { printRemark, printResult, printText } from '../terminal/output.ts';
 
 export interface BorrowOptions extends SigningOptions {
 	/** Empty means all. */
@@ -80,7 +80,7 @@ export async function borrowKeys(options: BorrowOptions): Promise<Borrowing> {
 	const rows = await chosenMiners(node, options.miner);
 	const miners = rows.filter(needsKey).map(({ miner }) => actorIdOfAddress(miner));
 	const { wallets = [] } = (await node.get('/borrow').catch(unlessOlder)) ?? {};
-	const { loanTokens } = await import('../loan-tokens.ts');
+	const { loanTokens } = await import('../tokens/loan-tokens.ts');
 	const tokens = await loanTokens(miners.length > 0 ? wallets : [], options);
 	const { offers } = await node.post('/borrow', { miners, ...tokens }, ANSWER_MS);
 	const loans = offers.flatMap(({ miner, sender, ...rest }) =>

@@ -12,11 +12,11 @@ import { mapAtOnce } from '../../ports/semaphore.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { usageError } from '../exit.ts';
-import type { SigningOptions } from '../operator.ts';
-import { printResult } from '../output.ts';
 import { becomeOwner } from '../privileges/index.ts';
-import { type Edit, editRoster, readMesh } from '../roster-edit.ts';
+import { usageError } from '../process/exit.ts';
+import type { SigningOptions } from '../roster/operator.ts';
+import { type Edit, editRoster, readMesh } from '../roster/roster-edit.ts';
+import { printResult } from '../terminal/output.ts';
 import { setMode } from './mode.ts';
 
 interface ImportOptions extends SigningOptions {

@@ -15,12 +15,18 @@ import { grantedPeers, notGranted, requiredRoles, takesRequests } from '../../no
 import type { MinerRolesReport, RoleRow } from '../../node/entry/reports.ts';
 import { type ModeRow, withMiner, withoutMiner, withSender } from '../../node/entry/roster.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import type { SigningOptions } from '../operator.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { type ControlClient, connectControl } from '../client/control-client.ts';
+import { usageError } from '../process/exit.ts';
 import { senderText } from '../render/roster.ts';
-import { changeRoster, type Edited, editRoster, type MeshState, requireUpgradedMembers } from '../roster-edit.ts';
+import type { SigningOptions } from '../roster/operator.ts';
+import {
+	changeRoster,
+	type Edited,
+	editRoster,
+	type MeshState,
+	requireUpgradedMembers,
+} from '../roster/roster-edit.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 import { describeMode, setMode } from './mode.ts';
 
 interface AddOptions extends SigningOptions {

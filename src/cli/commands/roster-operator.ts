@@ -24,13 +24,13 @@ import {
 	withoutOperatorKey,
 } from '../../node/entry/roster.ts';
 import type { Identity } from '../../ports/identity.ts';
-import type { ControlClient } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import type { SigningOptions } from '../operator.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import type { ControlClient } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
+import { usageError } from '../process/exit.ts';
 import { type KeyRow, renderOperatorKeys } from '../render/roster.ts';
-import { editRoster, type MeshState, readMesh } from '../roster-edit.ts';
+import type { SigningOptions } from '../roster/operator.ts';
+import { editRoster, type MeshState, readMesh } from '../roster/roster-edit.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 /** Settings that `roster operator remove` signs again at a time. Each takes a connection to the control API. */
 const SETTINGS_BATCH = 16;

@@ -41,13 +41,13 @@ import {
 import { addWriteTokens } from '../../node/entry/tokens.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import { printResult } from '../output.ts';
+import { type ControlClient, connectControl } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
+import { usageError } from '../process/exit.ts';
 import { renderSenders, type SenderRow } from '../render/senders.ts';
-import { type Edited, editRoster, type MeshState, readMesh } from '../roster-edit.ts';
-import { givenToken } from '../token-file.ts';
+import { type Edited, editRoster, type MeshState, readMesh } from '../roster/roster-edit.ts';
+import { printResult } from '../terminal/output.ts';
+import { givenToken } from '../tokens/token-file.ts';
 import { setMode } from './mode.ts';
 import { type BorrowOptions, borrowSenders } from './roster-borrow.ts';
 

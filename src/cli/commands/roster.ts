@@ -11,11 +11,11 @@ import {
 	withoutPeer,
 	withPeer,
 } from '../../node/entry/roster.ts';
-import { usageError } from '../exit.ts';
-import type { SigningOptions } from '../operator.ts';
-import { type CommonOptions, printResult, printText } from '../output.ts';
+import { usageError } from '../process/exit.ts';
 import { renderOperatorKeys, renderRoster } from '../render/roster.ts';
-import { changeRoster, readMesh } from '../roster-edit.ts';
+import type { SigningOptions } from '../roster/operator.ts';
+import { changeRoster, readMesh } from '../roster/roster-edit.ts';
+import { type CommonOptions, printResult, printText } from '../terminal/output.ts';
 import { keyRows } from './roster-operator.ts';
 import { meshKeyLines, meshKeyStatus } from './rotate-key.ts';
 

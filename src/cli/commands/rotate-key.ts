@@ -10,10 +10,10 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RosterMeshKey } from '../../domain/roster.ts';
 import { type MeshKeyReport, timeText, wayBack } from '../../node/entry/roster.ts';
-import { connectControl } from '../control-client.ts';
-import { usageError } from '../exit.ts';
-import { type CommonOptions, printResult } from '../output.ts';
-import { editRoster, type MeshState, requireUpgradedMembers } from '../roster-edit.ts';
+import { connectControl } from '../client/control-client.ts';
+import { usageError } from '../process/exit.ts';
+import { editRoster, type MeshState, requireUpgradedMembers } from '../roster/roster-edit.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 /** How long `roster rotate-key` waits for the members that are up to confirm the key. */
 const ROTATION_WAIT_MS = 15_000;

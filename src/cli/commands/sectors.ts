@@ -5,8 +5,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { type MinerSummary, rangesText, type SectorFilter, type SectorLocation } from '../../node/entry/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
-import type { ControlClient } from '../control-client.ts';
-import { printRemark, printResult } from '../output.ts';
+import type { ControlClient } from '../client/control-client.ts';
 import { isBrief } from '../render/fleet.ts';
 import {
 	renderCoverage,
@@ -16,6 +15,7 @@ import {
 	renderSelection,
 	type Selection,
 } from '../render/sectors.ts';
+import { printRemark, printResult } from '../terminal/output.ts';
 import { connectAndRead, type ReportOptions } from './deadlines.ts';
 
 export interface SectorsOptions extends ReportOptions {

@@ -3,15 +3,15 @@
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { defaultHome, homeFlag, isHome, lockHolder, openHome, SERVICE_HOME } from '../../node/entry/home.ts';
-import { loadServiceConfig } from '../configured-paths.ts';
-import { usageError } from '../exit.ts';
-import { type CommonOptions, printRemark, printResult } from '../output.ts';
+import { loadServiceConfig } from '../home/configured-paths.ts';
 import { askRoot, showConfiguredPaths } from '../privileges/index.ts';
 import { ownerOf } from '../privileges/owners.ts';
 import type { ServiceSetup } from '../privileges/unit.ts';
+import { usageError } from '../process/exit.ts';
 import type { Account } from '../service/account.ts';
 import { findUnit } from '../service/installed.ts';
 import { requiredVariables } from '../service/plan.ts';
+import { type CommonOptions, printRemark, printResult } from '../terminal/output.ts';
 
 export interface ServiceOptions extends CommonOptions {
 	readonly install?: boolean;

@@ -2,11 +2,11 @@
 
 import { PosterError } from '../../domain/errors.ts';
 import { homeFlag, isHome, isSeparated, openHome } from '../../node/entry/home.ts';
-import { connectControl } from '../control-client.ts';
-import { untilShutdown } from '../end-signals.ts';
-import { printRemark, printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
 import { askRoot, becomeOwner } from '../privileges/index.ts';
+import { untilShutdown } from '../process/end-signals.ts';
 import { requireRootAndSystemd, unitType } from '../service/install.ts';
+import { printRemark, printResult } from '../terminal/output.ts';
 import { setUpService } from './service.ts';
 import { checkJoinAddresses, ensureHome, runningText, type StartCommandOptions } from './start.ts';
 

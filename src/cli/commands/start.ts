@@ -7,7 +7,7 @@
  * Machine flags, such as --gpus and --storage, override the config for this run. The exception is the command line that
  * created the home: its flags were saved in the config, so the config decides from then on (saved-flags.ts).
  */
-import '../young-generation.ts';
+import '../process/young-generation.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isPosterError } from '../../domain/errors.ts';
@@ -50,17 +50,17 @@ import {
 	startCommandFor,
 } from '../../node/entry/home.ts';
 import { foreignBootstrap, loadRoster, ownEntry } from '../../node/entry/roster.ts';
-import { secondSignal, untilShutdown } from '../end-signals.ts';
-import { onHangup, surviveHangups } from '../hangups.ts';
-import { hasOwnConfig } from '../new-home.ts';
-import { unreachableNotes } from '../other-machines.ts';
-import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../output.ts';
+import { hasOwnConfig } from '../home/new-home.ts';
+import { unreachableNotes } from '../home/other-machines.ts';
+import { rememberFlags, withoutSavedFlags } from '../home/saved-flags.ts';
 import { becomeOwner, showConfiguredPaths } from '../privileges/index.ts';
-import { openLine } from '../progress-line.ts';
+import { secondSignal, untilShutdown } from '../process/end-signals.ts';
+import { onHangup, surviveHangups } from '../process/hangups.ts';
 import { fileTitle } from '../render/transfer.ts';
-import { rememberFlags, withoutSavedFlags } from '../saved-flags.ts';
 import { notify, reportFailure, startWatchdog } from '../service/supervisor.ts';
-import { watchTransfer } from '../transfer-watch.ts';
+import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../terminal/output.ts';
+import { openLine } from '../terminal/progress-line.ts';
+import { watchTransfer } from '../terminal/transfer-watch.ts';
 
 export interface StartCommandOptions extends MachineFlags, CommonOptions {
 	readonly invite?: string;

@@ -1,9 +1,9 @@
 /** `status`. */
 
-import { connectControl } from '../control-client.ts';
-import { type CommonOptions, printResult } from '../output.ts';
+import { connectControl } from '../client/control-client.ts';
 import { requireMiners, type Scope } from '../render/fleet.ts';
 import { renderStatus } from '../render/status.ts';
+import { type CommonOptions, printResult } from '../terminal/output.ts';
 
 export async function status(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);

@@ -9,9 +9,9 @@ import { limits } from '../../domain/limits.ts';
 import { homePaths, lockHolder } from '../../node/entry/home.ts';
 import type { ControlEvent } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
-import { type ControlClient, connectControl, noAnswerOf, unlessOlder } from '../control-client.ts';
-import { type CommonOptions, printRemark, printResult } from '../output.ts';
+import { type ControlClient, connectControl, noAnswerOf, unlessOlder } from '../client/control-client.ts';
 import { stopWarning } from '../render/plan.ts';
+import { type CommonOptions, printRemark, printResult } from '../terminal/output.ts';
 
 export interface StopOptions extends CommonOptions {
 	readonly drain?: boolean;

@@ -9,9 +9,9 @@ import { parseJson } from '../../codec/json-read.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { bytes32, winningType } from '../../node/entry/ext-prover.ts';
-import { announceExtProver } from '../announce-ext-prover.ts';
-import { connectControl } from '../control-client.ts';
-import type { CommonOptions } from '../output.ts';
+import { announceExtProver } from '../client/announce-ext-prover.ts';
+import { connectControl } from '../client/control-client.ts';
+import type { CommonOptions } from '../terminal/output.ts';
 
 const READY = 'winning_post processor ready';
 

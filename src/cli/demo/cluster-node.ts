@@ -2,7 +2,7 @@
 import { PosterError } from '../../domain/errors.ts';
 import type { Home } from '../../node/entry/home.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/entry/reports.ts';
-import { type ControlClient, connectControl, type Gets } from '../control-client.ts';
+import { type ControlClient, connectControl, type Gets } from '../client/control-client.ts';
 import type { OwnedProcess } from './processes.ts';
 
 export type EventListener = (event: ControlEvent, node: ClusterNode) => void;

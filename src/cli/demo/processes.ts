@@ -9,7 +9,7 @@ import { mkdir, open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../domain/errors.ts';
-import type { Release } from '../end-signals.ts';
+import type { Release } from '../process/end-signals.ts';
 
 /** Time from SIGTERM to SIGKILL, in which a node releases its leases and closes its store. */
 const PROCESS_STOP_MS = 10_000;

@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { createLog } from '../../io/observe/log.ts';
 import type { ClaimsReport } from '../../node/entry/reports.ts';
-import { openScratch } from '../scratch.ts';
+import { openScratch } from '../process/scratch.ts';
 import { Cluster } from './cluster.ts';
 import { submitTampered } from './control-experiment.ts';
 import type { Disputes, Receipt } from './devnet-client.ts';

@@ -2,8 +2,8 @@
 
 import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { phaseText } from '../../text/phases.ts';
-import { liveText } from '../progress-line.ts';
 import { renderClaims } from '../render/claims.ts';
+import { liveText } from '../terminal/progress-line.ts';
 import type { PreparationProgress } from './preparation.ts';
 import { progressText } from './progress-text.ts';
 

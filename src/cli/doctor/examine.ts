@@ -13,7 +13,7 @@ import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { attempt, type CheckResult, type DoctorReport, run, stepResults } from '../../node/entry/reports.ts';
 import type { Log } from '../../ports/log.ts';
-import { noAnswerOf, unlessOlder } from '../control-client.ts';
+import { noAnswerOf, unlessOlder } from '../client/control-client.ts';
 import { askRoot } from '../privileges/index.ts';
 import { withIncident } from './causes.ts';
 import { checkConfig, checkEdits } from './config.ts';

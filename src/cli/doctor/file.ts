@@ -53,8 +53,8 @@ import {
 } from '../../node/entry/reports.ts';
 import { ownEntry } from '../../node/entry/roster.ts';
 import type { Log } from '../../ports/log.ts';
-import { noAnswerOf } from '../control-client.ts';
-import { openScratch } from '../scratch.ts';
+import { noAnswerOf } from '../client/control-client.ts';
+import { openScratch } from '../process/scratch.ts';
 import { overrideFinding } from './config.ts';
 import { checkOwnCoverage } from './coverage.ts';
 import type { Member } from './member.ts';

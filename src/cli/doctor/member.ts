@@ -4,7 +4,7 @@ import type { Roster } from '../../domain/roster.ts';
 import { type Home, openHome } from '../../node/entry/home.ts';
 import { type StatusReport, withPlace } from '../../node/entry/reports.ts';
 import { loadRoster } from '../../node/entry/roster.ts';
-import { type ControlClient, connectControl, noAnswerOf } from '../control-client.ts';
+import { type ControlClient, connectControl, noAnswerOf } from '../client/control-client.ts';
 
 export interface Running {
 	readonly control: ControlClient;

@@ -22,7 +22,7 @@ import {
 } from '../../node/entry/reports.ts';
 import { operatorKeys } from '../../node/entry/roster.ts';
 import { duration } from '../../text/format.ts';
-import { noAnswerOf } from '../control-client.ts';
+import { noAnswerOf } from '../client/control-client.ts';
 import type { Member } from './member.ts';
 
 /** Stands for an incident that is not limited to certain miners. Its finding then names no miner. */

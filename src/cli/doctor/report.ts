@@ -19,10 +19,10 @@ import { listSettings, loadWithOrigins, Redaction } from '../../node/entry/confi
 import { type HomePaths, homePaths, openHome, programVersion, readSmallFile } from '../../node/entry/home.ts';
 import { findRecordings, openReplay } from '../../node/entry/replay.ts';
 import type { Log } from '../../ports/log.ts';
+import { type ControlClient, findControl, noAnswerOf } from '../client/control-client.ts';
 import { readSettings } from '../commands/config.ts';
-import { type ControlClient, findControl, noAnswerOf } from '../control-client.ts';
+import { openScratch } from '../process/scratch.ts';
 import { renderReplayed } from '../render/replay.ts';
-import { openScratch } from '../scratch.ts';
 import type { Target } from './examine.ts';
 
 /**

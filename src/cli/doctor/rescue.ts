@@ -13,7 +13,7 @@ import { isSeparated } from '../../node/entry/home.ts';
 import { type Finding, type Findings, ok, skip } from '../../node/entry/reports.ts';
 import type { WalletRow } from '../../node/entry/tokens.ts';
 import { minersText } from '../../text/lists.ts';
-import { unlessOlder } from '../control-client.ts';
+import { unlessOlder } from '../client/control-client.ts';
 import type { Member, Running } from './member.ts';
 
 export async function* checkRescue({ home }: Member, { control, status }: Running): Findings {
@@ -24,7 +24,7 @@ export async function* checkRescue({ home }: Member, { control, status }: Runnin
 	// A rescue runs on the machine with the operator key, or with a spare key on a chain node. Elsewhere, say nothing.
 	const isChainNode = wallets.some(({ self }) => self);
 	if (wallets.length === 0 || !(isChainNode || hasOperatorKey)) return;
-	const inReach = await (await import('../loan-tokens.ts')).walletsInReach({ home: home.paths.root }, wallets);
+	const inReach = await (await import('../tokens/loan-tokens.ts')).walletsInReach({ home: home.paths.root }, wallets);
 	const needs = miners.map((miner) => ({ miner, finding: rescueFinding(actorIdOfAddress(miner), wallets, inReach) }));
 	for (const [text, group] of Map.groupBy(needs, ({ finding }) => finding.message)) {
 		const message = `a rescue of ${minersText(group.map(({ miner }) => miner))} ${text}`;

@@ -9,7 +9,7 @@ import { expected } from '../../domain/errors.ts';
 import { loadConfig, missingParameters } from '../../node/entry/config.ts';
 import { type Home, isWithin, lockHolder } from '../../node/entry/home.ts';
 import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/entry/reports.ts';
-import { loadServiceConfig } from '../configured-paths.ts';
+import { loadServiceConfig } from '../home/configured-paths.ts';
 import { askRoot } from '../privileges/index.ts';
 import { ownerOf } from '../privileges/owners.ts';
 import {

@@ -14,7 +14,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { isSeparated, markSeparated, SERVICE_USER } from '../../node/entry/home.ts';
-import { HANGUP } from '../hangups.ts';
+import { HANGUP } from '../process/hangups.ts';
 import type { Account } from '../service/account.ts';
 import type { Flags, Grant } from './grant.ts';
 import { asUser, dropPrivileges } from './identity.ts';
@@ -129,7 +129,7 @@ export function asOwner<T>(step: () => Promise<T>): Promise<T> {
 /** Asks root to show the miner's directories that the config names. */
 export async function showConfiguredPaths(flags: Flags): Promise<void> {
 	if (childGrant === undefined) return;
-	const { configuredPaths } = await import('../configured-paths.ts');
+	const { configuredPaths } = await import('../home/configured-paths.ts');
 	for await (const paths of configuredPaths(flags)) await askRoot('showMinerFiles', flags, paths);
 }
 

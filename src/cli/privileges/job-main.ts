@@ -8,10 +8,10 @@ import { once } from 'node:events';
 import { existsSync, openSync } from 'node:fs';
 import { isUrl } from '../../node/entry/config.ts';
 import type { RepairPlan } from '../../node/entry/files.ts';
-import { type Download, downloadParameters, type Source } from '../params-download.ts';
-import { openLine } from '../progress-line.ts';
-import { type RepairFlags, repairAll } from '../repair-run.ts';
 import type { Account } from '../service/account.ts';
+import { openLine } from '../terminal/progress-line.ts';
+import { type Download, downloadParameters, type Source } from '../work/params-download.ts';
+import { type RepairFlags, repairAll } from '../work/repair-run.ts';
 import { dropPrivileges } from './identity.ts';
 import { outcomeOf } from './monitor.ts';
 

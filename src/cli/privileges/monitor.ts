@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import { HANGUP } from '../hangups.ts';
+import { HANGUP } from '../process/hangups.ts';
 
 export type Outcome =
 	| { readonly value: unknown }

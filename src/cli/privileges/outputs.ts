@@ -15,7 +15,7 @@ import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { writeBackup } from '../../node/entry/backup.ts';
 import { makeWritableFolder, unlessMissing, writeFileAtomic } from '../../node/entry/home.ts';
 import { createKeyFile, findKeyFile, type KeyTarget, requireInviteTarget } from '../../node/entry/roster.ts';
-import { usageError } from '../exit.ts';
+import { usageError } from '../process/exit.ts';
 import type { Grant } from './grant.ts';
 import { asUser } from './identity.ts';
 import { accountOf, writerOf } from './owners.ts';

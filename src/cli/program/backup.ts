@@ -1,6 +1,6 @@
 /** `backup` and `restore`. */
 import type { Command } from 'commander';
-import { command, pathText } from '../options.ts';
+import { command, pathText } from '../arguments/options.ts';
 
 export function addBackupCommands(root: Command): void {
 	command(root, 'backup', "save this node's keys, config and history in one secret file; the node may be running", [

@@ -1,6 +1,6 @@
 /** Benchmark commands. */
 import type { Command } from 'commander';
-import { command, count, pathText, sectorSizes } from '../options.ts';
+import { command, count, pathText, sectorSizes } from '../arguments/options.ts';
 
 export function addBenchCommands(root: Command): void {
 	const bench = root.command('bench').description('benchmark this machine');

@@ -1,8 +1,8 @@
 /** Commands that use the embedded chain. */
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
+import { count, jsonOption, MAX_INDEX, milliseconds, nameText, pathText } from '../arguments/options.ts';
 import { VICTIM_KINDS } from '../demo/victim-kinds.ts';
-import { count, jsonOption, MAX_INDEX, milliseconds, nameText, pathText } from '../options.ts';
 
 export function addDevnetCommands(root: Command): void {
 	root

@@ -1,6 +1,6 @@
 /** The first command on a real miner. */
 import type { Command } from 'commander';
-import { jsonOption } from '../options.ts';
+import { jsonOption } from '../arguments/options.ts';
 import { addDiscoveryFlags } from './home.ts';
 
 const HELP = `

@@ -1,6 +1,6 @@
 /** Commands that Damocles runs as child processes. */
 import { Argument, type Command } from 'commander';
-import { homeOption } from '../options.ts';
+import { homeOption } from '../arguments/options.ts';
 
 const EXAMPLE = `
 Example:

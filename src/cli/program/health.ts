@@ -1,7 +1,16 @@
 /** Commands that show, test and recover a miner's deadlines and sectors. */
 import { type Command, Option } from 'commander';
-import { command, count, MAX_INDEX, minerId, minersOption, oneMiner, pathText, withScope } from '../options.ts';
-import { sectorNumbers, sectorRanges } from '../sector-lists.ts';
+import {
+	command,
+	count,
+	MAX_INDEX,
+	minerId,
+	minersOption,
+	oneMiner,
+	pathText,
+	withScope,
+} from '../arguments/options.ts';
+import { sectorNumbers, sectorRanges } from '../arguments/sector-lists.ts';
 
 const RECOVER_HELP = `
 Waits until the declarations are on chain, and exits with 1 if a faulty sector stays undeclared.

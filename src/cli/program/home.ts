@@ -21,7 +21,7 @@ import {
 	senders,
 	showCommand,
 	wallets,
-} from '../options.ts';
+} from '../arguments/options.ts';
 
 const INIT_HELP = `
 Values without a flag come from --from, FULLNODE_API_INFO, MINER_API_INFO and the Lotus and Damocles repos.

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, minersOption, pathText, signingCommand } from '../options.ts';
+import { count, minersOption, pathText, signingCommand } from '../arguments/options.ts';
 
 /** A deadline is open for this many epochs. */
 const WINDOW_EPOCHS = 60;

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { badValue, parseDuration } from '../../input/values.ts';
-import { command, flag, nameText, showCommand, withScope } from '../options.ts';
+import { command, flag, nameText, showCommand, withScope } from '../arguments/options.ts';
 
 const HOUR_MS = 3_600_000;
 

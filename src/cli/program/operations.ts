@@ -1,8 +1,8 @@
 /** Commands that report on the whole mesh, or steer its work. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { command, count, minerId, signingCommand, sizeBytes, withScope } from '../options.ts';
-import { sinceWallMs } from '../since.ts';
+import { command, count, minerId, signingCommand, sizeBytes, withScope } from '../arguments/options.ts';
+import { sinceWallMs } from '../arguments/since.ts';
 
 const YEAR_MINUTES = 525_600;
 

@@ -1,7 +1,7 @@
 /** Commands for proof parameter files. */
 import { type Command, Option } from 'commander';
 import { SECTOR_SIZES } from '../../domain/parameters.ts';
-import { command, count, kindOption, pathText, sectorSizes, sources } from '../options.ts';
+import { command, count, kindOption, pathText, sectorSizes, sources } from '../arguments/options.ts';
 
 export function addParamsCommands(root: Command): void {
 	const params = root.command('params').description('manage proof parameters');

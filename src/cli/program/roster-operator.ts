@@ -1,6 +1,6 @@
 /** Commands for the keys that may sign the roster and operator commands. */
 import { type Command, Option } from 'commander';
-import { command, nameText, pathText, signingCommand } from '../options.ts';
+import { command, nameText, pathText, signingCommand } from '../arguments/options.ts';
 
 const ADD_HELP = `
 Without --out and --id, the new key becomes this home's operator.key.

@@ -19,7 +19,7 @@ import {
 	roleList,
 	senderAddress,
 	signingCommand,
-} from '../options.ts';
+} from '../arguments/options.ts';
 import { addRosterOperatorCommands } from './roster-operator.ts';
 
 /** Member options shared by `add` and `set`. */

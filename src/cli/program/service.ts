@@ -1,7 +1,7 @@
 /** The command that runs a node under systemd. */
 import type { Command } from 'commander';
 import { badValue } from '../../input/values.ts';
-import { command, flag, pathText } from '../options.ts';
+import { command, flag, pathText } from '../arguments/options.ts';
 
 export function addServiceCommand(root: Command): void {
 	command(root, 'service', 'print or install the systemd unit that fits this home')

@@ -1,6 +1,6 @@
 /** Commands that find the cause of a problem on one node. */
 import type { Command } from 'commander';
-import { command, count, pathText, showCommand, withScope } from '../options.ts';
+import { command, count, pathText, showCommand, withScope } from '../arguments/options.ts';
 
 export function addTroubleshootingCommands(root: Command): void {
 	withScope(command(root, 'doctor', 'check everything that a deadline needs, and print the fix for each problem'))

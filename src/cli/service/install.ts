@@ -6,7 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { parseEnv, promisify } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
 import { isWithin, makeFolder, unlessMissing, writeFileAtomic } from '../../node/entry/home.ts';
-import { usageError } from '../exit.ts';
+import { usageError } from '../process/exit.ts';
 import { type Account, succeedsAs } from './account.ts';
 import { INSTALLATION, PROGRAM, UNIT_FOLDER } from './installed.ts';
 import { environmentFile, ownFolders, type UnitPlan } from './unit.ts';

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
 import { homeFlag, isWithin } from '../../node/entry/home.ts';
-import { printRemark } from '../output.ts';
+import { printRemark } from '../terminal/output.ts';
 import { findUnit, type InstalledUnit, reinstallAdvice } from './installed.ts';
 
 const { NOTIFY_SOCKET, INVOCATION_ID, PATH, POSTER_WATCHDOG_SEC } = process.env;

@@ -2,7 +2,7 @@
  * `npm run bench -- storage [--sectors N] [DIR]`: the sector index of one storage node with 1.3 million sectors
  * on four paths, and with a tenth of them. The sector files are kept in DIR for the next run. The last line is JSON.
  */
-import '../../../src/cli/young-generation.ts';
+import '../../../src/cli/process/young-generation.ts';
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

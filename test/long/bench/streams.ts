@@ -3,7 +3,7 @@
  * the mesh, alternately. CPU time covers the sender, the receiver and the check worker, and depends less on other load than
  * wall time does. The last line is JSON.
  */
-import '../../../src/cli/young-generation.ts';
+import '../../../src/cli/process/young-generation.ts';
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';

@@ -1,7 +1,7 @@
 /** The codes of each release still exist. Scripts and alert rules match on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
+import { EXIT, exitCodeOf } from '../../../src/cli/process/exit.ts';
 import { DECISION_NAMES } from '../../../src/core/api/decisions.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { WAIT_REASONS } from '../../../src/domain/wait-reasons.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { EXIT, errorText, exitCodeOf } from '../../../src/cli/exit.ts';
+import { EXIT, errorText, exitCodeOf } from '../../../src/cli/process/exit.ts';
 import { alarmsOf, metricOf, TIMING } from '../../sim/whole/steps/deadline-steps.ts';
 import { isLogged, json, raised, run } from '../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../sim/whole/world.ts';

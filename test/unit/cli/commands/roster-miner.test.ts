@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireWaitingSubmitters } from '../../../../src/cli/commands/roster-miner.ts';
-import { requireUpgradedMembers } from '../../../../src/cli/roster-edit.ts';
+import { requireUpgradedMembers } from '../../../../src/cli/roster/roster-edit.ts';
 
 const paths = { invitations: `${import.meta.dirname}/no-invitations` };
 

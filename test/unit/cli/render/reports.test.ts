@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sinceWallMs } from '../../../../src/cli/arguments/since.ts';
 import { findClaims } from '../../../../src/cli/commands/claims-change.ts';
 import { renderClaims } from '../../../../src/cli/render/claims.ts';
 import { renderCsv } from '../../../../src/cli/render/csv.ts';
 import { historyCsv, renderHistory } from '../../../../src/cli/render/history.ts';
 import { renderMaintenance, renderPlan } from '../../../../src/cli/render/plan.ts';
-import { sinceWallMs } from '../../../../src/cli/since.ts';
 import { workIdOf } from '../../../../src/domain/ids.ts';
 import { maintenance } from '../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../src/node/monitoring/verdict/planning/plan.ts';

@@ -4,7 +4,7 @@ import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { checkService } from '../../../../src/cli/doctor/service.ts';
-import { EXIT, exitCodeOf } from '../../../../src/cli/exit.ts';
+import { EXIT, exitCodeOf } from '../../../../src/cli/process/exit.ts';
 import { InstalledUnit, PROGRAM } from '../../../../src/cli/service/installed.ts';
 import { needsOf, requiredVariables } from '../../../../src/cli/service/plan.ts';
 import { blockedByUnit } from '../../../../src/cli/service/supervisor.ts';

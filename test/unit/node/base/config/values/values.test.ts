@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import * as flags from '../../../../../../src/cli/options.ts';
+import * as flags from '../../../../../../src/cli/arguments/options.ts';
 import { parseApiInfo, parseToken } from '../../../../../../src/io/chain/endpoint-url.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../../src/node/base/config/config.ts';
 import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
