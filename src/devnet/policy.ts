@@ -2,6 +2,7 @@
  * Chain policy constants. The defaults are mainnet's (builtin-actors `runtime/src/runtime/policy.rs`). Tests may change
  * the proving period, because nodes read its constants from the API.
  */
+import { CHAIN_TIMING } from '../domain/chain-timing.ts';
 import { PosterError } from '../domain/errors.ts';
 
 export interface Policy {
@@ -32,9 +33,9 @@ export interface Policy {
 const FIL = 10n ** 18n;
 
 export const REAL_POLICY: Policy = {
-	periodDeadlines: 48,
-	challengeWindow: 60,
-	challengeLookback: 20,
+	periodDeadlines: CHAIN_TIMING.periodDeadlines,
+	challengeWindow: CHAIN_TIMING.challengeWindow,
+	challengeLookback: CHAIN_TIMING.challengeLookback,
 	faultDeclarationCutoff: 70,
 	disputeWindow: 1800,
 	postedPartitionsMax: 3,

@@ -8,12 +8,12 @@
 
 import { Bitfield } from './bitfield.ts';
 import type { PartitionState, SectorOnChain } from './chain.ts';
+import { PROVING_PERIOD_EPOCHS } from './chain-timing.ts';
 import { limits } from './limits.ts';
 
 /** Lotus sets a gas limit this far above the gas used. */
 const OVERESTIMATION = 1.25;
 const BLOCK_GAS_LIMIT = 10_000_000_000;
-const EPOCHS_PER_DAY = 2_880;
 /**
  * The gas for one run of consecutive sector numbers. The actor stores a deadline's partitions in a tree, and every
  * proof decodes and writes the bitfields of all partitions in its tree node.
@@ -95,7 +95,7 @@ function runsOf(partition: PartitionState): number {
 }
 
 function countDays(sectors: readonly Expiring[]): number {
-	return new Set(sectors.map(({ expiration }) => Math.floor(expiration / EPOCHS_PER_DAY))).size;
+	return new Set(sectors.map(({ expiration }) => Math.floor(expiration / PROVING_PERIOD_EPOCHS))).size;
 }
 
 /** The most gas that loading `count` of the sectors uses. */

@@ -5,6 +5,7 @@
  *
  * Example: a deadline opens at epoch 100 and closes at 160. By default, the turns begin at 101, 140 and 157.
  */
+import { CHAIN_TIMING } from './chain-timing.ts';
 import { limits } from './limits.ts';
 
 /**
@@ -16,8 +17,8 @@ import { limits } from './limits.ts';
  */
 export type StandbyTurn = 'first' | 'usual' | 'last';
 
-/** lotus-miner sends no sooner than 4 epochs after the opening, which is 56 before the close. */
-const FIRST_FROM_EPOCHS = 56;
+/** lotus-miner sends no sooner than 4 epochs after the opening. */
+const FIRST_FROM_EPOCHS = CHAIN_TIMING.challengeWindow - 4;
 
 /** True if `--before-close` leaves the miner software no time to send a batch that the mesh has proven whole. */
 export function isSetToSendFirst(beforeCloseEpochs: number): boolean {

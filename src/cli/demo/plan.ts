@@ -1,8 +1,10 @@
 /**
  * The demo's setup: seven nodes, a miner with four partitions in one deadline, and a control miner outside the mesh.
- * The proving period is mainnet's: 48 deadlines of 60 epochs, each challenged 20 epochs before it opens.
+ * The proving period is mainnet's.
  */
+
 import { join } from 'node:path';
+import { CHAIN_TIMING, PROVING_PERIOD_EPOCHS } from '../../domain/chain-timing.ts';
 import { actorId, deadlineIndex } from '../../domain/ids.ts';
 import type { ChainStarted } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';
@@ -17,10 +19,9 @@ export const DEADLINE = deadlineIndex(1);
 /** The longest epoch. The demo shortens most of them, see `pace.ts`. */
 export const EPOCH_MS = 10_000;
 const WINDOW_2KIB = 10;
-const PERIOD_EPOCHS = 48 * 60;
-export const OPEN = PERIOD_EPOCHS + DEADLINE * 60;
-export const CLOSE = OPEN + 60;
-export const CHALLENGE = OPEN - 20;
+export const OPEN = PROVING_PERIOD_EPOCHS + DEADLINE * CHAIN_TIMING.challengeWindow;
+export const CLOSE = OPEN + CHAIN_TIMING.challengeWindow;
+export const CHALLENGE = OPEN - CHAIN_TIMING.challengeLookback;
 export const START = CHALLENGE - 2;
 
 /** Two sectors of 2 KiB make a partition. */

@@ -1,9 +1,7 @@
 import type { Command } from 'commander';
+import { CHAIN_TIMING } from '../../domain/chain-timing.ts';
 import { limits } from '../../domain/limits.ts';
 import { count, minersOption, pathText, signingCommand } from '../arguments/options.ts';
-
-/** A deadline is open for this many epochs. */
-const WINDOW_EPOCHS = 60;
 
 const HELP = `
 Modes:
@@ -27,7 +25,7 @@ export function addModeCommand(root: Command): void {
 		.option(
 			'--before-close <epochs>',
 			`when standby starts to send (default: ${limits.standbyEpochs})`,
-			count(limits.lastEpochs, WINDOW_EPOCHS),
+			count(limits.lastEpochs, CHAIN_TIMING.challengeWindow),
 		)
 		.option(
 			'--borrow',

@@ -1,5 +1,6 @@
 /** Timeouts and bounds of the core's rules. */
-import { KIB, PROVING_PERIOD_EPOCHS, RENEW_MS } from './units.ts';
+import { PROVING_PERIOD_EPOCHS } from '../chain-timing.ts';
+import { KIB, RENEW_MS } from './units.ts';
 
 const BEACON_MS = 30_000;
 

@@ -1,5 +1,6 @@
 /** The limits that an operator can meet. `npm run docs` makes docs/development/limits.md of the headings and comments. */
-import { DAY_MS, KIB, PROVING_PERIOD_EPOCHS, RENEW_MS } from './units.ts';
+import { PROVING_PERIOD_EPOCHS } from '../chain-timing.ts';
+import { DAY_MS, KIB, RENEW_MS } from './units.ts';
 
 export const operatorLimits = {
 	// Size of a mesh.

@@ -1,10 +1,11 @@
 /** Limits of proofs that outside systems request. */
+import { msToClose } from '../chain-timing.ts';
 
 export const requestLimits = {
 	/** Callers that wait on one node, including those that share a request. Each kind of PoSt has its own count. */
 	requestCallers: 512,
 	/** The time from a deadline's challenge to its close. No request gets more. */
-	requestMs: 2_400_000,
+	requestMs: msToClose(0),
 	/** A call of no known program fails after this long without a prover. That is enough for a node to restart. */
 	requestNoProverMs: 30_000,
 	/** How often a node checks its open requests, and the least time between two updates of its advertised slots. */

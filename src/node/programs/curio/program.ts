@@ -10,6 +10,7 @@
  * address, because that covers its estimate. It then needs all 5 FIL there, so `paymentFault` advises funding it.
  */
 
+import { CHAIN_TIMING } from '../../../domain/chain-timing.ts';
 import { filText } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Challenge } from '../../../domain/work.ts';
@@ -46,7 +47,7 @@ export const curio: KnownProgram = {
 	shareSetups,
 	servesMany: true,
 	// It adds tasks only for the open deadline (compute_task.go:496).
-	startEpochs: 20,
+	startEpochs: CHAIN_TIMING.challengeLookback,
 	askEpochs: 20,
 	// Its database has one task per partition, and a start resumes the unfinished (harmonytask/harmonytask.go:352).
 	forgetsProofs: false,

@@ -1,4 +1,5 @@
 /** The time limits of a slot. A name that ends in `Times` is a multiple of the usual duration, which is the slot's p95. */
+import { epochsToClose } from '../../../domain/chain-timing.ts';
 import { limits } from '../../../domain/limits.ts';
 
 export const TIMEOUTS = {
@@ -26,8 +27,8 @@ export const TIMEOUTS = {
 	 */
 	slowRequestTimes: 4,
 	hiddenPartitions: 3,
-	/** The time of a request: Lotus's 79 epochs, less the safety margin and the wait for a slot. */
-	requestEpochs: 70,
+	/** The time of a request. Lotus starts 1 epoch after the challenge, and 9 go to the safety margin and the wait for a slot. */
+	requestEpochs: epochsToClose(1) - 9,
 
 	/** A sample that takes this long may hang, so the slot's last pass no longer shows that it works. */
 	sampleOverdueTimes: 4,

@@ -5,8 +5,10 @@
  * (storage/wdpost/wdpost_run.go:482). We do not know how long its own prover needs. So a crash, a restart or a lost link
  * is only a reason to retry, and the mesh gives up only if it makes no progress, keeps failing, or cannot finish.
  */
+
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import type { CoreReader } from '../../../core/reader.ts';
+import { epochsToClose } from '../../../domain/chain-timing.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
@@ -20,9 +22,9 @@ const REPORT_EPOCHS = 2;
 /** An engine that reports no progress gets this many times its usual time. */
 const SILENT_PROOFS = 1.5;
 /** Lotus starts one epoch after the challenge, and the deadline closes this much later. */
-const DEADLINE_EPOCHS = 79;
+const DEADLINE_EPOCHS = epochsToClose(1);
 /** How long a caller should do without a mesh that has failed it: half the time from the challenge to the close. */
-const YIELD_EPOCHS = 40;
+const YIELD_EPOCHS = epochsToClose(0) / 2;
 /** A test network can have shorter epochs, but nodes do not react faster there. */
 const LEAST_EPOCH_MS = 2_000;
 

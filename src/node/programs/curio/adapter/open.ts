@@ -1,9 +1,11 @@
 /** Starts the server that [curio] configures. */
+
 import type { CompatPorts } from '../../../../compat/ports.ts';
+import { CHAIN_TIMING, msToClose } from '../../../../domain/chain-timing.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 
-/** Curio starts when the deadline opens, which leaves 60 epochs. */
-const BUDGET_MS = 1_800_000;
+/** Curio starts when the deadline opens. */
+const BUDGET_MS = msToClose(CHAIN_TIMING.challengeLookback);
 
 export const adapter: ProgramAdapter = {
 	isEnabled: ({ curio }) => curio !== undefined,

@@ -1,5 +1,7 @@
 /** The fields that Damocles' two protocols share (pkg/extproc/stage in damocles-manager). */
+
 import { z } from 'zod';
+import { msToClose } from '../../../../domain/chain-timing.ts';
 import { hex32 } from '../../../../domain/ids.ts';
 
 const SIZES = ['2KiB', '8MiB', '512MiB', '32GiB', '64GiB'];
@@ -24,7 +26,5 @@ export const winningType = z
 	.enum(WINNING_NAMES, 'expected a WinningPoSt proof type')
 	.transform((name) => WINNING_NAMES.indexOf(name));
 
-/**
- * The time until the deadline closes. Damocles starts 10 epochs after the challenge, which leaves 70 epochs of 30 s.
- */
-export const BUDGET_MS = 2_100_000;
+/** The time until the deadline closes. By default, Damocles starts 10 epochs after the challenge. */
+export const BUDGET_MS = msToClose(10);

@@ -1,5 +1,7 @@
 /** Starts the worker that [lotus_worker] configures. */
+
 import type { CompatPorts } from '../../../../compat/ports.ts';
+import { msToClose } from '../../../../domain/chain-timing.ts';
 import { lotusWorkerMiners } from '../../../base/config/reload/live-targets.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 import { setupsIn } from '../../common/setup.ts';
@@ -9,9 +11,9 @@ import { startLotusWorker } from './worker.ts';
 export const adapter: ProgramAdapter = {
 	isEnabled: ({ lotusWorker }) => lotusWorker !== undefined,
 	open,
-	// Lotus starts 1 epoch after the challenge, which leaves 79. It retries without limit, so a call need not wait long
-	// for a prover: another node may reach one.
-	times: { budgetMs: 2_370_000, holdMs: 240_000 },
+	// Lotus starts 1 epoch after the challenge. It retries without limit, so a call need not wait long for a prover:
+	// another node may reach one.
+	times: { budgetMs: msToClose(1), holdMs: 240_000 },
 };
 
 async function open(node: AdapterNode, ports: CompatPorts): Promise<void> {
