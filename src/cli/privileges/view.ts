@@ -1,9 +1,12 @@
 /**
- * Gives a command the view of the files that its service has.
+ * Under sudo, a command runs as the node's user. This file, which runs as root, lets that command see the same files as
+ * the service.
  *
- * The node's home, this program or the miner's repo can be stored in a directory that the node's user cannot enter,
- * such as /root. In the command's own mount namespace, we cover that directory with an empty one, and mount the needed
- * subdirectories into it. Inside those, the usual permissions apply.
+ * The node's home, this program or the miner's repo can be stored in a home directory that the node's user cannot
+ * enter. We call such a directory closed. In the command's own mount namespace, we cover it with an empty directory,
+ * and mount only the needed entries into that. Inside those, the usual permissions apply.
+ *
+ * Example: the miner's repo is /root/.lotusminer. The command sees a /root that contains only .lotusminer.
  */
 
 import { execFile } from 'node:child_process';
@@ -16,52 +19,61 @@ import { confirmedFolders, isClosed, subdirectoryOf } from '../service/homes.ts'
 import { findUnit, INSTALLATION } from '../service/installed.ts';
 import type { Grant } from './grant.ts';
 
-/**
- * Covers `$1`, and shows `$2` in it. The first call for a directory keeps the original inside the cover, where only
- * root can reach it.
- */
+/** The first call for a closed directory covers it. Each call then shows one of its entries, if it names one. */
 const COVER_AND_SHOW = `
-all=.poster-node-covered/all
-if ! [ -d "$1/$all" ]; then
+closed=$1 entry=$2
+# The original stays mounted inside the cover, where only root can reach it.
+original=.poster-node-covered/all
+if ! [ -d "$closed/$original" ]; then
 	cover=$(mktemp -d)
 	mount -t tmpfs -o mode=755 none "$cover"
-	mkdir -m 700 "$cover/\${all%/*}" "$cover/$all"
-	mount --rbind "$1" "$cover/$all"
-	mount --move "$cover" "$1"
+	mkdir -m 700 "$cover/.poster-node-covered" "$cover/$original"
+	mount --rbind "$closed" "$cover/$original"
+	mount --move "$cover" "$closed"
 	rmdir "$cover"
 fi
-source=$1/$all/$2
-if [ -e "$1/$2" ] || [ -L "$1/$2" ]; then exit; fi
-if [ -L "$source" ]; then exec cp -P "$source" "$1"; fi
-if [ -d "$source" ]; then mkdir "$1/$2"; elif [ -f "$source" ]; then touch "$1/$2"; else exit; fi
-mount --rbind "$source" "$1/$2"`;
+source=$closed/$original/$entry
+target=$closed/$entry
+if [ -e "$target" ] || [ -L "$target" ]; then exit; fi
+# A link is copied, because a mount would follow it with root's rights.
+if [ -L "$source" ]; then exec cp -P "$source" "$closed"; fi
+if [ -d "$source" ]; then mkdir "$target"; elif [ -f "$source" ]; then touch "$target"; else exit; fi
+mount --rbind "$source" "$target"`;
 
-/** Shows this program, the paths on the command line, and those that the installed unit shows. */
+/** Shows the node's home and config, this program, the paths on the command line, and what the installed unit shows. */
 export async function showOwnFiles(grant: Grant): Promise<void> {
-	const { home, config, dir, params, testParameters, source = [] } = grant.flags;
-	const program = [INSTALLATION, join(INSTALLATION, 'node_modules'), process.execPath];
-	const flagPaths = [dir, params, testParameters, ...source.map((path) => resolve(path))];
-	const trusted = [...program, ...flagPaths].filter((path) => path !== undefined);
-	// The node's user may be able to replace its home or config with a link. So we follow such a link only to a target
-	// that belongs to that user.
-	const nodePaths = [home, config ?? home];
-	const nodeTargets = await Promise.all(nodePaths.map((path) => followLinks(path, grant.owner?.uid)));
-	const trustedTargets = await Promise.all(trusted.map((path) => followLinks(path)));
-	const unit = await findUnit(home);
-	await show(grant, [...nodePaths, ...nodeTargets, ...trusted, ...trustedTargets, ...(unit?.mounted() ?? [])]);
-	// A group may let the node's user enter a home that the unit hides. Hide that one from the command too.
+	const unit = await findUnit(grant.flags.home);
+	await show(grant, [...(await nodePaths(grant)), ...(await operatorPaths(grant)), ...(unit?.mounted() ?? [])]);
+	// The unit hides some home directories that a group lets the node's user enter. Hide those from the command too.
 	for (const path of unit?.words('InaccessiblePaths') ?? []) {
-		const closed = /^-?(\/root|\/home\/[^/]+)$/.exec(path)?.[1];
-		if (closed && grant.owner && (await succeedsAs(grant.owner, ['test', '-x', closed]))) await cover(grant, closed);
+		const hidden = /^-?(\/root|\/home\/[^/]+)$/.exec(path)?.[1];
+		if (hidden && grant.owner && (await succeedsAs(grant.owner, ['test', '-x', hidden]))) await cover(grant, hidden);
 	}
 }
 
-/** Of the paths in the config, shows those that a new unit would show. */
+/**
+ * The node's user may be able to replace its home or config with a link to someone else's files. So we follow such a
+ * link only to a target that belongs to that user.
+ */
+async function nodePaths({ flags: { home, config }, owner }: Grant): Promise<string[]> {
+	const paths = [home, config ?? home];
+	return [...paths, ...(await Promise.all(paths.map((path) => followLinks(path, owner?.uid))))];
+}
+
+/** The operator has chosen this program and typed these paths, so we follow their links to any target. */
+async function operatorPaths({ flags: { dir, params, testParameters, source = [] } }: Grant): Promise<string[]> {
+	const program = [INSTALLATION, join(INSTALLATION, 'node_modules'), process.execPath];
+	const typed = [dir, params, testParameters, ...source.map((path) => resolve(path))];
+	const paths = [...program, ...typed].filter((path) => path !== undefined);
+	return [...paths, ...(await Promise.all(paths.map((path) => followLinks(path))))];
+}
+
+/** The node's user can write any path into the config. So we show only those that really have a miner's files. */
 export async function showMinerFiles(grant: Grant, paths: readonly string[]): Promise<void> {
 	if (grant.owner !== undefined) await show(grant, await confirmedFolders(paths, grant.owner));
 }
 
-/** A path that cannot be shown stays hidden, and the command reports it if it needs it. */
+/** For /root/.lotusminer/config.toml, this shows all of /root/.lotusminer. A path outside a closed directory needs nothing. */
 async function show(grant: Grant, paths: readonly string[]): Promise<void> {
 	for (const folder of new Set(paths.flatMap((path) => subdirectoryOf(path) ?? []))) {
 		if (grant.owner && (await isClosed(dirname(folder), grant.owner)))
@@ -69,7 +81,10 @@ async function show(grant: Grant, paths: readonly string[]): Promise<void> {
 	}
 }
 
-/** Runs the script in the mount namespace of the command, whose pid is `viewer`. */
+/**
+ * Runs the script in the mount namespace of the command, whose pid is `viewer`. If it fails, the path stays hidden, and
+ * the command reports that when it needs the path.
+ */
 async function cover({ viewer }: Grant, closed: string, shown = ''): Promise<void> {
 	if (viewer === undefined) return;
 	const words = ['-t', String(viewer), '-m', 'sh', '-ec', COVER_AND_SHOW, 'sh', closed, shown];

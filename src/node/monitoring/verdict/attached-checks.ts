@@ -20,49 +20,61 @@ import { unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
+/** Whether the miner software can get proofs from the mesh. */
 export function adapterChecks(path: MinerPath): readonly Check[] {
-	const { situation } = path;
-	const checks = path.attached().flatMap((software) => attachedCheck(software) ?? []);
-	// A member of release 0.6 raises only a warning if lotus-miner requests nothing. That miner must not be called
-	// safe.
-	const noRequests = path.incidents.find((incident) => incident.component === 'caller');
-	if (noRequests !== undefined && !isSubmitting(situation, path.miner))
-		checks.push(unknown('no-adapter', noRequests.detail, noRequests.fix));
-	// Members before release 0.6 do not list their adapters.
-	const olderMembers = situation.members.filter(({ profile }) => profile?.adapters === undefined);
-	const faults = olderMembers.flatMap((member) => path.faults('adapter', member));
-	if (faults.length > 0) checks.push(failedBy(faults) as Check);
-	const lacksAdapter = provesOnRequest(path) && path.requesters().length === 0;
-	if (lacksAdapter) checks.push(noAdapterDoubt(path, olderMembers[0]));
-	return checks;
+	// Members before release 0.6 do not list their adapters, so only their alarms tell us about them.
+	const olderMembers = path.situation.members.filter(({ profile }) => profile?.adapters === undefined);
+	const checks = [
+		...path.attached().map(reachesAdapter),
+		noRequestsDoubt(path),
+		failedBy(olderMembers.flatMap((member) => path.faults('adapter', member))),
+		noAdapterDoubt(path, olderMembers),
+	];
+	return checks.filter((check) => check !== undefined);
 }
 
-/** Undefined if the software's problem does not count against the miner's power. */
-function attachedCheck(software: AttachedSoftware): Check | undefined {
-	const { program, setup, provesItself, isSilent, needsWindow, adapters, verifierFaults } = software;
+/**
+ * One working adapter is enough. Without one, the result depends on what the program asks the mesh for:
+ *
+ * | It requests | It has no other prover | It may have one |
+ * |---|---|---|
+ * | WindowPoSt | failed | unknown |
+ * | only WinningPoSt | failed, unless the program itself is dead | no check |
+ */
+function reachesAdapter(software: AttachedSoftware): Check | undefined {
+	const { provesItself, isSilent, needsWindow, adapters, verifierFaults } = software;
 	if (verifierFaults.length > 0) return failedBy(verifierFaults);
 	const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
-	// A dead program that only asks for WinningPoSt costs no deadline. `deadSoftwareFaults` keeps its alarm critical.
+	// Its death costs blocks, but no deadline. `deadSoftwareFaults` keeps its alarm critical.
 	if (check.state === 'failed' && isSilent && !needsWindow) return undefined;
 	if (check.state === 'passed' || !provesItself) return check;
-	// From here on, no adapter is known to work, but lotus-miner may fall back to its own prover.
-	if (!needsWindow) return undefined;
-	const { hasBuiltin, otherWorkers } = setup.window;
-	const reason =
-		hasBuiltin || otherWorkers > 0
-			? `${program.name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`
-			: `${program.name} cannot use the mesh. If its built-in prover is disabled, it proves nothing. No member can read its config.`;
+	return needsWindow ? fallbackDoubt(software) : undefined;
+}
+
+/** lotus-miner proves by itself when it cannot use the mesh, unless its config turns that off. */
+function fallbackDoubt({ program, setup }: AttachedSoftware): Check {
+	const hasFallback = setup.window.hasBuiltin || setup.window.otherWorkers > 0;
+	const reason = hasFallback
+		? `${program.name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`
+		: `${program.name} cannot use the mesh. If its built-in prover is disabled, it proves nothing. No member can read its config.`;
 	return unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.');
 }
 
-/** `older` is a member that does not list its adapters, and so may have one. */
-function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
+/** If lotus-miner requests nothing, a member of release 0.6 raises only a warning. That miner must not be called safe. */
+function noRequestsDoubt(path: MinerPath): Check | undefined {
+	const alarm = path.incidents.find(({ component }) => component === 'caller');
+	if (alarm === undefined || isSubmitting(path.situation, path.miner)) return undefined;
+	return unknown('no-adapter', alarm.detail, alarm.fix);
+}
+
+/** The mesh proves only on request, and no member lists an adapter. An older member may have one that it does not list. */
+function noAdapterDoubt(path: MinerPath, [older]: readonly Member[]): Check | undefined {
+	if (!provesOnRequest(path) || path.requesters().length > 0) return undefined;
 	if (older !== undefined) {
 		const advice = `If this lasts, upgrade ${older.name}.`;
 		return unknown('earlier-release', `${older.name} has not listed its adapters.`, advice);
 	}
-	const { address } = path;
-	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
+	const reason = `No member takes WindowPoSt requests for ${path.address}, so the mesh proves no deadline for it.`;
 	return unknown('no-adapter', reason, 'Connect your miner software as docs/guides/attach.md describes.');
 }
 
@@ -81,7 +93,10 @@ export function mountDoubt(path: MinerPath): Check | undefined {
 	return { ...unknown('state-unread', reason, first.fix), incidents };
 }
 
-/** A payment fault is a warning if it depends on timing or on unknown settings. It may still cost a proof. */
+/**
+ * The miner software may be unable to pay for its message. If that depends on timing or on settings that we cannot
+ * read, the alarm is only a warning. It may still cost a proof, so the miner must not be called safe.
+ */
 export function paymentDoubt(path: MinerPath): Check | undefined {
 	const incidents = path.faults('caller-sender').filter(({ severity }) => severity === 'warning');
 	const [first] = incidents;
@@ -100,9 +115,9 @@ export function deadSoftwareFaults(path: MinerPath): readonly Incident[] {
 export function provesOnRequest(path: MinerPath): boolean {
 	const { situation, miner } = path;
 	if (isSubmitting(situation, miner) || path.isOnlyWatched()) return false;
-	// A prover in the mesh does not make the miner depend on it, unless the miner software is known to have none.
+	// The mesh has a prover, but the miner software proves by itself. It needs ours only if its own is known to be off.
 	if (path.isIndependent() && !lacksFallback(softwareOf(path).setup, 'window')) return false;
 	if (situation.modeOf(miner) !== 'shadow') return true;
-	// Shadow proofs need a chain node and a storage node.
+	// In shadow mode the mesh proves without a request, but only if it has a chain node and a storage node.
 	return isUnfollowed(situation, miner) || path.members('storage').length === 0;
 }

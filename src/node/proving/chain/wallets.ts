@@ -1,8 +1,13 @@
 /**
- * A submitter's wallets: key files and the full node's wallet. They sign as the sender in the current roster.
+ * A submitter signs as each miner's sender in the current roster. The key is in a file or in the full node's wallet.
  *
- * The config has two forms. `submitter.wallets` lists places in which to look for any miner's key. `submitter.miners`
- * instead names a wallet for each miner, and the node then signs only for those.
+ * The config has two forms:
+ * - `submitter.wallets` lists places in which to look for any miner's key. Submitters may then hold different keys, so
+ *   a key that one of them lacks is usually no fault.
+ * - `submitter.miners` names a wallet for each miner. The node signs only for those miners, and must have their keys.
+ *
+ * We learn where a key is only by using it or asking for it. `Wallets` remembers each result, so that the node can tell
+ * its peers and its operator for which miners it can sign.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -33,10 +38,13 @@ interface WalletPorts {
 	readonly log: Log;
 }
 
-/** The opened wallets of one config. A key is `IN_FULL_NODE`, `KEY_FILES`, or a path from `submitter.miners`. */
+/** The opened wallets of one config, by name: `IN_FULL_NODE`, `KEY_FILES`, or a path from `submitter.miners`. */
 type Sources = ReadonlyMap<string, Wallet>;
 
-/** Where a sender's key was at the last lookup. A key that is `lost` was there earlier in this run. */
+/** The name of the one wallet that has the keys of all paths in `submitter.wallets`. */
+const KEY_FILES = 'files';
+
+/** The result of the last lookup of a sender's key. `missing` was never found, and `lost` was found earlier in this run. */
 type KeyState = 'in-file' | 'in-full-node' | 'missing' | 'lost';
 
 /** The token permission that a node needs. In Lotus, MpoolPush needs write and WalletSignMessage needs sign (`api/api_full.go`). */
@@ -75,29 +83,35 @@ export class Wallets implements SendingWallet {
 	}
 
 	/**
-	 * Reads the key files of another config, and returns the function that switches to it. Rejects if a miner would lose
-	 * its key, or is listed anew without one. `newChain` has the full nodes of that config, if they differ.
+	 * The first half of a reload: opens the wallets of the new config, and returns the function that switches to them.
+	 * Rejects if the new config lacks a key that it must have. `newChain` has its full nodes, if they differ.
 	 */
 	async prepare(config: SubmitterConfig, newChain?: Chain): Promise<() => void> {
 		const sources = await this.#open(config, this.#ports.chain);
-		const trial = newChain === undefined ? sources : await this.#open(config, newChain);
+		const toCheck = newChain === undefined ? sources : await this.#open(config, newChain);
 		for (const { miner, sender } of this.#served()) {
-			const before = walletsOf(this.#config, miner);
-			const after = walletsOf(config, miner);
-			const hasSameWallets = before.join() === after.join();
-			const keyState = this.#keyStates.get(sender);
-			const hasKeyNow = before.length > 0 && isHeld(keyState);
-			const isListedAnew = !hasSameWallets && config.miners.length > 0;
-			const mustHaveKey = after.length > 0 && (hasKeyNow || isListedAnew);
-			// An outage of the full node must not block another change, such as a higher fee limit.
-			const staysInFullNode = hasSameWallets && keyState === 'in-full-node' && newChain === undefined;
-			if (!mustHaveKey || staysInFullNode) continue;
-			await withKey(trial, sourcesOf(config, miner), (wallet) => wallet.checkKey(miner));
+			if (!this.#reloadChecksKey(config, miner, sender, newChain !== undefined)) continue;
+			await withKey(toCheck, sourcesOf(config, miner), (wallet) => wallet.checkKey(miner));
 		}
 		return () => {
 			this.#config = config;
 			this.#sources = sources;
 		};
+	}
+
+	/** A reload must not lose a key by mistake, and a new entry in `submitter.miners` must lead to its key. */
+	#reloadChecksKey(config: SubmitterConfig, miner: ActorId, sender: string, hasNewFullNodes: boolean): boolean {
+		const before = walletsOf(this.#config, miner);
+		const after = walletsOf(config, miner);
+		// The operator has removed the miner on purpose.
+		if (after.length === 0) return false;
+		const hasSameWallets = before.join() === after.join();
+		const keyState = this.#keyStates.get(sender);
+		// An outage of the full node must not block another change, such as a higher fee limit.
+		if (hasSameWallets && keyState === 'in-full-node' && !hasNewFullNodes) return false;
+		const hasKeyNow = before.length > 0 && isHeld(keyState);
+		const isNewEntry = !hasSameWallets && config.miners.length > 0;
+		return hasKeyNow || isNewEntry;
 	}
 
 	get isEnabled(): boolean {
@@ -110,8 +124,9 @@ export class Wallets implements SendingWallet {
 
 	setRoster(roster: Roster): void {
 		this.#roster = roster;
-		for (const key of this.#keyStates.keys())
-			if (!roster.miners.some(({ sender }) => sender === key)) this.#keyStates.delete(key);
+		for (const known of this.#keyStates.keys()) {
+			if (!roster.miners.some(({ sender }) => sender === known)) this.#keyStates.delete(known);
+		}
 	}
 
 	/** True if the config has a wallet in which to look for the miner's key. */
@@ -119,48 +134,52 @@ export class Wallets implements SendingWallet {
 		return walletsOf(this.#config, miner).length > 0;
 	}
 
-	/** The miners that this node can sign for. A key counts until a lookup misses it. */
+	/** True if the miner's key was found at its last lookup. Before the first one, we assume that it is there. */
+	signs(miner: ActorId): boolean {
+		if (this.#entry(miner) === undefined || !this.offers(miner)) return false;
+		const keyState = this.#keyState(miner);
+		return keyState === undefined || isHeld(keyState);
+	}
+
+	/** Of the miners with a sender that the roster assigns to this node, those that it can sign for. */
 	miners(): readonly ActorId[] {
 		return minerIds({ miners: this.#served() }).filter((miner) => this.signs(miner));
 	}
 
-	signs(miner: ActorId): boolean {
-		const entry = this.#entry(miner);
-		return entry !== undefined && this.offers(miner) && isHeld(this.#keyStates.get(entry.sender) ?? 'in-file');
-	}
-
-	/** The miners with a sender that the roster assigns to this node, and that it cannot sign for. */
+	/** The rest of those miners. */
 	keylessMiners(): readonly ActorId[] {
 		return minerIds({ miners: this.#served() }).filter((miner) => !this.signs(miner));
 	}
 
 	/**
-	 * Submitters may hold different keys. A missing one is a fault of this node only if its config lists the miner, if it
-	 * had the key, or if it has none at all.
+	 * True if a missing key of this miner is a fault of this node: its config names a wallet for each miner, it had the
+	 * key earlier, or it has no key at all. Otherwise the key may simply be with another submitter.
 	 */
 	needsKey(miner: ActorId): boolean {
-		const isLost = this.#keyStates.get(this.#entry(miner)?.sender ?? '') === 'lost';
-		return this.#config.miners.length > 0 || isLost || this.miners().length === 0;
+		return this.#config.miners.length > 0 || this.#keyState(miner) === 'lost' || this.miners().length === 0;
 	}
 
 	/**
-	 * The senders whose key full-node-checks.ts looks for in every full node, so that each can take over. A key that no
-	 * full node has is left out, because `sender-refused` reports it.
+	 * The senders whose key should be in every full node, so that each can take over (see full-node-checks.ts). A key that
+	 * no full node has is left out, because `sender-refused` reports it.
 	 */
 	sendersInFullNode(): readonly string[] {
+		const usesFullNode = (miner: ActorId): boolean => {
+			const wallets = walletsOf(this.#config, miner);
+			if (!wallets.includes(IN_FULL_NODE)) return false;
+			if (this.#keyState(miner) === 'in-full-node') return true;
+			// No lookup has found the key there yet, but the config leaves no other place.
+			return wallets.length === 1 && this.needsKey(miner) && this.signs(miner);
+		};
 		return this.#served()
-			.filter(({ miner, sender }) => {
-				const wallets = walletsOf(this.#config, miner);
-				const isOnlyPlace = wallets.length === 1 && this.needsKey(miner) && this.signs(miner);
-				return wallets.includes(IN_FULL_NODE) && (isOnlyPlace || this.#keyStates.get(sender) === 'in-full-node');
-			})
+			.filter(({ miner }) => usesFullNode(miner))
 			.map(({ sender }) => sender);
 	}
 
 	/** The senders for which this node signs with a key file. */
 	sendersInFiles(): readonly string[] {
 		return this.miners()
-			.filter((miner) => this.#keyStates.get(this.#entry(miner)?.sender ?? '') === 'in-file')
+			.filter((miner) => this.#keyState(miner) === 'in-file')
 			.map((miner) => this.sender(miner));
 	}
 
@@ -185,14 +204,14 @@ export class Wallets implements SendingWallet {
 		);
 	}
 
-	/** Remembers whether the key was found. */
+	/** Runs `run` on the wallet that has the miner's key, and remembers where the key was found, or that it was not. */
 	async #withWallet<T>(miner: ActorId, run: (wallet: Wallet) => Promise<T>): Promise<T> {
 		const sender = this.sender(miner);
 		const address = this.#entry(miner)?.sender ?? sender;
 		const sources = this.#sources;
 		try {
 			return await withKey(sources, sourcesOf(this.#config, miner), async (wallet) => {
-				// The nonce belongs to the sender with which this call began.
+				// A new roster may have arrived meanwhile. The caller's nonce is that of the old sender.
 				if (wallet.sender(miner) !== sender) throw senderChanged(miner);
 				const result = await run(wallet);
 				this.#keyStates.set(address, wallet instanceof RemoteWallet ? 'in-full-node' : 'in-file');
@@ -226,15 +245,17 @@ export class Wallets implements SendingWallet {
 		return this.#roster.miners.find(({ miner }) => miner === id);
 	}
 
+	#keyState(miner: ActorId): KeyState | undefined {
+		const entry = this.#entry(miner);
+		return entry && this.#keyStates.get(entry.sender);
+	}
+
 	#served(): Roster['miners'] {
 		return servedMiners(this.#roster, this.#self).filter(hasSender);
 	}
 }
 
-/** The source for all paths in `submitter.wallets`. */
-const KEY_FILES = 'files';
-
-/** Key files come first, because they need no full node. */
+/** The names of the wallets to try for a miner. Key files come first, because they need no full node. */
 function sourcesOf(config: SubmitterConfig, miner: ActorId): readonly string[] {
 	const wallets = walletsOf(config, miner);
 	if (config.miners.length > 0) return wallets;
