@@ -16,12 +16,12 @@ import { SWEPT, sweep } from '../support/sweep.ts';
  * with the oldest release and the latest, and the gate runs them all.
  */
 const MESHES = [
-	['0.1', '0.13'],
+	['0.1', '0.14'],
 	['0.2', '0.10'],
 	['0.5', '0.9'],
 	['0.6', '0.8'],
 	['0.7', '0.11'],
-	['0.1', '0.12'],
+	['0.12', '0.13'],
 ] as const;
 
 /** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */

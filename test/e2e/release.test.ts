@@ -22,6 +22,7 @@ import {
 	RELEASE_0_11,
 	RELEASE_0_12,
 	RELEASE_0_13,
+	RELEASE_0_14,
 	RELEASES,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
@@ -136,6 +137,23 @@ test('the interface of every release', async (t) => {
 			moreOutputs.push(outputs);
 		},
 	);
+
+	await t.test('the stored home of 0.14 keeps the workers of every page, and the earlier --before-close', async (t) => {
+		const { stored, start, outputs, onHome } = await unpackHome(t, RELEASE_0_14);
+		await start();
+		assert.partialDeepStrictEqual(await onHome('status'), { id: stored.id, sectors: stored.sectors });
+		assert.equal((await onHome('roster show')).hash, stored.rosterHash);
+		await eventually('the alarms name both workers', async () => {
+			const alarms = JSON.stringify((await onHome('status')).meshAlarms);
+			return stored.pagedWorkers.every((worker) => alarms.includes(worker));
+		});
+		for (const name of ['claims', 'mode']) await onHome(name);
+		const { miner, epochs } = stored.earlierEpochs;
+		await onHome('mode MINERS', miner, 'standby');
+		const restored = (await onHome('mode')).miners.find((row) => row.miner === miner);
+		assert.partialDeepStrictEqual(restored, { mode: 'standby', beforeCloseEpochs: epochs });
+		moreOutputs.push(outputs);
+	});
 
 	const { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome } =
 		await unpackHome(t, RELEASE_0_7);

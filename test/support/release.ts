@@ -39,8 +39,9 @@ export const RELEASE_0_9 = new Release('0.9');
 export const RELEASE_0_10 = new Release('0.10');
 export const RELEASE_0_11 = new Release('0.11');
 export const RELEASE_0_12 = new Release('0.12');
-/** It recorded only what it added to 0.12. */
+/** These two recorded only what they added. */
 export const RELEASE_0_13 = new Release('0.13');
+export const RELEASE_0_14 = new Release('0.14');
 export const RELEASES = [
 	new Release('0.1'),
 	RELEASE_0_2,
@@ -53,6 +54,7 @@ export const RELEASES = [
 	RELEASE_0_11,
 	RELEASE_0_12,
 	RELEASE_0_13,
+	RELEASE_0_14,
 ];
 
 /** Every key that the command printed in a release must appear in at least one of the outputs. */

@@ -18,6 +18,7 @@ const COMMITS = {
 	'0.11': 'ba7a3a09',
 	'0.12': '733c89f7',
 	'0.13': '30b50742',
+	'0.14': '1679493e',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({

@@ -92,7 +92,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
 	// The store has a session for the recorded address. A machine at another address would count as a new one.
-	if (stored.standby) {
+	if (stored.standby || stored.pagedWorkers) {
 		await editConfig((text) => text.replace(software.url, RECORDED_SOFTWARE));
 		preloadInChildren(t, `${MOVED_SERVER}?from=${RECORDED_SOFTWARE}&to=${software.url}`);
 	}
