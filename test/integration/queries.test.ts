@@ -168,7 +168,7 @@ const ODD = [
 		[2 ** 53 - 2, 2 ** 53 - 1],
 	].map((bounds) => encodeMeshBitfield(Bitfield.ofBounds(bounds))),
 ];
-const seeded = (count, seed) => fc.sample(fc.infiniteStream(fc.noBias(fc.nat())), { seed, numRuns: count });
+const seeded = (count, seed) => fc.sample(fc.iterator(fc.noBias(fc.nat())), { seed, numRuns: count });
 
 /** Replaces one part of the value, at any depth. */
 function mutate(value, random) {
@@ -218,7 +218,7 @@ for (const [name, [allowed, request]] of Object.entries(TABLE)) {
 		const value = query.request.encode(request());
 		const send = (sent) => answer(idOf('chain'), encodeCbor([name, sent]), signal);
 		const response = decodeCbor(await send(value), limits.queryResponseBytes, 'response');
-		for (const random of seeded(100, 1)) {
+		for (const random of await seeded(100, 1)) {
 			await send(mutate(value, random)).catch(expected);
 			const reply = encodeCbor(mutate(random.next().value % 10 === 0 ? ['code', 'message', ''] : response, random));
 			await clientOf('chain', async () => reply)
@@ -251,7 +251,7 @@ test('a batch gives no member more than its single queries would', async () => {
 
 test('a malformed response causes no internal error in the command or poll that asked', async (t) => {
 	const original = Reflect.get(Queries.prototype, 'ask');
-	const [random] = seeded(1, 2);
+	const [random] = await seeded(1, 2);
 	t.mock.method(Queries.prototype, 'ask', async function (peer, query, ...rest) {
 		const response = await original.call(this, peer, query, ...rest);
 		if (random.next().value % 2 === 0) return response;

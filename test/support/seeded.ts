@@ -4,7 +4,7 @@
  */
 import { createCipheriv, hash } from 'node:crypto';
 // biome-ignore lint/style/noRestrictedImports: this file sets the seed for all others
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const SEED = Number(process.env['TEST_SEED'] ?? 1);
 

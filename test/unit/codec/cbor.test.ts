@@ -19,8 +19,8 @@ const values = fc.letrec((tie) => ({
 	),
 })).value;
 
-test('values round trip', () => {
-	fc.assert(
+test('values round trip', async () => {
+	await fc.assert(
 		fc.property(values, (value) => {
 			assert.deepEqual(decodeCbor(encodeCbor(value), 1 << 20, 'value'), value);
 		}),

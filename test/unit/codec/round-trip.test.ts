@@ -147,8 +147,8 @@ function variants(value) {
 }
 
 for (const [name, [values, write, read]] of Object.entries(FORMATS)) {
-	test(`${name}: whatever can be written can be read back`, () => {
-		for (const value of fc.sample(values, { seed: 57, numRuns: name === 'envelope' ? 60 : 10 })) {
+	test(`${name}: whatever can be written can be read back`, async () => {
+		for (const value of await fc.sample(values, { seed: 57, numRuns: name === 'envelope' ? 60 : 10 })) {
 			assert.deepEqual(read(write(value)), value);
 			for (const variant of variants(value)) {
 				let sent: unknown;
@@ -164,8 +164,8 @@ for (const [name, [values, write, read]] of Object.entries(FORMATS)) {
 	});
 }
 
-test('peers can read a retraction whose work ids were given in any order', () => {
-	const [tomb] = fc.sample(
+test('peers can read a retraction whose work ids were given in any order', async () => {
+	const [tomb] = await fc.sample(
 		envelope.filter(({ body }) => body.works?.length > 1),
 		{ seed: 57, numRuns: 1 },
 	);

@@ -6,8 +6,8 @@ import { fc } from '../../support/seeded.ts';
 const numbers = fc.array(fc.nat({ max: 200 }), { maxLength: 60 });
 const sorted = (set: Set<number>): number[] => [...set].sort((a, b) => a - b);
 
-test('set operations on runs agree with sets of numbers', () => {
-	fc.assert(
+test('set operations on runs agree with sets of numbers', async () => {
+	await fc.assert(
 		fc.property(numbers, numbers, (left, right) => {
 			const a = Bitfield.of(left);
 			const b = Bitfield.of(right);
@@ -25,8 +25,8 @@ test('set operations on runs agree with sets of numbers', () => {
 	);
 });
 
-test('runs are canonical: no two touch', () => {
-	fc.assert(
+test('runs are canonical: no two touch', async () => {
+	await fc.assert(
 		fc.property(numbers, numbers, (left, right) => {
 			const { runs } = Bitfield.of(left).union(Bitfield.of(right));
 			for (let i = 1; i < runs.length; i++) assert.ok((runs[i]?.start ?? 0) > (runs[i - 1]?.end ?? 0));
@@ -34,8 +34,8 @@ test('runs are canonical: no two touch', () => {
 	);
 });
 
-test('slices split a set, and concat joins them again', () => {
-	fc.assert(
+test('slices split a set, and concat joins them again', async () => {
+	await fc.assert(
 		fc.property(numbers, fc.nat({ max: 200 }), (values, cut) => {
 			const set = Bitfield.of(values);
 			const low = set.slice(0, cut);

@@ -32,9 +32,9 @@ test('addresses, ids and placeholders are not secrets', () => {
 	assert.equal(safeLines(text), text);
 });
 
-test('no control character survives, and JSON stays valid', () => {
+test('no control character survives, and JSON stays valid', async () => {
 	const unit = fc.constantFrom(...'\u001b\u009b\u202e\u0000\r\n\t"\\a@', '://', ':/ip4/');
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.string({ unit }), (text) => {
 			assert.doesNotMatch(safeText(text), /[\p{Cc}\u202e]/u);
 			assert.deepEqual(JSON.parse(safeJson(JSON.stringify([text]))), [safeLines(text)]);

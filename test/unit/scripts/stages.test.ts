@@ -90,7 +90,7 @@ test('a quiet run prints only the log of a failed stage, and ends with each fail
 		'new QuietOutput()',
 	);
 	const end = stdout.slice(stdout.lastIndexOf('[a] '));
-	assert.match(end, /a\.test\.mjs:2:1\n✖ a rule .*\n {2}SyntaxError: /);
+	assert.match(end, /a\.test\.mjs:2:1\n✖ a rule .*\n {2}SyntaxError.*: Unexpected end of JSON/);
 	assert.match(end, /^FAILED .* total +1 passed, 1 failed$/m);
 	assert.doesNotMatch(stdout, /another|chatter/);
 });

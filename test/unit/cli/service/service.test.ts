@@ -73,7 +73,7 @@ test('paths are escaped for systemd and read back', () => {
 	assert.equal(read('ExecStart=poster-node start \\\n --home=/srv/node/').path('--home'), '/srv/node');
 });
 
-test('no value adds a line to the unit, or joins two', () => {
+test('no value adds a line to the unit, or joins two', async () => {
 	// As systemd splits a file: NUL and CR also end a line, and a final backslash continues it.
 	const keysOf = (changes: object): string[] =>
 		unitFor(GPU, '/srv/node', changes)
@@ -97,7 +97,7 @@ test('no value adds a line to the unit, or joins two', () => {
 			}
 		}
 	});
-	fc.assert(keepsLines, { numRuns: 200 });
+	await fc.assert(keepsLines, { numRuns: 200 });
 });
 
 test('a unit is read back with the lines that systemd sees', () => {

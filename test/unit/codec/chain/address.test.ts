@@ -58,8 +58,8 @@ test('every recorded address round trips', () => {
 	}
 });
 
-test('text and bytes round trip for every protocol', () => {
-	fc.assert(
+test('text and bytes round trip for every protocol', async () => {
+	await fc.assert(
 		fc.property(addresses, (address) => {
 			assert.deepEqual(parseAddress(addressText(address)), address);
 			assert.deepEqual(addressFromBytes(addressBytes(address)), address);
@@ -75,7 +75,7 @@ test('a changed character or byte is refused', () => {
 	}
 });
 
-test('malformed text and bytes are refused, never crash', () => {
+test('malformed text and bytes are refused, never crash', async () => {
 	const bad = [
 		'',
 		'f',
@@ -94,7 +94,7 @@ test('malformed text and bytes are refused, never crash', () => {
 		'f3',
 	];
 	for (const text of bad) assert.throws(() => parseAddress(text), { code: 'bad-address' }, text);
-	fc.assert(
+	await fc.assert(
 		fc.property(
 			fc.oneof(
 				fc.string(),
@@ -109,7 +109,7 @@ test('malformed text and bytes are refused, never crash', () => {
 			},
 		),
 	);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
 			try {
 				assert.deepEqual(addressBytes(addressFromBytes(bytes)), bytes);

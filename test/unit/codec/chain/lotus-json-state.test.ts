@@ -93,14 +93,14 @@ test('a SectorKeyCID marks a sector as updated', () => {
 	assert.equal(state.sectorsFromJson([updated])[0]?.updated, true);
 });
 
-test('an unexpected value is rejected with its path', () => {
+test('an unexpected value is rejected with its path', async () => {
 	const [first] = result('016') as Record<string, unknown>[];
 	assert.throws(() => state.sectorsFromJson([first, { ...first, SectorNumber: '7' }]), /sectors\[1\]\.SectorNumber/);
 	assert.throws(() => state.sectorsFromJson([{ ...first, SealedCID: { '/': 'bafy2' } }]), badJson);
 	assert.throws(() => state.tipSetFromJson({ Cids: [], Blocks: [], Height: 1 }), badJson);
 	assert.throws(() => state.headChangesFromJson([{ Type: 'other', Val: null }]), badJson);
 	for (const read of Object.values(state).filter((value) => value.name.endsWith('FromJson'))) {
-		fc.assert(
+		await fc.assert(
 			fc.property(fc.oneof(fc.jsonValue(), fc.array(fc.jsonValue(), { minLength: 1 })), (value) => {
 				try {
 					(read as (value: unknown) => unknown)(value);

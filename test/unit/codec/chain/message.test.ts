@@ -93,14 +93,18 @@ test('every recorded signed message has the CID that Lotus gave it', () => {
 	assert.ok(count > 15, `${count}`);
 });
 
-test('messages round trip', () => {
-	fc.assert(fc.property(messages, (message) => assert.deepEqual(decodeMessage(encodeMessage(message)), message)));
-	fc.assert(fc.property(signed, (item) => assert.deepEqual(decodeSignedMessage(encodeSignedMessage(item)), item)));
-	fc.assert(fc.property(signed, (item) => assert.deepEqual(signedMessageFromJson(signedMessageToJson(item)), item)));
+test('messages round trip', async () => {
+	await fc.assert(fc.property(messages, (message) => assert.deepEqual(decodeMessage(encodeMessage(message)), message)));
+	await fc.assert(
+		fc.property(signed, (item) => assert.deepEqual(decodeSignedMessage(encodeSignedMessage(item)), item)),
+	);
+	await fc.assert(
+		fc.property(signed, (item) => assert.deepEqual(signedMessageFromJson(signedMessageToJson(item)), item)),
+	);
 });
 
-test('a changed message is refused or has another CID', () => {
-	fc.assert(
+test('a changed message is refused or has another CID', async () => {
+	await fc.assert(
 		fc.property(signed, fc.nat(), fc.integer({ min: 1, max: 255 }), (item, position, flip) => {
 			const bytes = encodeSignedMessage(item);
 			const at = position % bytes.length;
@@ -115,8 +119,8 @@ test('a changed message is refused or has another CID', () => {
 	);
 });
 
-test('garbage is refused, never crashes', () => {
-	fc.assert(
+test('garbage is refused, never crashes', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => {
 			assert.throws(
 				() => decodeSignedMessage(bytes),
@@ -132,15 +136,15 @@ test('garbage is refused, never crashes', () => {
 	assert.throws(() => decodeMessage(new Uint8Array(65_537)), { code: 'bad-cbor' });
 });
 
-test('token amounts have one canonical encoding', () => {
-	fc.assert(fc.property(fc.bigInt(), (value) => assert.equal(decodeBigInt(encodeBigInt(value), 'value'), value)));
+test('token amounts have one canonical encoding', async () => {
+	await fc.assert(fc.property(fc.bigInt(), (value) => assert.equal(decodeBigInt(encodeBigInt(value), 'value'), value)));
 	assert.deepEqual(encodeBigInt(256n), Uint8Array.of(0, 1, 0));
 	for (const bytes of [[0], [1], [0, 0], [0, 0, 1], [2, 1]]) {
 		assert.throws(() => decodeBigInt(Uint8Array.from(bytes), 'value'), /canonical/, String(bytes));
 	}
 });
 
-test('every recorded sealed CID is the CID of its comm_r', () => {
+test('every recorded sealed CID is the CID of its comm_r', async () => {
 	let count = 0;
 	for (const { value, file } of findObjects((object) => 'SealedCID' in object)) {
 		const { '/': text } = value['SealedCID'] as { '/': string };
@@ -151,7 +155,7 @@ test('every recorded sealed CID is the CID of its comm_r', () => {
 	assert.throws(() => commROfSealedCid(cidOfCbor(Uint8Array.of(0x80))), /sealed sector/);
 	assert.throws(() => cidBytes(`${cidOfCbor(Uint8Array.of(0x80))}=`), { code: 'bad-cid' });
 	assert.throws(() => cidBytes('nocid'), { code: 'bad-cid' });
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
 			const commR = hex32(Buffer.from(bytes).toString('hex'));
 			assert.equal(commROfSealedCid(normalizeCid(sealedCidOfCommR(commR))), commR);

@@ -116,8 +116,8 @@ test('parameters of every recorded message of a known method decode and encode t
 	assert.ok(count > 40, `${count}`);
 });
 
-test('calls round trip', () => {
-	fc.assert(
+test('calls round trip', async () => {
+	await fc.assert(
 		fc.property(calls, (call) => {
 			const { method, params } = encodeMinerCall(call);
 			assert.deepEqual(decodeMinerCall(method, params), call);
@@ -125,8 +125,8 @@ test('calls round trip', () => {
 	);
 });
 
-test('a changed byte or garbage is refused or is another call', () => {
-	fc.assert(
+test('a changed byte or garbage is refused or is another call', async () => {
+	await fc.assert(
 		fc.property(calls, fc.nat(), fc.integer({ min: 1, max: 255 }), (call, position, flip) => {
 			const { method, params } = encodeMinerCall(call);
 			const at = position % params.length;
@@ -139,20 +139,17 @@ test('a changed byte or garbage is refused or is another call', () => {
 		}),
 		{ numRuns: 1000 },
 	);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			assert.throws(() => decodeSubmitWindowedPoSt(bytes), malformed);
 		}),
 	);
 });
 
-test('a submission must have one partition, one proof and 32 bytes of randomness', () => {
-	const { params } = encodeMinerCall(
-		fc.sample(
-			calls.filter((call) => call.kind === 'submit-post'),
-			1,
-		)[0] as MinerCall,
-	);
+test('a submission must have one partition, one proof and 32 bytes of randomness', async () => {
+	const submissions = calls.filter((call) => call.kind === 'submit-post');
+	const [call] = await fc.sample(submissions, { numRuns: 1 });
+	const { params } = encodeMinerCall(call as MinerCall);
 	const single = decodeSubmitWindowedPoSt(params);
 	for (const changed of [
 		{ ...single, partitions: [...single.partitions, ...single.partitions] },

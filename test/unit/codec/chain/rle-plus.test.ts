@@ -59,8 +59,8 @@ test('the chain form never ends in a zero byte, and the mesh form keeps the byte
 	}
 });
 
-test('bytes and JSON round trip', () => {
-	fc.assert(
+test('bytes and JSON round trip', async () => {
+	await fc.assert(
 		fc.property(fields, (field) => {
 			assert.ok(decodeBitfield(encodeBitfield(field)).equals(field));
 			assert.ok(decodeMeshBitfield(encodeMeshBitfield(field)).equals(field));
@@ -69,8 +69,8 @@ test('bytes and JSON round trip', () => {
 	);
 });
 
-test('bytes are either canonical or refused', () => {
-	fc.assert(
+test('bytes are either canonical or refused', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 24 }), (bytes) => {
 			try {
 				assert.deepEqual(encodeBitfield(decodeBitfield(bytes)), bytes);

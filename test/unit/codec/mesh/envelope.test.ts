@@ -15,8 +15,8 @@ import { envelope } from '../mesh-arbitraries.ts';
 const sign = (): Uint8Array => new Uint8Array(64).fill(9);
 const REFUSALS = ['bad-cbor', 'bad-bitfield', 'bad-address', 'bad-params'];
 
-test('envelopes round trip', () => {
-	fc.assert(
+test('envelopes round trip', async () => {
+	await fc.assert(
 		fc.property(envelope, (sent) => {
 			const bytes = sealEnvelope(sent, sign);
 			const decoded = decodeEnvelope(bytes);
@@ -27,8 +27,8 @@ test('envelopes round trip', () => {
 	);
 });
 
-test('a damaged envelope is rejected or is the canonical encoding of another one', () => {
-	fc.assert(
+test('a damaged envelope is rejected or is the canonical encoding of another one', async () => {
+	await fc.assert(
 		fc.property(envelope, fc.nat(), fc.integer({ min: 1, max: 255 }), (sent, position, flip) => {
 			const bytes = sealEnvelope(sent, sign);
 			bytes[position % bytes.length] = (bytes[position % bytes.length] ?? 0) ^ flip;
@@ -46,8 +46,8 @@ test('a damaged envelope is rejected or is the canonical encoding of another one
 	);
 });
 
-test('garbage never crashes the decoder', () => {
-	fc.assert(
+test('garbage never crashes the decoder', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			assert.throws(
 				() => decodeEnvelope(bytes),
@@ -71,8 +71,8 @@ test('an envelope over the size of a gossip message is refused before it is pars
 	);
 });
 
-test('a signature of another length and a payload of another version are refused', () => {
-	const [sent] = fc.sample(envelope, 1);
+test('a signature of another length and a payload of another version are refused', async () => {
+	const [sent] = await fc.sample(envelope, { numRuns: 1 });
 	assert.ok(sent);
 	const payload = encodePayload(sent);
 	assert.throws(() => decodeEnvelope(encodeCbor([payload, new Uint8Array(63)])), /signature/);

@@ -4,9 +4,9 @@ import { encodePages, intersectPages, PAGE_SECTORS } from '../../../../src/codec
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { fc } from '../../../support/seeded.ts';
 
-test('pages list exactly the encoded sectors', () => {
+test('pages list exactly the encoded sectors', async () => {
 	const run = fc.tuple(fc.nat(2 * PAGE_SECTORS), fc.constantFrom(1, 2, 4_095, 4_096, 4_097));
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.constantFrom(0, 2 ** 40), fc.array(run, { maxLength: 6 }), (base, runs) => {
 			const sectors = runs.reduce(
 				(all, [start, length]) => all.union(Bitfield.ofBounds([base + start, base + start + length])),

@@ -24,8 +24,8 @@ const manifest = fc
 	.uniqueArray(sector, { selector: ({ number }) => number, maxLength: 40 })
 	.map((list) => [...list].sort((a, b) => a.number - b.number));
 
-test('a manifest round trips, and its root depends on every field', () => {
-	fc.assert(
+test('a manifest round trips, and its root depends on every field', async () => {
+	await fc.assert(
 		fc.property(
 			manifest.filter((list) => list.length > 0),
 			(list) => {

@@ -12,19 +12,19 @@ import {
 import { fc } from '../../../support/seeded.ts';
 import { digest, plain, pull } from '../mesh-arbitraries.ts';
 
-test('digests, pulls and pull responses round trip', () => {
-	fc.assert(fc.property(digest, (value) => assert.deepEqual(decodeDigest(encodeDigest(value)), value)));
-	fc.assert(fc.property(pull, (value) => assert.deepEqual(decodePull(encodePull(value)), value)));
+test('digests, pulls and pull responses round trip', async () => {
+	await fc.assert(fc.property(digest, (value) => assert.deepEqual(decodeDigest(encodeDigest(value)), value)));
+	await fc.assert(fc.property(pull, (value) => assert.deepEqual(decodePull(encodePull(value)), value)));
 	const answer = plain({
 		statements: fc.array(plain({ bytes: fc.uint8Array({ minLength: 1, maxLength: 90 }), ageMs: fc.maxSafeNat() })),
 		roster: fc.option(fc.uint8Array({ minLength: 1, maxLength: 90 })),
 		more: fc.boolean(),
 	});
-	fc.assert(fc.property(answer, (value) => assert.deepEqual(decodePullAnswer(encodePullAnswer(value)), value)));
+	await fc.assert(fc.property(answer, (value) => assert.deepEqual(decodePullAnswer(encodePullAnswer(value)), value)));
 });
 
-test('garbage on the sync protocol is refused with a code', () => {
-	fc.assert(
+test('garbage on the sync protocol is refused with a code', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
 			for (const decode of [decodeDigest, decodePull, decodePullAnswer]) {
 				assert.throws(() => decode(bytes), { code: 'bad-cbor' });
@@ -33,10 +33,10 @@ test('garbage on the sync protocol is refused with a code', () => {
 	);
 });
 
-test('unordered lists are rejected', () => {
-	const [value] = fc.sample(
+test('unordered lists are rejected', async () => {
+	const [value] = await fc.sample(
 		digest.filter(({ records }) => records.length >= 2),
-		1,
+		{ numRuns: 1 },
 	);
 	assert.ok(value);
 	const fields = decodeCbor(encodeDigest(value), Infinity, 'digest');

@@ -39,8 +39,8 @@ function read(bytes: Uint8Array, cut = bytes.length): { records: unknown[]; ende
 	return { records, ended: reader.ended };
 }
 
-test('records round trip with any frame boundaries', () => {
-	fc.assert(
+test('records round trip with any frame boundaries', async () => {
+	await fc.assert(
 		fc.property(fc.array(record, { maxLength: 8 }), fc.integer({ min: 1, max: 100 }), (sent, cut) => {
 			const bytes = Buffer.concat([...sent.flatMap((one) => encodeVanillaRecord(one)), encodeVanillaEnd()]);
 			assert.deepEqual(read(bytes, cut), { records: sent.map(plain), ended: true });
@@ -113,8 +113,8 @@ for (const [what, value] of [
 	});
 }
 
-test('random bytes are rejected', () => {
-	fc.assert(
+test('random bytes are rejected', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			assert.throws(() => decodeVanillaRequest(bytes), { code: 'bad-cbor' });
 		}),

@@ -80,8 +80,8 @@ test('a wrong proof type, unmasked randomness or a wrong length is rejected', ()
 	);
 });
 
-test('random bytes cause only the documented errors', () => {
-	fc.assert(
+test('random bytes cause only the documented errors', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			for (const decode of [decodeWinningRequest, decodeProofAnswer, decodeOfferAnswer]) {
 				try {

@@ -9,8 +9,8 @@ import { challenge } from '../mesh-arbitraries.ts';
 
 const due: DuePartition = { partition: partitionIndex(4), sectorCount: 9, sectorRoot: hex32('ab'.repeat(32)) };
 
-test('a work id depends on every field', () => {
-	fc.assert(
+test('a work id depends on every field', async () => {
+	await fc.assert(
 		fc.property(challenge, (of: Challenge) => {
 			const id = workId('net', of, due);
 			const key = challengeKey('net', of);

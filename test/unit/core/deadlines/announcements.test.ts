@@ -78,7 +78,7 @@ test('a challenge with an excessive window is ignored', () => {
 	assert.equal(bench.state.ignored.get('announcement-not-timely'), 1);
 });
 
-test('announcements and tombstones are ignored outside their time window', () => {
+test('announcements and tombstones are ignored outside their time window', async () => {
 	const near = (at: number) => fc.integer({ min: at - 3, max: at + 3 });
 	const drawn = fc.record({
 		open: fc.integer({ min: 1_000, max: 3_000 }),
@@ -89,7 +89,7 @@ test('announcements and tombstones are ignored outside their time window', () =>
 		// A dry run's window starts at its open, however old its challenge is.
 		dryAge: fc.option(fc.oneof(fc.constant(0), near(2_880))),
 	});
-	fc.assert(
+	await fc.assert(
 		fc.property(drawn, ({ open, span, ahead, late, kind, dryAge }) => {
 			const begin = { challenge: epoch(open), open: epoch(open + 20), close: epoch(open + span) };
 			const dry = { kind: 'dry', open: epoch(open), challenge: epoch(open - (dryAge ?? 0)) } as const;

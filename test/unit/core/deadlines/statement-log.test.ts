@@ -70,11 +70,11 @@ test('all nodes keep the same statements and partitions of an announcer that exc
 	);
 });
 
-test('a full log evicts statements of the largest announcers', () => {
+test('a full log evicts statements of the largest announcers', async () => {
 	const words = [...wordsOf('bcdef', 60), ...wordsOf('g', 3)];
 	const forwards = known(heard(words));
 	assert.equal(heard(words).state.announcements.statements.values()[0]?.size, limits.challengeStatements);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.shuffledSubarray([...words], { minLength: words.length }), (shuffled) => {
 			const bench = heard(shuffled);
 			assert.deepEqual(known(bench), forwards);

@@ -15,13 +15,13 @@ import { fc } from '../../../support/seeded.ts';
 const sent = (effects: readonly Effect[]): readonly Envelope[] =>
 	effects.flatMap((effect) => (effect.type === 'publish' ? [effect.envelope] : []));
 
-test('no (incarnation, sequence) is used twice, whenever the node crashes and whatever writes it loses', () => {
+test('no (incarnation, sequence) is used twice, whenever the node crashes and whatever writes it loses', async () => {
 	const { config } = new CoreBench({ self: ['prover'], a: ['chain'] }).state;
 	const lives = fc.array(fc.record({ statements: fc.nat({ max: 2_300 }), torn: fc.boolean() }), {
 		minLength: 2,
 		maxLength: 5,
 	});
-	fc.assert(
+	await fc.assert(
 		fc.property(lives, (plan) => {
 			const disk = new Map<string, Uint8Array>();
 			const write = (writes: readonly Write[]): void => {

@@ -15,16 +15,16 @@ const members = fc
 	)
 	.map(([ids, weights]) => ids.map((id, i) => ({ id: nodeId(`n${id}`), weight: weights[i] ?? 1 })));
 
-test('every order of the roster gives the same preference', () => {
-	fc.assert(
+test('every order of the roster gives the same preference', async () => {
+	await fc.assert(
 		fc.property(members, fc.string(), (nodes, key) => {
 			assert.deepEqual(preference(key, [...nodes].reverse()), preference(key, nodes));
 		}),
 	);
 });
 
-test('a member that leaves moves only its own share', () => {
-	fc.assert(
+test('a member that leaves moves only its own share', async () => {
+	await fc.assert(
 		fc.property(members, fc.nat(), fc.string(), (nodes, index, key) => {
 			const gone = nodes[index % nodes.length]?.id;
 			const left = preference(
@@ -39,8 +39,8 @@ test('a member that leaves moves only its own share', () => {
 	);
 });
 
-test('a new or heavier member moves keys only to itself', () => {
-	fc.assert(
+test('a new or heavier member moves keys only to itself', async () => {
+	await fc.assert(
 		fc.property(members, fc.nat(), fc.integer({ min: 0, max: 8 }), fc.string(), (nodes, index, more, key) => {
 			const grown = nodes[index % nodes.length]?.id;
 			const before = preference(key, more === 0 ? nodes.filter(({ id }) => id !== grown) : nodes);
@@ -75,8 +75,8 @@ test('shares follow the weights within three sigma', () => {
 	}
 });
 
-test('a higher weight never lowers a score, and weight 1 is one hash', () => {
-	fc.assert(
+test('a higher weight never lowers a score, and weight 1 is one hash', async () => {
+	await fc.assert(
 		fc.property(fc.string(), fc.integer({ min: 1, max: 20 }), (key, weight) => {
 			const id = nodeId('n');
 			assert.ok(score(key, { id, weight: weight + 1 }) >= score(key, { id, weight }));
@@ -84,8 +84,8 @@ test('a higher weight never lowers a score, and weight 1 is one hash', () => {
 	);
 });
 
-test('jitter stays below its bound and is the same in every replay', () => {
-	fc.assert(
+test('jitter stays below its bound and is the same in every replay', async () => {
+	await fc.assert(
 		fc.property(fc.string(), fc.nat(), fc.integer({ min: 1, max: 10_000 }), (key, attempt, below) => {
 			const value = jitter(nodeId('n'), key, attempt, below);
 			assert.ok(Number.isInteger(value) && value >= 0 && value < below);

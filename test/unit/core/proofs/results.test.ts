@@ -22,12 +22,12 @@ const resultOf = (work: WorkId, byte: number, skipped: Bitfield = Bitfield.empty
 	proveMs: 1,
 });
 
-test('the order of results is total: fewest skips, then the lower hash', () => {
+test('the order of results is total: fewest skips, then the lower hash', async () => {
 	const ranked = fc.record({ skips: fc.nat({ max: 3 }), byte: fc.nat({ max: 5 }) }).map(({ skips, byte }) => {
 		const result = resultOf('00'.repeat(32) as WorkId, byte, Bitfield.of(Array.from({ length: skips }, (_, i) => i)));
 		return { result, hash: hex32(`0${byte}`.repeat(32)) };
 	});
-	fc.assert(
+	await fc.assert(
 		fc.property(ranked, ranked, ranked, (a, b, c) => {
 			const sign = (x: typeof a, y: typeof a): number => Math.sign(compareResults(x, y));
 			assert.equal(sign(a, b) + sign(b, a), 0);

@@ -55,9 +55,9 @@ const backed = (made: CoreBench, sectors: Bitfield = all): readonly number[] => 
 	return [...backedSkips(made.state, work, sectors)];
 };
 
-test('a skip is backed only when every holder has refused the sector', () => {
+test('a skip is backed only when every holder has refused the sector', async () => {
 	const subset = fc.subarray([0, 1, 2, 3]).map((numbers) => Bitfield.of(numbers));
-	fc.assert(
+	await fc.assert(
 		fc.property(subset, subset, subset, subset, (store, other, storeRefuses, otherRefuses) => {
 			const made = bench();
 			if (store.size > 0) hold(made, 'store', store);

@@ -52,8 +52,8 @@ function turned(value: unknown): unknown {
 	);
 }
 
-test('all kinds of plain data round-trip across several chunks', () => {
-	fc.assert(
+test('all kinds of plain data round-trip across several chunks', async () => {
+	await fc.assert(
 		fc.property(fc.array(fc.array(anyValue, { maxLength: 4 }), { maxLength: 4 }), (parts) => {
 			const packer = new Packer();
 			const unpacker = new Unpacker();
@@ -77,12 +77,12 @@ function shown(_name: string, value: unknown): unknown {
 	return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-test('equal data have equal bytes, whatever the order in which fields were set', () => {
-	fc.assert(fc.property(anyValue, (value) => assert.deepEqual(packed(turned(value)), packed(value))));
+test('equal data have equal bytes, whatever the order in which fields were set', async () => {
+	await fc.assert(fc.property(anyValue, (value) => assert.deepEqual(packed(turned(value)), packed(value))));
 });
 
-test('writing in steps gives the same bytes as writing at once', () => {
-	fc.assert(
+test('writing in steps gives the same bytes as writing at once', async () => {
+	await fc.assert(
 		fc.property(anyValue, (value) => {
 			const packer = new Packer();
 			for (const _ of packer.putInSteps(value));
@@ -99,8 +99,8 @@ test("a snapshot can pause between the miners of a storage node's holdings", () 
 	assert.equal(Math.round(Math.max(...steps) / packed(scattered).length), 1);
 });
 
-test('a statement is stored as its raw bytes, and its envelope is decoded from them', () => {
-	fc.assert(
+test('a statement is stored as its raw bytes, and its envelope is decoded from them', async () => {
+	await fc.assert(
 		fc.property(anyEnvelope, (envelope) => {
 			const raw = sealEnvelope(envelope, () => new Uint8Array(64));
 			const bytes = packed({ envelope, raw });
@@ -123,13 +123,13 @@ test('floats, functions and class instances are rejected', () => {
 		assert.throws(() => packed(value), /the core holds/);
 });
 
-test('arbitrary bytes decode to bounded output or are rejected as malformed', () => {
+test('arbitrary bytes decode to bounded output or are rejected as malformed', async () => {
 	const valid = fc.tuple(anyValue, fc.nat(), fc.nat(255)).map(([value, at, byte]) => {
 		const bytes = packed(value);
 		bytes[at % bytes.length] = byte;
 		return bytes;
 	});
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), valid), (bytes) => {
 			try {
 				for (const _ of new Unpacker().read(bytes));

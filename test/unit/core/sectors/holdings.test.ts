@@ -51,7 +51,7 @@ test('peer holdings last seven days, counted from the first known epoch if they 
 	assert.deepEqual(counting(102 + limits.holdingsEpochs), [false, false]);
 });
 
-test('the cached holders of a set of sectors follow every change of the holdings, the roster and the epoch', () => {
+test('the cached holders of a set of sectors follow every change of the holdings, the roster and the epoch', async () => {
 	const members = { self: ['storage', 'chain'], a: ['storage'], b: ['storage'] };
 	const change = fc.record({
 		kind: fc.constantFrom('own', 'hold', 'page', 'roster', 'head'),
@@ -79,7 +79,7 @@ test('the cached holders of a set of sectors follow every change of the holdings
 			}
 		}
 	};
-	fc.assert(fc.property(fc.array(change, { minLength: 10 }), play), { numRuns: 50 });
+	await fc.assert(fc.property(fc.array(change, { minLength: 10 }), play), { numRuns: 50 });
 });
 
 const kept = (bench: CoreBench): readonly string[] => [...bench.disk.keys()].filter((key) => key.startsWith('h/'));

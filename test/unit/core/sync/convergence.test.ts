@@ -65,12 +65,12 @@ function knowledge(state: State) {
 	};
 }
 
-test('the same statements in any order, some twice, give the same leases, results and messages', () => {
+test('the same statements in any order, some twice, give the same leases, results and messages', async () => {
 	const { world, listener, said } = saidIn(11);
 	assert.ok(new Set(said.map(({ envelope }) => envelope.kind)).size >= 4, 'enough was said');
 	const first = knowledge(receive(listener, said, world));
 	assert.ok(first.challenges.length > 0);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.integer(), (seed) => {
 			const random = new Random(seed);
 			const shuffled = [...said, ...said.filter(() => random.chance(300))]

@@ -41,8 +41,8 @@ test('taking over a lease with the maximum term still gives a valid record', () 
 	assert.ok(leases.length > 0, 'it was claimed');
 });
 
-test('the newest record wins, and replaying an older one is not a sign of life', () => {
-	fc.assert(
+test('the newest record wins, and replaying an older one is not a sign of life', async () => {
+	await fc.assert(
 		fc.property(fc.array(fc.nat({ max: 9 }), { minLength: 1, maxLength: 20 }), (sequences) => {
 			const bench = new CoreBench({ self: ['prover'], other: ['prover'] });
 			let newest = -1;

@@ -218,14 +218,14 @@ function knowledge({ bench: { state } }: Listener, listeners: ReadonlySet<NodeId
 	};
 }
 
-test('statements of every kind merge to the same state in any order and with duplicates', () => {
+test('statements of every kind merge to the same state in any order and with duplicates', async () => {
 	const shuffled = (of: readonly Envelope[], order: readonly number[]): readonly Envelope[] =>
 		of
 			.map((envelope, i) => ({ envelope, at: order[i] ?? 0 }))
 			.sort((a, b) => a.at - b.at)
 			.map(({ envelope }) => envelope);
 	const kinds = new Set<string>();
-	fc.assert(
+	await fc.assert(
 		fc.property(
 			fc.array(speech, { minLength: 4, maxLength: 24 }),
 			fc.array(fc.nat(), { minLength: 24, maxLength: 24 }),
@@ -296,8 +296,8 @@ class Circle {
 	}
 }
 
-test('members with different subsets of the statements converge after a few rounds', () => {
-	fc.assert(
+test('members with different subsets of the statements converge after a few rounds', async () => {
+	await fc.assert(
 		fc.property(
 			fc.array(fc.tuple(speech, fc.subarray([0, 1, 2], { minLength: 1 })), { minLength: 1, maxLength: 24 }),
 			(heard) => {

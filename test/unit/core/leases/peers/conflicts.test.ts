@@ -17,8 +17,8 @@ const contender = fc
 	})
 	.map(({ node, rank, ...change }) => ({ node, rank, lease: lease(change) }));
 
-test('the order of two live leases is total: antisymmetric and transitive', () => {
-	fc.assert(
+test('the order of two live leases is total: antisymmetric and transitive', async () => {
+	await fc.assert(
 		fc.property(contender, contender, contender, fc.integer({ min: 1, max: 4 }), (a, b, c, lowest) => {
 			const compare = (x: typeof a, y: typeof a): number => Math.sign(compareContenders(x, y, lowest));
 			assert.equal(compare(a, b) + compare(b, a), 0);

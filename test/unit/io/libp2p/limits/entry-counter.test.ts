@@ -40,8 +40,8 @@ const shape = fc.record({
 	ihaves: fc.nat(5),
 });
 
-test('the entry count does not depend on chunk boundaries', () => {
-	fc.assert(
+test('the entry count does not depend on chunk boundaries', async () => {
+	await fc.assert(
 		fc.property(
 			fc.array(shape, { maxLength: 10 }),
 			fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 20 }),
@@ -63,8 +63,8 @@ test('the entry count does not depend on chunk boundaries', () => {
 	);
 });
 
-test('a malformed frame does not affect the count of the next', () => {
-	fc.assert(
+test('a malformed frame does not affect the count of the next', async () => {
+	await fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), shape, (noise, good) => {
 			const counter = new EntryCounter(MAX);
 			assert.ok(counter.count(Buffer.concat([varint(noise.length), noise])) !== undefined);

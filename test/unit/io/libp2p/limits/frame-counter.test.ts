@@ -9,8 +9,8 @@ const MAX = 1000;
 
 const frame = (length: number): Buffer => Buffer.concat([varint(length), Buffer.alloc(length, 0xff)]);
 
-test('the frame count does not depend on chunk boundaries', () => {
-	fc.assert(
+test('the frame count does not depend on chunk boundaries', async () => {
+	await fc.assert(
 		fc.property(
 			fc.array(fc.integer({ min: 0, max: MAX }), { maxLength: 20 }),
 			fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 20 }),
@@ -35,8 +35,8 @@ test('the frame count does not depend on chunk boundaries', () => {
 	);
 });
 
-test('an oversized frame is detected from its prefix alone', () => {
-	fc.assert(
+test('an oversized frame is detected from its prefix alone', async () => {
+	await fc.assert(
 		fc.property(fc.integer({ min: MAX + 1, max: 2 ** 53 - 1 }), (length) => {
 			const counter = new FrameCounter(MAX);
 			assert.equal(counter.count(frame(3)), 1);

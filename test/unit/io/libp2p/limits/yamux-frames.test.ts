@@ -51,8 +51,8 @@ const isStray = (frames: readonly Frame[], { type, stream }: Frame, index: numbe
 	stream !== OPEN &&
 	!frames.slice(0, index + 1).some((other) => opens(other) && other.stream === stream);
 
-test('frame counts do not depend on chunk boundaries', () => {
-	fc.assert(
+test('frame counts do not depend on chunk boundaries', async () => {
+	await fc.assert(
 		fc.property(
 			fc.array(frame, { maxLength: 20 }),
 			fc.array(fc.integer({ min: 1, max: 500 }), { minLength: 1, maxLength: 20 }),

@@ -28,8 +28,8 @@ function prefix(total: number, header: number, rest = ''): Buffer {
 	return Buffer.concat([bytes, Buffer.from(rest)]);
 }
 
-test('frames survive the pipe whatever the chunks are', () => {
-	fc.assert(
+test('frames survive the pipe whatever the chunks are', async () => {
+	await fc.assert(
 		fc.property(frames, fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1 }), (sent, cuts) => {
 			const bytes = Buffer.concat(sent.flatMap(({ header, body }) => [frameHead(header, body.length), body]));
 			const decoder = new FrameDecoder();

@@ -82,7 +82,7 @@ for (const [text, code, names] of bad) {
 	});
 }
 
-test('a name with a missing letter gets the right suggestion', () => {
+test('a name with a missing letter gets the right suggestion', async () => {
 	const names = configReference()
 		.split(/^## /m)
 		.flatMap((part) => {
@@ -91,7 +91,7 @@ test('a name with a missing letter gets the right suggestion', () => {
 			return section === undefined ? keys : [...keys, { header: undefined, key: section }];
 		});
 	assert.ok(names.length > 25);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.constantFrom(...names), fc.nat({ max: 20 }), ({ header = '', key }, at) => {
 			fc.pre(key[at % key.length] !== '_');
 			const typo = key.slice(0, at % key.length) + key.slice((at % key.length) + 1);

@@ -75,11 +75,11 @@ test('of concurrent edits, a key removal wins, then a rotation, then a key addit
 	for (const [i, winner] of ranked.entries()) for (const loser of ranked.slice(i + 1)) wins(winner, loser);
 });
 
-test('any two branches have exactly one winner, unless each removes a key that signed the other', () => {
+test('any two branches have exactly one winner, unless each removes a key that signed the other', async () => {
 	const base = edited(withSpare, 'first', addKey('second'));
 	const changes = [set('a', { slots: 2 }), set('b', { slots: 3 }), rotate('1'), rotate('2'), addKey('third')];
 	const branch = fc.array(fc.constantFrom(...changes, removeKey('second')), { minLength: 1, maxLength: 4 });
-	fc.assert(
+	await fc.assert(
 		fc.property(branch, branch, fc.constantFrom('spare', 'second'), (ours, theirs, other) => {
 			const one = edited(base, 'first', ...new Set(ours));
 			const two = edited(

@@ -73,7 +73,7 @@ test('duplicates, invalid ids, unknown miners and unknown peers are rejected', (
 	);
 });
 
-test('editing a member changes only the given fields and keeps names unique', () => {
+test('editing a member changes only the given fields and keeps names unique', async () => {
 	const roster = withPeer(withMiner(first, { miner: actorId(500), sender: otherSender }), peerOf('b', { slots: 3 }));
 	const before = roster.peers.find(({ name }) => name === 'b') as RosterPeer;
 	const [a] = first.peers as [RosterPeer];
@@ -88,7 +88,7 @@ test('editing a member changes only the given fields and keeps names unique', ()
 		},
 		{ requiredKeys: [] },
 	);
-	fc.assert(
+	await fc.assert(
 		fc.property(changes, fc.constantFrom(before.id, before.name), (change, idOrName) => {
 			const changed = withChangedPeer(roster, idOrName, change);
 			assert.equal(changed.version, roster.version + 1);
@@ -140,7 +140,7 @@ test('adding, editing and removing a miner each increment the version', () => {
 	throwsCode(() => withoutMiner(bound, actorId(2000)), 'roster-miner-used');
 });
 
-test('only the operator’s signature over exactly these bytes counts', () => {
+test('only the operator’s signature over exactly these bytes counts', async () => {
 	const signed = signRoster(first, operator);
 	assert.equal(verifyRoster(signed.bytes, operator.id, operator, 'x').hash, signed.hash);
 	throwsCode(() => verifyRoster(signed.bytes, Ed25519Identity.generate().id, operator, 'x'), 'roster-signature');
@@ -148,7 +148,7 @@ test('only the operator’s signature over exactly these bytes counts', () => {
 		() => verifyRoster(signRoster(first, Ed25519Identity.generate()).bytes, operator.id, operator, 'x'),
 		'roster-signature',
 	);
-	fc.assert(
+	await fc.assert(
 		fc.property(fc.nat({ max: signed.bytes.length - 1 }), fc.integer({ min: 1, max: 255 }), (at, flip) => {
 			const forged = Uint8Array.from(signed.bytes);
 			forged[at] = (forged[at] as number) ^ flip;

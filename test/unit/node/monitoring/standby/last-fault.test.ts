@@ -13,7 +13,7 @@ const path = fc.record({ id: fc.option(id), sectors: fc.nat(2), problem: fc.cons
 const outage = fc.constantFrom(undefined, { certain: Bitfield.empty, count: 1, isDown: false });
 const sources = { core: { epoch: () => 1 }, health: { runningPaths: () => [] }, interruptions: { last: () => {} } };
 
-test('a store is found to be unserved exactly when a search of every machine finds that', () => {
+test('a store is found to be unserved exactly when a search of every machine finds that', async () => {
 	const site = fc.record({ machines: fc.array(machine, { maxLength: 4 }), paths: fc.array(path), outage });
 	const property = fc.property(site, ({ machines, paths, outage }) => {
 		const running = machines.filter(({ isUp }) => isUp);
@@ -24,5 +24,5 @@ test('a store is found to be unserved exactly when a search of every machine fin
 		const seen = { machines, outage, summary: { paths }, skips: [], setup: UNKNOWN_SETUP };
 		assert.equal(lastFault(sources, seen, undefined)?.cause, expected ? 'unreadable' : undefined);
 	});
-	fc.assert(property, { numRuns: 2_000 });
+	await fc.assert(property, { numRuns: 2_000 });
 });

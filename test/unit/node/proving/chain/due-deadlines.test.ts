@@ -57,8 +57,8 @@ test('a negative period start still yields the first deadline on time', () => {
 	});
 });
 
-test('active deadlines contain the head and are sorted by challenge', () => {
-	fc.assert(
+test('active deadlines contain the head and are sorted by challenge', async () => {
+	await fc.assert(
 		fc.property(fc.integer({ min: -3000, max: 3000 }), fc.nat({ max: 20_000 }), (periodStart, height) => {
 			const info = infoAt(periodStart, height);
 			const due = dueDeadlines(info);

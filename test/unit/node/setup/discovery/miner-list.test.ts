@@ -99,7 +99,7 @@ test('an error quotes no item that could be a secret', () => {
 	assert.throws(() => parseMinerList('f01000 eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9'), /such as "f01000"$/);
 });
 
-test('the other cells of an exported table never change its miners', () => {
+test('the other cells of an exported table never change its miners', async () => {
 	const pieces = fc.constantFrom('Acme', '1500', ' ', '  ', ',', ';', '|', '\t', '\n', '"', ' #1', '，', "'");
 	const cell = fc.array(pieces, { maxLength: 4 }).map((parts) => parts.join(''));
 	const rows = fc.array(fc.tuple(cell, fc.integer({ min: 1000, max: 4_000_000 }), cell), { minLength: 1 });
@@ -110,5 +110,5 @@ test('the other cells of an exported table never change its miners', () => {
 		const text = lines.map((cells) => cells.map(quote).join(delimiter)).join('\r\n');
 		assert.deepEqual(parseMinerList(text), [...new Set(table.map(([, id]) => id))]);
 	});
-	fc.assert(property, { seed: 55, numRuns: 300 });
+	await fc.assert(property, { seed: 55, numRuns: 300 });
 });
