@@ -77,6 +77,9 @@ type Digests = { ours: string; theirs: string };
 type Sectors = OfMiner & { sectors: string; count: number; deadline: number; epochsLeft: number };
 type Skips = { skipped: number; sectors: number; first: string };
 
+/** The `code` in the facts of `full-node-unusable` if that full node still serves proofs. */
+export const DEGRADED = 'degraded';
+
 export interface AlarmRow {
 	/** Null if no proof depends on it. */
 	readonly component: Component | null;

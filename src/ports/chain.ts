@@ -13,7 +13,7 @@ import type {
 	TipSetKey,
 } from '../domain/chain.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../domain/ids.ts';
-import type { IncludedGas, Message, SignedMessage } from '../domain/message.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../domain/message.ts';
 
 /**
  * A full node. All state is read at an explicit tipset. Methods reject with `chain-unreachable`, `chain-timeout`,
@@ -61,6 +61,8 @@ export interface Chain {
 	marketPremium(sender: string, at: TipSetKey): Promise<AttoFil>;
 	/** The CID, the gas limit and the prices of each distinct message in the tipset. */
 	includedGas(at: TipSetKey): Promise<readonly IncludedGas[]>;
+	/** The tipset's SubmitWindowedPoSt messages to the miner, including those that failed. */
+	includedProofs(miner: ActorId, at: TipSetKey): Promise<readonly IncludedMessage[]>;
 	/** The mpool's pending messages from these key addresses, unordered. A miner's address selects the proofs sent to it. */
 	pending(senders: readonly string[]): Promise<readonly SignedMessage[]>;
 	/**

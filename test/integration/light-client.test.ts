@@ -88,7 +88,6 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 		following,
 		monitoring,
 		follower,
-		senders,
 		miners,
 		views,
 		pending,
@@ -100,15 +99,11 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 }
 
 test('40 idle miners stay within the budget, and a fault outside its deadline shows at once', async (t) => {
-	const { calls, pass, amend, senders, miners, follower } = await fleet(t, 40);
+	const { calls, pass, amend } = await fleet(t, 40);
 	await pass(2);
 	calls.length = 0;
 	await pass(15);
 	assert.ok(calls.length / 15 <= BUDGET, JSON.stringify(Object.entries(Object.groupBy(calls, String)).map(counted)));
-
-	calls.length = 0;
-	await Promise.all(miners.map((one) => senders.rehearse({ ...one, at: follower.head.key })));
-	assert.deepEqual(calls, ['GasEstimateMessageGas']);
 
 	calls.length = 0;
 	amend(faultSectors('f01007', Bitfield.of([1])));

@@ -14,7 +14,7 @@ import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { badResponse, isRpcError, mostInformative } from './errors.ts';
-import type { Failover } from './failover.ts';
+import { ask, type Failover, retryRateLimited } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** Pushed messages for which the node remembers which full nodes have accepted them. */
@@ -107,11 +107,11 @@ export class Broadcast {
 			method,
 			params: [signedMessageToJson(signed)],
 			read: (result: unknown) => cidFromJson(result, 'message CID'),
-		};
+		} as const;
 		if (!offers.has(endpoint)) offers.set(endpoint, undefined);
 		try {
-			const send = () => this.#failover.use(endpoint, () => endpoint.call(request, this.#signal));
-			const answer = await this.#failover.retryRateLimited(send, this.#signal);
+			const send = () => this.#failover.use(endpoint, () => ask(endpoint, request, this.#signal));
+			const answer = await retryRateLimited(this.#ports.clock, send, endpoint.timeoutMs, this.#signal);
 			if (answer !== cid) throw badResponse(method, `${answer} is not the CID of the message that was pushed`);
 		} catch (error) {
 			if (!isRpcError(error, ALREADY_POOLED)) {

@@ -3,9 +3,8 @@
  * 400 or 500 and a JSON body, and a bare 401 for a bad token.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Step } from '../../domain/setup.ts';
-import { METHOD_NOT_FOUND } from './json-rpc.ts';
+import { INVALID_PARAMS, METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
  * Forest's JSON-RPC codes for an invalid, expired or insufficient token, even with HTTP 200. -32600 normally means a
@@ -18,6 +17,12 @@ const NEW_TOKEN = `Save a new token in the token_file of that full node under [c
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
+/** Errors with which a working full node answers: about an actor, about an estimate, and about a message for its mpool. */
+const ANSWERS = [
+	/actor not found|actor code is not account/,
+	/message execution failed|out of gas/,
+	/already (exists|in mempool)|too low|gas price is lower|enough funds/,
+];
 
 /** True if the full node did not respond. */
 export function isUnreachable(error: unknown): boolean {
@@ -31,6 +36,13 @@ export function isRateLimited(error: unknown): boolean {
 /** True if the failure is specific to this full node, so another one may succeed. */
 export function mayFailOver(error: unknown): boolean {
 	return isUnreachable(error) || isPosterError(error, 'chain-network', 'chain-permission', 'chain-bad-answer');
+}
+
+/** True if the same call may succeed at once. A timeout has taken too long to try again, and a rate limit needs a pause. */
+export function mayBeRandom(error: unknown): error is PosterError {
+	if (!isPosterError(error, 'chain-rpc', 'chain-unreachable') || isRateLimited(error)) return false;
+	if (isMissingMethod(error) || error.meta['rpcCode'] === INVALID_PARAMS) return false;
+	return !ANSWERS.some((text) => text.test(error.message));
 }
 
 export function isMissingMethod(error: unknown): boolean {
@@ -105,11 +117,20 @@ export function missingMethods(url: string, methods: readonly string[]): PosterE
 	});
 }
 
-export function hiddenMarket(url: string, methods: readonly string[]): PosterError {
-	const message = `the full node at ${url} lacks ${methods.join(', ')}, so the mesh may not see what other messages pay`;
+export function missingWanted(url: string, methods: readonly string[]): PosterError {
+	const message = `the full node at ${url} lacks or fails ${methods.join(', ')}. Proofs still land, but their fees, recoveries or monitoring may suffer`;
 	return new PosterError('chain-rpc', message, {
-		advice: `Allow ${methods.join(' and ')} in the full node's proxy. While the market is unknown, a stuck proof may pay up to the fee limit in the last ${limits.hurryEpochs} epochs of its deadline.`,
+		advice: `Allow ${methods.join(' and ')} in the full node's proxy.`,
 		meta: { url, methods: methods.join(','), optional: true },
+	});
+}
+
+export function flaky(url: string, cause: PosterError): PosterError {
+	return new PosterError('chain-rpc', `the full node at ${url} fails some calls at random: ${cause.message}`, {
+		cause,
+		advice:
+			"Check the full node's log. If this address is a load balancer, list each daemon behind it in chain.url and chain.fallback instead, and run `poster-node reload`.",
+		meta: { url, optional: true },
 	});
 }
 

@@ -8,17 +8,77 @@
  *
  * There are three ways to make a call: `call` tries the nodes in turn, `use` asks a given one, and `each` asks all.
  * heads.ts and fork-choice.ts change the current node with `prefer` and `leave`.
+ *
+ * A failed call is repeated in two cases: by `ask` after an error that may be random, before the next node gets its
+ * turn, and by `retryRateLimited` after a rate limit, if no node has answered.
  */
-import { assert, isPosterError } from '../../domain/errors.ts';
+import { assert, isPosterError, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import { isRateLimited, mayFailOver, mostInformative, timedOut } from './errors.ts';
-import type { RpcEndpoint } from './rpc-endpoint.ts';
+import { isRateLimited, mayBeRandom, mayFailOver, mostInformative, timedOut } from './errors.ts';
+import type { Method } from './methods.ts';
+import type { RpcEndpoint, RpcRequest } from './rpc-endpoint.ts';
 
-/** The first and the longest pause before a rate-limited call is repeated. It fails after `limits.chainCallMs`. */
+/** The first and the longest pause before a rate-limited call is repeated. */
 const RATE_LIMIT_RETRY_MS = 100;
 const RATE_LIMIT_RETRY_MAX_MS = 2_000;
+/** If half of all calls fail, one in a million fails this often in a row. */
+export const ATTEMPTS = 20;
+/** No repeat starts later than this, so a full node that fails slowly or hangs is given up as soon as without them. */
+const REPEAT_MS = 2_000;
+/** After all attempts have failed, the method is not repeated for this long, to spare a full node that is down. */
+const REST_MS = 10_000;
+
+export interface ChainRequest<T> extends RpcRequest<T> {
+	readonly method: Method;
+	/** True for further errors that are a proper answer to this call, and so are not repeated. */
+	readonly isAnswer?: (error: PosterError) => boolean;
+}
+
+/**
+ * Makes one call to one full node, and repeats it after an error that may be random. It does not pause, because a load
+ * balancer gives the next attempt to another daemon. The call must be safe to run twice.
+ */
+export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, signal: AbortSignal): Promise<T> {
+	const { clock, restsUntil } = endpoint;
+	const { method, isAnswer } = request;
+	const start = clock.now();
+	const isResting = start < (restsUntil.get(method) ?? start);
+	let failure: PosterError | undefined;
+	for (let attempt = 1; ; attempt++) {
+		try {
+			const answer = await endpoint.call(request, signal);
+			restsUntil.delete(method);
+			endpoint.randomFailure ??= failure;
+			return answer;
+		} catch (error) {
+			if (isResting || signal.aborted || !mayBeRandom(error) || isAnswer?.(error)) throw error;
+			failure = error;
+		}
+		if (attempt === ATTEMPTS || clock.now() - start >= REPEAT_MS) break;
+	}
+	restsUntil.set(method, clock.now() + REST_MS);
+	throw failure;
+}
+
+/** A rate limit is no outage, so the call is repeated for `patienceMs`. */
+export async function retryRateLimited<T>(
+	clock: Clock,
+	call: () => Promise<T>,
+	patienceMs: number,
+	signal: AbortSignal,
+): Promise<T> {
+	const end = clock.now() + patienceMs;
+	for (let pauseMs: number = RATE_LIMIT_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RATE_LIMIT_RETRY_MAX_MS)) {
+		try {
+			return await call();
+		} catch (error) {
+			if (!isRateLimited(error) || clock.now() >= end) throw error;
+		}
+		await clock.sleep(pauseMs, signal);
+	}
+}
 
 export class Failover {
 	/** In order of preference. */
@@ -126,20 +186,7 @@ export class Failover {
 
 	/** Tries each usable endpoint, and waits for a rate limit only if none answers. Rejects with the most informative error. */
 	call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
-		return this.retryRateLimited(() => this.#tryEach(run, signal), signal);
-	}
-
-	/** A rate limit is no outage, so the call is repeated for as long as one call may take. */
-	async retryRateLimited<T>(call: () => Promise<T>, signal: AbortSignal): Promise<T> {
-		const end = this.#clock.now() + limits.chainCallMs;
-		for (let pauseMs: number = RATE_LIMIT_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RATE_LIMIT_RETRY_MAX_MS)) {
-			try {
-				return await call();
-			} catch (error) {
-				if (!isRateLimited(error) || this.#clock.now() >= end) throw error;
-			}
-			await this.#clock.sleep(pauseMs, signal);
-		}
+		return retryRateLimited(this.#clock, () => this.#tryEach(run, signal), this.#current.timeoutMs, signal);
 	}
 
 	async #tryEach<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {

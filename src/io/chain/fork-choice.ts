@@ -13,7 +13,8 @@ import type { TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { Failover } from './failover.ts';
+import { ask, type Failover } from './failover.ts';
+import type { Method } from './methods.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** Timeout of each call in a head comparison. */
@@ -118,7 +119,7 @@ export class ForkChoice {
 	/** Returns undefined if the full node does not deliver the tipset in time. */
 	async #readTip(
 		endpoint: RpcEndpoint,
-		method: string,
+		method: Method,
 		params: unknown[],
 		signal: AbortSignal,
 	): Promise<Tip | undefined> {
@@ -131,7 +132,7 @@ export class ForkChoice {
 			return { ...tipSetFromJson(result), endpoint, parentWeight };
 		};
 		try {
-			const answer = this.#failover.use(endpoint, () => endpoint.call({ method, params, read }, stop));
+			const answer = this.#failover.use(endpoint, () => ask(endpoint, { method, params, read }, stop));
 			return await raceSignal(answer, stop);
 		} catch (error) {
 			if (!stop.aborted && !isPosterError(error)) throw error;

@@ -1,12 +1,22 @@
 /** Checks the health of one full node. No call fails over, so a broken fallback shows before a deadline needs it. */
-import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { behind, isUnreachable, missingPermission, staleTokenFile, timedOut } from './errors.ts';
-import type { Failover } from './failover.ts';
+import {
+	behind,
+	flaky,
+	isUnreachable,
+	mayBeRandom,
+	missingPermission,
+	staleTokenFile,
+	timedOut,
+	unusableState,
+} from './errors.ts';
+import { ask, type Failover } from './failover.ts';
+import { Flakiness } from './flakiness.ts';
 import type { ForkChoice } from './fork-choice.ts';
 import { walletHas } from './key-holders.ts';
-import { MethodCheck } from './methods.ts';
+import { MethodCheck } from './method-check.ts';
 import { NETWORK_NAME } from './network-check.ts';
 import { permissionsOf } from './permissions.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
@@ -26,6 +36,7 @@ export class HealthCheck {
 	readonly #methods: MethodCheck;
 	/** The senders whose keys each full node's wallet held at the last look. */
 	readonly #foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
+	readonly #flakiness = new WeakMap<RpcEndpoint, Flakiness>();
 
 	constructor(parts: HealthCheckParts) {
 		this.#parts = parts;
@@ -41,12 +52,13 @@ export class HealthCheck {
 	 *     chain-permission   the token is refused, or lacks the permission
 	 *     wallet-no-key      it cannot sign for one of the `senders`
 	 *     chain-token        the token in use works, but the one in its file does not
+	 *     chain-rpc          it serves, but fails at random or lacks a wanted method (`meta.optional`)
 	 */
 	async run(endpoint: RpcEndpoint, permissionAt: (url: string) => string, senders: readonly string[]): Promise<void> {
 		const { failover, forkChoice, signal } = this.#parts;
 		const needed = permissionAt(endpoint.url);
 		const checkToken = (one: RpcEndpoint): Promise<void> => this.#checkToken(one, permissionAt(one.url));
-		await failover.use(endpoint, () => this.#methods.run(endpoint, needed, signal));
+		const randomFailure = await this.#checkServing(endpoint, needed);
 		// The calls above have already proved read permission.
 		if (needed !== 'read') await checkToken(endpoint);
 		// A fork has its own alarm.
@@ -58,13 +70,38 @@ export class HealthCheck {
 		await endpoint.adoptToken(checkToken).catch((error: unknown) => {
 			throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
 		});
-		if (needed !== 'read') await this.#methods.runMarket(endpoint, signal);
+		if (randomFailure !== undefined) throw flaky(endpoint.url, randomFailure);
+		await this.#methods.runWanted(endpoint, needed, signal);
+	}
+
+	/** Why the full node counts as lost although it answers at times. Undefined if it does not. */
+	whyUnfit(endpoint: RpcEndpoint): string | undefined {
+		if (!this.#flakiness.get(endpoint)?.isUnfit) return undefined;
+		return `the full node at ${endpoint.url} has lately failed too many calls to serve a deadline`;
+	}
+
+	/** Rejects if the full node cannot serve a deadline now. Returns its latest random failure if it is flaky. */
+	async #checkServing(endpoint: RpcEndpoint, needed: string): Promise<PosterError | undefined> {
+		const { failover, clock, signal } = this.#parts;
+		const failure = await failover.use(endpoint, () => this.#methods.run(endpoint, needed, signal)).catch(expected);
+		const flakiness = this.#flakiness.get(endpoint) ?? new Flakiness();
+		this.#flakiness.set(endpoint, flakiness);
+		flakiness.update(clock.now(), endpoint.randomFailure, !failure);
+		endpoint.randomFailure = undefined;
+		// Such failures come and go, so they stay under the one warning. `whyUnfit` reports when there are too many.
+		if (flakiness.error && mayBeRandom(failure)) throw flaky(endpoint.url, failure);
+		// The follower reports an outage, but not an RPC error that keeps it from ever seeing a head.
+		if (failure?.code === 'chain-rpc' && failure.meta['method'] === NETWORK_NAME.method) {
+			throw unusableState(endpoint.url, NETWORK_NAME.method, failure);
+		}
+		if (failure) throw failure;
+		return flakiness.error;
 	}
 
 	async #checkToken(endpoint: RpcEndpoint, needed: string): Promise<void> {
 		const { signal } = this.#parts;
 		// Any call proves read permission, and hosted providers may block AuthVerify.
-		if (needed === 'read') await endpoint.call(NETWORK_NAME, signal);
+		if (needed === 'read') await ask(endpoint, NETWORK_NAME, signal);
 		else if (!(await permissionsOf(endpoint, needed, signal)).includes(needed)) {
 			throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
 		}
@@ -81,7 +118,7 @@ export class HealthCheck {
 		const oldestConfirmed = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
 		for (const sender of [...unconfirmed, ...oldestConfirmed]) {
 			found.delete(sender);
-			if (!(await endpoint.call(walletHas(sender), this.#parts.signal))) {
+			if (!(await ask(endpoint, walletHas(sender), this.#parts.signal))) {
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
 					advice: 'Import the key into every full node, or name a key file under [submitter].',
 					meta: { step: 'import', target: sender },

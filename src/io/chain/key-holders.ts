@@ -8,8 +8,8 @@
 import { readBoolean } from '../../codec/json-read.ts';
 import { expected, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Failover } from './failover.ts';
-import { RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
+import { ask, type ChainRequest, type Failover } from './failover.ts';
+import { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** The URLs of the only full nodes to ask for a key. Undefined if every full node should have it. */
 export type LendersOf = (address: string) => readonly string[] | undefined;
@@ -22,7 +22,7 @@ interface KeyHoldersParts {
 	readonly signal: AbortSignal;
 }
 
-export function walletHas(address: string): RpcRequest<boolean> {
+export function walletHas(address: string): ChainRequest<boolean> {
 	return { method: 'WalletHas', params: [address], read: (result) => readBoolean(result, 'WalletHas') };
 }
 
@@ -37,7 +37,7 @@ export class KeyHolders {
 	async has(address: string): Promise<boolean> {
 		const { failover, signal } = this.#parts;
 		const lenders = this.#lenders(address);
-		if (lenders === undefined) return failover.call((endpoint) => endpoint.call(walletHas(address), signal), signal);
+		if (lenders === undefined) return failover.call((endpoint) => ask(endpoint, walletHas(address), signal), signal);
 		return (await this.#firstWithKey(address, lenders)) !== undefined;
 	}
 
@@ -57,7 +57,7 @@ export class KeyHolders {
 		let failure: PosterError | undefined;
 		for (const endpoint of endpoints) {
 			if (refused.has(endpoint) && endpoint !== failover.current) continue;
-			const answer = await endpoint.call(request, signal).catch(expected);
+			const answer = await ask(endpoint, request, signal).catch(expected);
 			if (answer === true) return endpoint;
 			if (answer !== false) failure ??= answer;
 		}

@@ -41,17 +41,18 @@ import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
 import { badResponse, rpcError } from './errors.ts';
-import { Failover } from './failover.ts';
+import { ask, type ChainRequest, Failover, retryRateLimited } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
 import { HealthCheck } from './health-check.ts';
 import { post } from './json-rpc.ts';
 import { KeyHolders, type LendersOf, walletHas } from './key-holders.ts';
 import { searchMessage } from './message-search.ts';
-import { WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
+import { WINDOWED_POST_CHALLENGE_SEED } from './method-check.ts';
+import type { Method } from './methods.ts';
 import { NETWORK_NAME, NetworkCheck } from './network-check.ts';
 import { permissionsOf } from './permissions.ts';
-import { type ChainHttp, type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
+import { type ChainHttp, type EndpointOptions, RpcEndpoint } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
 /** Timeout of an optional read, such as the market premium, for which every view waits. */
@@ -77,7 +78,7 @@ export interface LotusChainOptions {
 	readonly endpoints: readonly EndpointOptions[];
 	/** Full nodes on any other network are not used. Undefined accepts every network. */
 	readonly network?: string;
-	/** Timeout of one call. */
+	/** Timeout of one call, and how long a call waits for a rate limit. */
 	readonly timeoutMs?: number;
 	readonly lendersOf?: LendersOf;
 }
@@ -129,6 +130,12 @@ export class LotusChain implements StateSource {
 		return this.#failover.endpoints.length > 1;
 	}
 
+	/** Undefined unless every full node fails too many calls to count as working (flakiness.ts). */
+	get whyUnfit(): string | undefined {
+		const reasons = this.#failover.endpoints.map((endpoint) => this.#health.whyUnfit(endpoint));
+		return reasons.includes(undefined) ? undefined : reasons[0];
+	}
+
 	/** The program of the full node in use. Undefined until it has answered. */
 	get program(): FullNodeProgram | undefined {
 		return this.#failover.current.program;
@@ -156,7 +163,8 @@ export class LotusChain implements StateSource {
 	 * `chain-network`, or the most informative error if all of them fail.
 	 */
 	async admit(): Promise<void> {
-		await this.#failover.each((endpoint) => this.#failover.admit(endpoint));
+		const admitAll = () => this.#failover.each((endpoint) => this.#failover.admit(endpoint));
+		await retryRateLimited(this.#components.clock, admitAll, this.#failover.current.timeoutMs, this.#closing.signal);
 	}
 
 	async close(): Promise<void> {
@@ -303,7 +311,7 @@ export class LotusChain implements StateSource {
 	}
 
 	readBlock(cid: string): Promise<Uint8Array> {
-		return this.#call('ChainReadObj', [{ '/': cid }], (result) => readBytes(result, 'block'));
+		return this.#readOptional('ChainReadObj', [{ '/': cid }], (result) => readBytes(result, 'block'));
 	}
 
 	accountKey(address: string, at: TipSetKey): Promise<string> {
@@ -364,7 +372,6 @@ export class LotusChain implements StateSource {
 		return this.#readOptional('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
 	}
 
-	/** The tipset's SubmitWindowedPoSt messages to the miner, including those that failed. */
 	includedProofs(miner: ActorId, at: TipSetKey): Promise<readonly IncludedMessage[]> {
 		return this.#call('ChainGetMessagesInTipset', [key(at)], (result) =>
 			lotus.includedCallsFromJson(result, minerAddress(miner), minerMethod.submitWindowedPoSt),
@@ -386,7 +393,7 @@ export class LotusChain implements StateSource {
 		return this.#broadcast.push(signed);
 	}
 
-	/** A failed call is not repeated on the next full node, because it may have sent the message. */
+	/** A failed call is repeated neither on this full node nor on the next, because it may have sent the message. */
 	async pushMessage(message: Message): Promise<SignedMessage> {
 		const { signal } = this.#closing;
 		const endpoint = await this.#keyHolders.choose(message.from);
@@ -412,7 +419,7 @@ export class LotusChain implements StateSource {
 		return this.#failover.endpoints.map((endpoint) => ({
 			url: endpoint.url,
 			permissions: () => permissionsOf(endpoint, 'sign', signal),
-			has: (address) => endpoint.call(walletHas(address), signal),
+			has: (address) => ask(endpoint, walletHas(address), signal),
 		}));
 	}
 
@@ -421,18 +428,18 @@ export class LotusChain implements StateSource {
 		return this.#call('WalletSignMessage', params, (result) => lotus.signedMessageFromJson(result));
 	}
 
-	#call<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
+	#call<T>(method: Method, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
 		return this.#request({ method, params, read });
 	}
 
 	/** The caller can do without the answer, so the read is brief, and its failure causes no failover. */
-	#readOptional<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return this.#failover.current.call({ method, params, read, timeoutMs: OPTIONAL_CALL_MS }, this.#closing.signal);
+	#readOptional<T>(method: Method, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
+		return ask(this.#failover.current, { method, params, read, timeoutMs: OPTIONAL_CALL_MS }, this.#closing.signal);
 	}
 
-	#request<T>(request: RpcRequest<T>): Promise<T> {
+	#request<T>(request: ChainRequest<T>): Promise<T> {
 		const { signal } = this.#closing;
-		return this.#failover.call((endpoint) => endpoint.call(request, signal), signal);
+		return this.#failover.call((endpoint) => ask(endpoint, request, signal), signal);
 	}
 }
 

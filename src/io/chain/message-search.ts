@@ -5,7 +5,7 @@ import type { MessageLookup } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText } from '../../domain/ids.ts';
 import { isRpcError } from './errors.ts';
-import type { Failover } from './failover.ts';
+import { ask, type Failover } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /**
@@ -30,8 +30,11 @@ export async function searchMessage(
 	signal: AbortSignal,
 ): Promise<MessageLookup | undefined> {
 	const read = (result: unknown) => (result === null ? undefined : lookupFromJson(result));
-	const search = (endpoint: RpcEndpoint, allowReplaced: boolean) =>
-		endpoint.call({ method: 'StateSearchMsg', params: [from, cidToJson(cid), lookback, allowReplaced], read }, signal);
+	const isAnswer = (error: unknown): boolean => isNotOnChain(error, cid) || isRpcError(error, REPLACED_BY);
+	const search = (endpoint: RpcEndpoint, allowReplaced: boolean) => {
+		const params = [from, cidToJson(cid), lookback, allowReplaced];
+		return ask(endpoint, { method: 'StateSearchMsg', params, read, isAnswer }, signal);
+	};
 	try {
 		return await failover.call(async (endpoint) => {
 			const lookup = await search(endpoint, true);

@@ -1,123 +1,58 @@
 /**
- * Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but
- * cannot. health-check.ts runs this for each full node.
+ * Says of every method that we call on a full node whether a proof needs it. A call of any other method does not
+ * compile. method-check.ts probes these lists, and the manual names the needed methods.
  *
- * Each check makes one real read of challenge randomness. The other methods are only probed for their existence, and
- * one that was found is not probed again for `METHOD_CHECK_MS`.
+ * Invariant: a method outside `NEEDED` may fail or hang in every call, and the proofs still land.
  */
-import { hex32FromJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
-import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';
-import { isPosterError } from '../../domain/errors.ts';
-import type { Clock } from '../../ports/clock.ts';
-import { hiddenMarket, isMissingMethod, isRateLimited, missingMethods, unusableState } from './errors.ts';
-import { INVALID_PARAMS } from './json-rpc.ts';
-import type { RpcEndpoint } from './rpc-endpoint.ts';
 
-/** Interval at which a full node is asked for each method that a deadline needs. Lotus logs an error for each probe. */
-const METHOD_CHECK_MS = 6 * 3_600_000;
-/** Domain separation tag of randomness (go-state-types `crypto/randomness.go`). */
-export const WINDOWED_POST_CHALLENGE_SEED = 4;
+/** By the permission that a node's roles need. Each permission also needs the methods of the weaker ones. */
+export const NEEDED = {
+	read: [
+		'ChainHead',
+		'StateNetworkName',
+		'StateGetActor',
+		'StateMinerInfo',
+		'StateMinerProvingDeadline',
+		'StateMinerDeadlines',
+		'StateMinerPartitions',
+		'StateMinerSectors',
+		'StateGetRandomnessFromBeacon',
+	],
+	// Without MpoolPending, a submitter protects its nonces by sending only just before the close.
+	write: ['StateGetRandomnessFromTickets', 'MpoolPending', 'MpoolPush'],
+	sign: ['WalletSignMessage'],
+	/** Only for a borrowed key, so it is not probed. */
+	borrow: ['MpoolPushMessage'],
+} as const;
 
-const READS = [
-	'Version',
-	'ChainGetTipSetByHeight',
-	'StateMinerProvingDeadline',
-	'StateMinerDeadlines',
-	'StateMinerPartitions',
-	'StateMinerSectors',
-	'StateMinerInfo',
-	'StateMinerAvailableBalance',
-	'StateGetActor',
-	'StateLookupID',
-	'StateGetRandomnessFromBeacon',
-	'StateGetRandomnessFromTickets',
-	'StateSearchMsg',
-];
-const WRITES = [...READS, 'GasEstimateMessageGas', 'MpoolPending', 'MpoolGetNonce', 'MpoolPush'];
-/** Without these, a submitter still sends, but does not see what other messages pay. */
-const MARKET = ['GasEstimateGasPremium', 'ChainGetMessagesInTipset'];
-/** By the permission that the node's roles need. */
-const METHODS: Readonly<Record<string, readonly string[]>> = {
-	read: READS,
-	write: WRITES,
-	sign: [...WRITES, 'WalletHas', 'WalletSignMessage'],
-};
+/** Without these, monitoring, fees or recoveries suffer, so the operator gets a warning. */
+export const WANTED = {
+	read: ['Version', 'ChainGetTipSetByHeight', 'StateLookupID', 'StateMinerAvailableBalance', 'StateSearchMsg'],
+	write: ['GasEstimateMessageGas', 'GasEstimateGasPremium', 'ChainGetMessagesInTipset', 'MpoolGetNonce'],
+	sign: ['WalletHas'],
+} as const;
 
-export class MethodCheck {
-	readonly #clock: Clock;
-	/** When each full node last showed that it has each method. */
-	readonly #foundAt = new WeakMap<RpcEndpoint, Map<string, number>>();
+/** Some full nodes lack these, or only one feature uses them. They are not probed. */
+export const OTHERS = [
+	'AuthVerify',
+	'ChainReadObj',
+	'MinerGetBaseInfo',
+	'StateAccountKey',
+	'StateGetNetworkParams',
+	'StateMinerPower',
+	'StateNetworkVersion',
+	'StateSectorExpiration',
+	'WalletSign',
+] as const;
 
-	constructor(clock: Clock) {
-		this.#clock = clock;
-	}
+export type Method =
+	| (typeof NEEDED)[keyof typeof NEEDED][number]
+	| (typeof WANTED)[keyof typeof WANTED][number]
+	| (typeof OTHERS)[number];
 
-	/** Rejects `chain-rpc` with `meta.methods` if methods are missing or fail, or with the reason why a call got no answer. */
-	async run(endpoint: RpcEndpoint, permission: string, signal: AbortSignal): Promise<void> {
-		const found = this.#foundAt.get(endpoint) ?? new Map<string, number>();
-		// If this check gets no answer, the next one starts over, because another server may then have the address.
-		this.#foundAt.delete(endpoint);
-		const challengeError = await drawChallenge(endpoint, signal);
-		// A method that has just gone missing means that all earlier answers may be outdated.
-		if (isMissingMethod(challengeError) && found.has('StateGetRandomnessFromBeacon')) found.clear();
-		const required = METHODS[permission] ?? READS;
-		const missing = await this.#findMissing(found, required, (method) => hasMethod(endpoint, method, signal));
-		this.#foundAt.set(endpoint, found);
-		if (missing.length > 0) throw missingMethods(endpoint.url, missing);
-		if (challengeError !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', challengeError);
-	}
+type ByPermission = Readonly<Record<'read' | 'write' | 'sign', readonly Method[]>>;
 
-	/** Rejects `chain-rpc` with `meta.methods` and `meta.optional` if the full node does not show the market. Call it after `run`. */
-	async runMarket(endpoint: RpcEndpoint, signal: AbortSignal): Promise<void> {
-		const missing = await this.#findMissing(this.#foundAt.get(endpoint) ?? new Map(), MARKET, (method) =>
-			hasMethod(endpoint, method, signal).catch((error: unknown) => {
-				// A method that the full node refuses is as useless as one that it lacks.
-				if (isPosterError(error, 'chain-rpc', 'chain-permission') && !isRateLimited(error)) return false;
-				throw error;
-			}),
-		);
-		if (missing.length > 0) throw hiddenMarket(endpoint.url, missing);
-	}
-
-	/** Tests the methods that were not found recently. */
-	async #findMissing(
-		found: Map<string, number>,
-		methods: readonly string[],
-		has: (method: string) => Promise<boolean>,
-	): Promise<readonly string[]> {
-		const now = this.#clock.now();
-		const missing: string[] = [];
-		for (const method of methods) {
-			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < METHOD_CHECK_MS) continue;
-			if (await has(method)) found.set(method, now);
-			else missing.push(method);
-		}
-		return missing;
-	}
-}
-
-/**
- * Draws challenge randomness, which is the first step of every deadline. The call is cheap, but needs the full node's
- * own copy of the chain. Returns the full node's error if it fails there, and rejects if there is no answer.
- */
-async function drawChallenge(endpoint: RpcEndpoint, signal: AbortSignal): Promise<Error | undefined> {
-	const { height, key } = await endpoint.call({ method: 'ChainHead', params: [], read: tipSetFromJson }, signal);
-	const params = [WINDOWED_POST_CHALLENGE_SEED, height, null, tipSetKeyToJson(key)];
-	const read = (result: unknown): undefined => void hex32FromJson(result, 'randomness');
-	return endpoint.call({ method: 'StateGetRandomnessFromBeacon', params, read }, signal).catch((error: unknown) => {
-		if (!isPosterError(error, 'chain-rpc')) throw error;
-		return error;
-	});
-}
-
-/** Lotus, Forest and Venus look a method up before they count its parameters, so a call without any runs nothing. */
-async function hasMethod(endpoint: RpcEndpoint, method: string, signal: AbortSignal): Promise<boolean> {
-	try {
-		await endpoint.call({ method, params: [], read: () => undefined, isProbe: true }, signal);
-	} catch (error) {
-		if (isMissingMethod(error)) return false;
-		if (!isPosterError(error, 'chain-rpc')) throw error;
-		if (error.meta['rpcCode'] !== INVALID_PARAMS) throw unusableState(endpoint.url, method, error);
-	}
-	return true;
+export function methodsFor(permission: string, { read, write, sign }: ByPermission): readonly Method[] {
+	if (permission === 'sign') return [...read, ...write, ...sign];
+	return permission === 'write' ? [...read, ...write] : read;
 }

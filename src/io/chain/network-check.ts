@@ -3,9 +3,10 @@ import { readString } from '../../codec/json-read.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
 import type { Log } from '../../ports/log.ts';
 import { wrongNetwork } from './errors.ts';
-import type { RpcEndpoint, RpcRequest } from './rpc-endpoint.ts';
+import { ask, type ChainRequest } from './failover.ts';
+import type { RpcEndpoint } from './rpc-endpoint.ts';
 
-export const NETWORK_NAME: RpcRequest<string> = {
+export const NETWORK_NAME: ChainRequest<string> = {
 	method: 'StateNetworkName',
 	params: [],
 	read: (result) => readString(result, 'network name'),
@@ -26,7 +27,7 @@ export class NetworkCheck {
 	/** Rejects `chain-network`, or with the reason why the full node does not answer. */
 	async run(endpoint: RpcEndpoint, signal: AbortSignal): Promise<void> {
 		if (this.#network === undefined) return;
-		const found = await endpoint.call(NETWORK_NAME, signal);
+		const found = await ask(endpoint, NETWORK_NAME, signal);
 		if (canonicalNetwork(found) === canonicalNetwork(this.#network)) return;
 		const error = wrongNetwork(endpoint.url, found, this.#network);
 		if (!this.refused.has(endpoint)) {

@@ -2,6 +2,7 @@
 import { readList, readString } from '../../codec/json-read.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { isMissingMethod } from './errors.ts';
+import { ask } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** From the weakest to the strongest. A token lists its own and all weaker ones (lotus `cli/auth.go`). */
@@ -30,7 +31,7 @@ export async function permissionsOf(
 	const read = (result: unknown): readonly string[] =>
 		readList(result, 'permissions').map((permission) => readString(permission, 'permission'));
 	try {
-		return await endpoint.call({ method: 'AuthVerify', params: [token], read }, signal);
+		return await ask(endpoint, { method: 'AuthVerify', params: [token], read }, signal);
 	} catch (error) {
 		if (!isMissingMethod(error)) throw error;
 	}
@@ -38,7 +39,7 @@ export async function permissionsOf(
 	const granted = ['read'];
 	for (const { permission, ...probe } of PERMISSION_PROBES) {
 		try {
-			await endpoint.call({ ...probe, read: () => undefined }, signal);
+			await ask(endpoint, { ...probe, read: () => undefined }, signal);
 		} catch (error) {
 			if (isPosterError(error, 'chain-permission')) break;
 			// The codes of the protocol, such as that of a missing method, are negative. Such a call never reached the check.

@@ -56,22 +56,27 @@ export class RpcEndpoint {
 	readonly href: string;
 	/** As of its last answer to Version. */
 	program: FullNodeProgram | undefined;
+	readonly clock: Clock;
+	readonly timeoutMs: number;
+	/** `ask` in failover.ts keeps these two: the methods that it does not repeat for now, and a failure that it made up for. */
+	readonly restsUntil = new Map<string, number>();
+	randomFailure: PosterError | undefined;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
-	readonly #timeoutMs: number;
 	readonly #permits = new Semaphore(limits.chainCalls);
 	#token: string | undefined;
 
 	constructor(components: RpcComponents, { url, version, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
+		this.clock = components.clock;
 		const parsed = parseApiInfo(url, version);
 		this.#address = { url, ...(version && { version }) };
 		this.url = parsed.label;
 		this.href = parsed.href;
 		this.#token = token ?? parsed.token;
 		this.#readToken = readToken ?? (async () => this.#token);
-		this.#timeoutMs = timeoutMs;
+		this.timeoutMs = timeoutMs;
 	}
 
 	get token(): string | undefined {
@@ -90,7 +95,7 @@ export class RpcEndpoint {
 	/** Rejects with the errors of the chain port, or with the signal's reason. */
 	async call<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const { clock, metrics } = this.#components;
-		const { method, timeoutMs = this.#timeoutMs } = request;
+		const { method, timeoutMs = this.timeoutMs } = request;
 		const started = clock.now();
 		const timeout = new AbortController();
 		const cancel = clock.after(timeoutMs, () => timeout.abort(timedOut(this.url, method, timeoutMs)));
@@ -130,7 +135,7 @@ export class RpcEndpoint {
 	async adoptToken(test: (candidate: RpcEndpoint) => Promise<void>): Promise<void> {
 		const token = await this.#readToken();
 		if (token === undefined || token === this.#token) return;
-		await test(new RpcEndpoint(this.#components, { ...this.#address, token }, this.#timeoutMs));
+		await test(new RpcEndpoint(this.#components, { ...this.#address, token }, this.timeoutMs));
 		this.#token = token;
 	}
 

@@ -11,7 +11,7 @@
 import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/chain/miner-state.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain.ts';
-import { isPosterError } from '../../domain/errors.ts';
+import { expected, isPosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, Epoch } from '../../domain/ids.ts';
 import type { Chain } from '../../ports/chain.ts';
 
@@ -170,13 +170,16 @@ export class StateCache {
 		if (actor === undefined) return undefined;
 		const block = <T>(name: string, cid: string, decode: (bytes: Uint8Array) => T): Promise<T | undefined> =>
 			cached(reader, this.#entries, `${miner}/${name}`, cid, head, () =>
-				reader.source.readBlock(cid).then(decode).catch(ignoreUnsupported),
+				reader.source
+					.readBlock(cid)
+					.then(decode)
+					.catch((error: unknown) => void expected(error)),
 			);
 		const roots = await block('roots', actor.head, decodeMinerRoots);
 		const byDeadline = roots && (await block('deadline-roots', roots.deadlines, decodeDeadlineRoots));
 		const funds = `${actor.head}/${actor.balance}`;
 		if (roots && byDeadline) return { ...roots, byDeadline, funds };
-		// Without ChainReadObj, or with an unknown layout, any change of the actor counts as a change of every part.
+		// If ChainReadObj fails or hangs, or with an unknown layout, any change of the actor counts as a change of every part.
 		return { info: actor.head, schedule: actor.head, deadlines: actor.head, byDeadline: [], funds };
 	}
 }
@@ -222,5 +225,5 @@ function cached<T>(
 function ignore(): void {}
 
 function ignoreUnsupported(error: unknown): undefined {
-	if (!isPosterError(error, 'chain-rpc', 'chain-bad-answer', 'chain-permission', 'bad-cbor')) throw error;
+	if (!isPosterError(error, 'chain-rpc', 'chain-bad-answer', 'chain-permission')) throw error;
 }

@@ -73,6 +73,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			},
 			hasMessages: (miner) => core.hasPendingMessages(miner),
 			epochMs: () => chain.blockDelaySeconds * 1000,
+			whyUnfit: () => chain.whyUnfit,
 			enqueue,
 		},
 	);

@@ -10,6 +10,7 @@
  * Example: the owner removes the sender from the control addresses, so chain-1 can sign only with a borrowed key. Then
  * the daemon with the miner's keys dies. chain-1 follows the chain through its fallback, but nobody can sign.
  */
+import { DEGRADED } from '../../../domain/alarms.ts';
 import { hostsOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
@@ -54,7 +55,9 @@ function borrowingSigners(path: MinerPath): readonly Signer[] {
 	const isShortfall = ({ code, error }: Incident): boolean => code === 'sender-refused' && error !== undefined;
 	const cannotPay = [...path.faults('caller-sender'), ...path.faults('submitter')].some(isShortfall);
 	if (cannotPay || path.situation.isBorrowed(path.miner)) return [];
-	const fullNodeAlarms = path.incidents.filter(({ code }) => code === 'full-node-unusable');
+	const fullNodeAlarms = path.incidents.filter(
+		({ code, error }) => code === 'full-node-unusable' && error !== DEGRADED,
+	);
 	return usableMembers(path, 'chain').flatMap((member): Signer[] => {
 		const failing = fullNodeAlarms.filter((one) => hostsOf(one).includes(member.name)).map(({ subject }) => subject);
 		const fullNodes = fullNodesWithKey(path, member).filter((label) => !failing.includes(label));

@@ -3,15 +3,23 @@ import type { ActorRefusal } from '../../../core/api.ts';
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 
 /**
- * The first frame of the FVM's backtrace, which Lotus, Venus and Forest all pass on. It has the actor's reason and exit
- * code: `00: f01000 (method 5) -- invalid post was submitted (16)`.
+ * The exit code of a message that the full node has executed:
+ *
+ *     Lotus    message execution failed (exit=[ErrIllegalArgument(16)], vm error=[…     `api/api_errors.go`
+ *     Venus    message execution failed: exit ErrIllegalArgument(16), reason: …         `pkg/messagepool/gas.go`
+ *     Forest   message execution failed: exit code: 16, reason: …                       `src/rpc/methods/gas.rs`
  */
-const FRAME = /\(method \d+\) -- (.*) \((\d+)\)/;
+const EXIT = /message execution failed\W+exit(?:=\[| code: | )(?:[A-Za-z]+\()?(\d+)/;
+/** Lower codes come from the VM and not from the actor. For example, 10 may mean that the full node's state is damaged. */
+const FIRST_ACTOR_EXIT = 16;
+/** The first frame of the FVM's backtrace has the actor's reason: `00: f01000 (method 5) -- invalid post was submitted (16)`. */
+const FRAME = /\(method \d+\) -- (.*) \(\d+\)/;
 
 /** Returns undefined for any other error. */
 export function actorRefusal(error: unknown): ActorRefusal | undefined {
-	const [, reason, exit] = (isPosterError(error, 'chain-rpc') && FRAME.exec(error.message)) || [];
-	return reason === undefined ? undefined : { exit: Number(exit), reason };
+	const text = isPosterError(error, 'chain-rpc') ? error.message : '';
+	const exit = Number(EXIT.exec(text)?.[1]);
+	return exit >= FIRST_ACTOR_EXIT ? { exit, reason: FRAME.exec(text)?.[1] ?? text } : undefined;
 }
 
 /**

@@ -94,7 +94,7 @@ async function testFullNode(trial: LotusChain, permission: string, wasListed: bo
 		await trial.admit();
 		for (const check of trial.checks(permission).values()) {
 			const error = await check().catch(expected);
-			// A full node that lacks only the methods for reading market prices can still serve deadlines. It gets a warning
+			// A full node that lacks only wanted methods can still serve deadlines. It gets a warning
 			// from full-node-checks.ts instead.
 			if (error && error.meta['optional'] !== true) throw error;
 		}

@@ -9,8 +9,15 @@
 
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import { type PartitionState, type SectorOnChain, sectorsToProve, type TipSetKey } from '../../../domain/chain.ts';
+import {
+	type PartitionState,
+	type SectorOnChain,
+	sectorsToProve,
+	type TipSet,
+	type TipSetKey,
+} from '../../../domain/chain.ts';
 import { chunksOf } from '../../../domain/chunks.ts';
+import { expected } from '../../../domain/errors.ts';
 import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
 	type ActorId,
@@ -89,9 +96,15 @@ export class DuePartitions {
 		if (unseen.size > 0) {
 			// These partitions were posted before this process saw them. Read their state from before the deadline opened,
 			// when their skipped sectors were not yet faulty.
-			const { key: before } = await this.#chain.tipSetByHeight(epoch(openEpoch - 1), at);
-			const beforeOpen = (await this.#list(query, before)).filter(({ index }) => unseen.has(index));
-			await this.#load(query, beforeOpen, before, found);
+			const loadPosted = async ({ key: before }: TipSet): Promise<void> => {
+				const beforeOpen = (await this.#list(query, before)).filter(({ index }) => unseen.has(index));
+				await this.#load(query, beforeOpen, before, found);
+			};
+			// They need no proof, so a failure must not hold up the other partitions.
+			await this.#chain
+				.tipSetByHeight(epoch(openEpoch - 1), at)
+				.then(loadPosted)
+				.catch(expected);
 		}
 		const changed = listed.filter(
 			({ key, index, toProve }) => !posted.has(index) && found.get(key)?.toProve.equals(toProve) !== true,

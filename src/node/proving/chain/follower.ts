@@ -45,6 +45,8 @@ export interface FollowerOptions {
 	readonly hasMessages?: (miner: ActorId) => boolean;
 	/** The full node's block delay, or 0 if it is unknown. */
 	readonly epochMs?: () => number;
+	/** Why the full nodes count as lost although they answer at times. Reading and sending go on meanwhile. */
+	readonly whyUnfit?: () => string | undefined;
 	readonly enqueue: (event: Event) => void;
 }
 
@@ -114,7 +116,7 @@ export class ChainFollower {
 
 	/** Why the full node is unreachable. It holds no token. */
 	get error(): string | undefined {
-		return this.#isLost ? this.#lastError : undefined;
+		return this.#options.whyUnfit?.() ?? (this.#isLost ? this.#lastError : undefined);
 	}
 
 	follows(id: ActorId): boolean {

@@ -1,6 +1,6 @@
 /** Reports a weak token, a full node that could not take over, and one on a fork, before the next proof needs them. */
 
-import type { Alarm } from '../../../domain/alarms.ts';
+import { type Alarm, DEGRADED } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
 import { tokenAdvice } from '../../../domain/setup.ts';
 import { stepOf } from '../../../io/chain/errors.ts';
@@ -33,7 +33,7 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
  *
  * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
  * failed check in a row. If there is only one full node, `chain-lost` and `sender-refused` already report an outage or
- * a missing key, so `full-node-unusable` is then raised only for missing API methods.
+ * a missing key, so `full-node-unusable` is then raised only for missing API methods and random failures.
  */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
@@ -59,7 +59,7 @@ export function startFullNodeChecks(
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// `methods` names the API methods that the full node lacks. `optional` means that proofs can do without them.
 		const { methods, optional } = error.meta;
-		const isReportedElsewhere = !chain.hasFallback && methods === undefined;
+		const isReportedElsewhere = !chain.hasFallback && methods === undefined && optional !== true;
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
 			const override = error.code === 'chain-token' && BAD_TOKEN_FILE;
@@ -74,6 +74,7 @@ export function startFullNodeChecks(
 			alarms.raise('full-node-unusable', url, {
 				...facts,
 				...(typeof methods === 'string' && { methods }),
+				...(optional === true && { code: DEGRADED }),
 				...severity,
 			});
 		}

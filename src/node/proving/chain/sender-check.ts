@@ -2,8 +2,8 @@
  * Checks in advance that a miner's sender can submit proofs. Otherwise a wrong address, a missing key or a low balance
  * would first show as a failed gas estimate during an open deadline.
  *
- * `read` runs for every view of a miner, and only looks things up. The rehearsal also calls `rehearse`, which really
- * signs and estimates a message.
+ * `read` runs for every view of a miner, and only looks things up. The rehearsal also calls `rehearse` and
+ * `rehearseEstimate`, which really sign and estimate a message.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -56,15 +56,10 @@ export class SenderCheck {
 	/** Each miner's sender as it was last read. */
 	readonly #accounts = new Map<ActorId, { readonly sender: string; readonly actor?: ActorState; id?: string }>();
 	readonly #trialChain: Chain;
-	/**
-	 * The latest trial estimate, and the miners that have used it. An estimate makes the full node execute the head's
-	 * messages, so the miners share one per head. A miner makes its own if the shared one fails, or if it asks again.
-	 */
-	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void>; readonly miners: Set<ActorId> } | undefined;
 
 	/**
 	 * `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trialChain` is the
-	 * client through which `rehearse` estimates gas.
+	 * client through which `rehearseEstimate` estimates gas.
 	 */
 	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trialChain = chain) {
 		this.#trialChain = trialChain;
@@ -96,27 +91,25 @@ export class SenderCheck {
 		this.#foundKeys.clear();
 	}
 
-	/** Signs and estimates a trial message. Rejects with the errors of the chain, and with `wallet-no-key`, which `read` then reports. */
-	async rehearse({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<SenderFault | null> {
-		const maxFee = this.maxFee(miner);
+	/** Signs a trial message. Rejects with the errors of the chain, and with `wallet-no-key`, which `read` then reports. */
+	async rehearse({ miner, sender }: Pick<SenderQuery, 'miner' | 'sender'>): Promise<SenderFault | null> {
 		const wallet = this.#wallet;
-		assert(maxFee !== undefined && wallet !== undefined, 'only a submitter of the miner rehearses its messages');
+		assert(wallet !== undefined, 'only a submitter rehearses messages');
 		const signed = signTrialMessage(wallet, miner).catch((error: unknown) => {
 			if (isPosterError(error, 'wallet-no-key')) this.#foundKeys.delete(miner);
 			throw error;
 		});
-		return (
-			(await trialFault(signed, `${sender} cannot sign`, WALLET_FIX)) ??
-			trialFault(this.#estimate(miner, sender, maxFee, at), 'Gas estimation fails', NODE_FIX)
-		);
+		return trialFault(signed, `${sender} cannot sign`, WALLET_FIX);
 	}
 
-	#estimate(miner: ActorId, sender: string, maxFee: AttoFil, at: TipSetKey): Promise<void> {
-		const estimateAnew = (): Promise<void> => estimateTrialMessage(this.#trialChain, sender, maxFee, at);
-		const shared = this.#trial?.at === at && !this.#trial.miners.has(miner) ? this.#trial : undefined;
-		const estimate = shared === undefined ? estimateAnew() : shared.estimate.catch(estimateAnew);
-		this.#trial = { at, estimate, miners: new Set(shared?.miners).add(miner) };
-		return estimate;
+	/** Has the gas of a trial message estimated. Rejects with the errors of the chain. */
+	rehearseEstimate({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<SenderFault | null> {
+		const estimate = estimateTrialMessage(this.#trialChain, sender, this.maxFee(miner) ?? attoFil(0n), at);
+		return trialFault(
+			estimate,
+			'Gas estimation fails, so proofs use a predicted gas limit and recoveries wait',
+			NODE_FIX,
+		);
 	}
 
 	async #actor({ miner, sender, at, isResting }: SenderQuery): Promise<ActorState | undefined> {
@@ -143,7 +136,9 @@ export class SenderCheck {
 			this.#foundKeys.set(miner, { sender, periodStart });
 			return null;
 		} catch (error) {
-			if (!isPosterError(error) || isUnreachable(error)) throw error;
+			if (!isPosterError(error)) throw error;
+			// The key may well be there, and the next view asks again.
+			if (isUnreachable(error)) return null;
 			if (error.code === 'wallet-no-key' && this.#wallet?.needsKey?.(miner) === false) return 'left-to-others';
 			return { reason: error.message, ...(error.advice ? { advice: error.advice, ...stepOf(error) } : WALLET_FIX) };
 		}
@@ -157,7 +152,7 @@ export class SenderCheck {
 		const { miner, sender, at } = query;
 		const info = await this.#chain.minerInfo(miner, at);
 		const id = await this.#idOf(query, [info.owner, info.worker, ...info.controlAddresses]);
-		if ([info.owner, ...info.controlAddresses].includes(id)) return null;
+		if (id === undefined || [info.owner, ...info.controlAddresses].includes(id)) return null;
 		const { worker, workerChange } = info;
 		if (id === worker && (workerChange === undefined || workerChange.to === id)) return null;
 		// The command that sets control addresses replaces the whole list, so it must name the present ones too.
@@ -170,11 +165,15 @@ export class SenderCheck {
 		return { fault: { reason, advice, step: 'control', target }, isPending };
 	}
 
-	/** A reorg can give a new account another ID, so one that the miner does not know is looked up again. */
-	async #idOf({ miner, sender, at, isResting }: SenderQuery, allowed: readonly string[]): Promise<string> {
+	/**
+	 * A reorg can give a new account another ID, so one that the miner does not know is looked up again. A failed lookup
+	 * must not stop the proofs, so it leaves the ID as it was.
+	 */
+	async #idOf({ miner, sender, at, isResting }: SenderQuery, allowed: readonly string[]): Promise<string | undefined> {
 		const account = this.#accounts.get(miner);
 		if (account?.id !== undefined && (isResting || allowed.includes(account.id))) return account.id;
-		const id = await this.#chain.lookupId(sender, at);
+		const id = await this.#chain.lookupId(sender, at).catch(expected);
+		if (typeof id !== 'string') return account?.id;
 		if (account !== undefined) account.id = id;
 		return id;
 	}

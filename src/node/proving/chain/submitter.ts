@@ -5,13 +5,14 @@
  * mpool, and `search` looks for its receipt. After a close, `lookBack` finds out which partitions were proven.
  */
 
+import { equalBytes } from '../../../codec/cbor.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import { submissionOf } from '../../../codec/mesh/submission.ts';
 import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';
-import { isPosterError, type PosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, type PosterError } from '../../../domain/errors.ts';
 import { max } from '../../../domain/fees.ts';
 import { storedRuns } from '../../../domain/gas.ts';
 import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
@@ -300,9 +301,10 @@ export class Submitter {
 	}
 
 	/**
-	 * Estimates a proof's gas. A full node that is too busy to estimate can still accept a message, so after a timeout we
-	 * predict the gas instead, with a fee cap that covers twice the base fee. We do the same while its mpool has not
-	 * seen the opening, because a retry would cost standby its lead over the miner software.
+	 * Estimates a proof's gas. Only the actor's refusal stops the message, or a need for more gas than a block has. A
+	 * full node that fails to estimate can still accept a message, so after any other failure we predict the gas, with a
+	 * fee cap that covers twice the base fee. We do the same while its mpool has not seen the opening, because a retry
+	 * would cost standby its lead over the miner software.
 	 *
 	 * The prediction starts from `gasLimit`, which comes from the core's gas model. To correct that model, we take the
 	 * miner's last estimate for a plain proof, which neither skips nor recovers, plus a margin of 25%. Whatever that
@@ -319,12 +321,12 @@ export class Submitter {
 			return { gas };
 		} catch (error) {
 			const isMpoolBehind = head.height >= work.open && isBeforeOpening(error, work.open);
-			if (isPosterError(error, 'chain-timeout'))
-				this.#ports.log.warn(
-					{ error, code: error.code, work: work.id },
-					'gas estimation timed out; predicting the gas',
-				);
-			else if (!isMpoolBehind) throw error;
+			if (!isMpoolBehind) {
+				if (actorRefusal(error) !== undefined || isOutOfGas(error)) throw error;
+				if (await this.#isInHead(work.miner, params, head)) throw error;
+				const facts = { error, code: expected(error).code, work: work.id };
+				this.#ports.log.warn(facts, 'gas estimation failed; predicting the gas');
+			}
 			const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(work.miner) ?? {};
 			const gas = {
 				limit: gasLimit + Math.max(0, Math.ceil(limit * 1.25) - limits.postGas),
@@ -333,6 +335,16 @@ export class Submitter {
 			};
 			return { gas, isPredicted: true };
 		}
+	}
+
+	/**
+	 * A proof in the head is neither in the mpool nor in the state, so normally only its estimate shows that it has been
+	 * sent. The core does not know of it if the full node assigned its nonce and the reply was lost.
+	 */
+	async #isInHead(miner: ActorId, params: PostParams, head: TipSet): Promise<boolean> {
+		const own = encodeMinerCall({ kind: 'submit-post', params });
+		const included = await this.#ports.chain.includedProofs(miner, head.key).catch(expected);
+		return !isPosterError(included) && included.some((one) => equalBytes(one.params, own.params));
 	}
 
 	async #estimate(miner: ActorId, call: MinerCall, at: TipSetKey, nonce = 0): Promise<Gas> {

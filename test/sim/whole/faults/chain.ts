@@ -1,5 +1,6 @@
 /** Full nodes, tokens, wallets and the chain itself. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { Random } from '../../common/random.ts';
 import type { FullNodeHost } from '../chain.ts';
 import { keyFileOf } from '../config.ts';
 import { type Layout, serves, submits } from '../layout.ts';
@@ -12,6 +13,7 @@ import {
 	isAttached,
 	minerOf,
 	type Repair,
+	set,
 	sharing,
 	withRole,
 } from './fault.ts';
@@ -31,6 +33,19 @@ const onFullNode = (inject: (fullNode: FullNodeHost) => Repair | Promise<Repair>
 	passes: always,
 	inject: (world, name) => inject(world.chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`))),
 });
+
+const RPC_ERROR = { jsonrpc: '2.0', id: 1, error: { code: 1, message: 'loading state: the block was not found' } };
+/** How a sick daemon, and a load balancer in front of a dead one, fail a call. */
+export const FAILURES = {
+	'JSON-RPC': { status: 200, body: JSON.stringify(RPC_ERROR) },
+	HTTP: { status: 502, body: 'Bad Gateway' },
+};
+
+/** Fails this many calls in a thousand, with one of the `failures`. */
+export function failAtRandom(fullNode: FullNodeHost, permille: number, failures = Object.values(FAILURES)): Repair {
+	const random = Random.of(fullNode.index, 'flaky');
+	return set(fullNode, 'around', async (_, serve) => (random.chance(permille) ? random.pick(failures) : serve()));
+}
 
 const needsSigning = ({ roles, hasKeyFiles }: Machine['layout']): boolean =>
 	roles.includes('submitter') && !hasKeyFiles;
@@ -63,6 +78,8 @@ export const CHAIN_FAULTS: FaultKinds = sharing(TRAITS, {
 	}),
 	'full-node-hangs': onFullNode(({ clock }) => clock.suspend()),
 	'full-node-stalled': onFullNode((fullNode) => fullNode.stall()),
+	// Its warning ends half an hour after the last failure.
+	'full-node-flaky': { ...onFullNode((fullNode) => failAtRandom(fullNode, 500)), blinds: undefined, lingers: true },
 	'token-revoked': badToken(({ tokenFile }, { chain }) => chain.parts.tokens.revoke(readFileSync(tokenFile, 'utf8'))),
 	// A node keeps its token until it restarts.
 	'token-emptied': { ...badToken(({ tokenFile }) => writeFileSync(tokenFile, '')), isLatent: true },

@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
 import { limits } from '../../../../src/domain/limits.ts';
+import { ATTEMPTS } from '../../../../src/io/chain/failover.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import { recordedResult } from '../../../support/lotus-replay.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -58,7 +59,7 @@ test('a message goes to every full node, and a hung one does not delay the resul
 	]) {
 		const { chain, pushes } = await open(t, ...answers);
 		assert.equal(await chain.push(signed), cid);
-		await until('all have received it', () => pushes().join() === '1,1,1');
+		await until('all have received it', () => pushes().every((count) => count > 0));
 	}
 });
 
@@ -73,10 +74,10 @@ test('a full node on another network receives no message', async (t) => {
 test("the followed node's refusal wins, and any refusal wins over an outage", async (t) => {
 	const late = (answer) => (request) =>
 		until('the other has answered', () => opened.pushes()[1] === 1).then(() => answer(request));
-	let opened = await open(t, late(refuses('first')), refuses('second'));
-	await assert.rejects(opened.chain.push(signed), { code: 'chain-rpc', message: 'first' });
-	opened = await open(t, isDown, refuses('second'));
-	await assert.rejects(opened.chain.push(signed), { code: 'chain-rpc', message: 'second' });
+	let opened = await open(t, late(refuses('nonce too low')), refuses('not enough funds'));
+	await assert.rejects(opened.chain.push(signed), { code: 'chain-rpc', message: 'nonce too low' });
+	opened = await open(t, isDown, refuses('not enough funds'));
+	await assert.rejects(opened.chain.push(signed), { code: 'chain-rpc', message: 'not enough funds' });
 });
 
 test('a refusal waits only briefly for a hung full node', async (t) => {
@@ -102,12 +103,12 @@ test('a fallback that missed a message gets it later, while the message is pendi
 	assert.deepEqual(await afterRead(), [0, 0], 'a message that this node never pushed is left alone');
 	await chain.push(signed);
 	await idle();
-	assert.deepEqual(await afterRead(), [1, 2]);
+	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 1]);
 	state.pool = [];
-	assert.deepEqual(await afterRead(), [1, 2]);
+	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 1]);
 	[state.pool, answers[1]] = [[json], accepts];
-	assert.deepEqual(await afterRead(), [1, 3]);
-	assert.deepEqual(await afterRead(), [1, 3]);
+	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 2]);
+	assert.deepEqual(await afterRead(), [1, ATTEMPTS + 2]);
 });
 
 test('a full node that a reload adds gets each pending message once', async (t) => {

@@ -6,6 +6,7 @@ import { isPosterError, PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../support/memory-metrics.ts';
 import {
@@ -250,6 +251,30 @@ test('a mainnet full node serves rosters that say mainnet or testnetnet, and no 
 	await admit('mainnet');
 	await admit('testnetnet');
 	await assert.rejects(admit('calibrationnet'), { code: 'chain-network' });
+});
+
+test('a balancer that gives every second call to a dead daemon serves every call', async (t) => {
+	const balancer = new FullNode(NETWORK);
+	let calls = 0;
+	balancer.refuse = () => (calls++ % 2 === 0 ? { status: 502, body: '' } : undefined);
+	const chain = await chainOf(t, balancer);
+	for (let i = 0; i < 3; i++) await chain.version();
+});
+
+test('a slow failure and a proper answer are not repeated', async (t) => {
+	const node = new FullNode(NETWORK);
+	const clock = new ManualClock();
+	const chain = chainAt(t, [await node.listen(t)], clock);
+	await chain.admit();
+	const slowly = (): NodeAnswer => {
+		clock.advance(3_000);
+		return { status: 504, body: '' };
+	};
+	for (node.refuse of [rpcError(1, 'actor not found'), rpcError(-32601, 'no such method'), slowly]) {
+		node.asked();
+		await assert.rejects(chain.version());
+		assert.deepEqual(node.asked(), ['Version']);
+	}
 });
 
 test('errors do not show an API key in the path of a URL', async (t) => {

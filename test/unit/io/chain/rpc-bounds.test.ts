@@ -12,6 +12,7 @@ import { actorId, attoFil, type CidText, cidText, hex32 } from '../../../../src/
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../src/io/chain/bulk-decoder.ts';
+import { ATTEMPTS } from '../../../../src/io/chain/failover.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -122,12 +123,11 @@ for (const [how, end] of [
 	['closes', (socket: Socket) => socket.end()],
 	['resets', (socket: Socket) => socket.resetAndDestroy()],
 ] as const) {
-	test(`a call is retried exactly once when the server ${how} the connection`, async (t) => {
+	test(`a call is sent again when the server ${how} the connection`, async (t) => {
 		const { chain, requests } = await forgetful(t, [2, 4, 5], (socket) => void end(socket), 'name');
 		assert.equal(await chain.networkName(), 'name');
 		assert.deepEqual([await chain.networkName(), requests()], ['name', 3]);
-		await assert.rejects(chain.networkName(), code('chain-unreachable'));
-		assert.equal(requests(), 5);
+		assert.deepEqual([await chain.networkName(), requests()], ['name', 6]);
 	});
 }
 
@@ -192,7 +192,7 @@ test('calls fail over from an unreachable or hung full node and stay on the next
 	assert.equal(await chain.networkName(), 'third');
 	assert.deepEqual(
 		nodes.map(({ requests }) => requests.length),
-		[1, 1, 2],
+		[1, ATTEMPTS, 2],
 	);
 });
 
@@ -202,7 +202,7 @@ const failing =
 
 test('an RPC error is retried on the next full node, which may have the state or the key', async (t) => {
 	const { chain, nodes } = await open(t, { call: failing('the first') }, named('other'));
-	for (const asked of [1, 2]) {
+	for (const asked of [ATTEMPTS, ATTEMPTS + 1]) {
 		assert.equal(await chain.networkName(), 'other');
 		assert.equal(nodes[0]?.requests.length, asked, 'it is asked first all the same');
 	}
@@ -263,13 +263,13 @@ for (const [what, answer] of Object.entries({
 	});
 }
 
-test('each full node is tried once when all are down', async (t) => {
+test('when all full nodes are down, each has one turn, and the next call is not repeated', async (t) => {
 	const away: NodeScript = { call: () => ({ status: 502, body: '' }) };
 	const { chain, nodes } = await open(t, away, away);
-	await assert.rejects(chain.networkName(), code('chain-unreachable'));
+	for (let i = 0; i < 2; i++) await assert.rejects(chain.networkName(), code('chain-unreachable'));
 	assert.deepEqual(
 		nodes.map(({ requests }) => requests.length),
-		[1, 1],
+		[ATTEMPTS + 1, ATTEMPTS + 1],
 	);
 });
 

@@ -9,15 +9,16 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, PoolMessage } from '../../../../core/api.ts';
+import { DEGRADED } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
-import { hasSender } from '../../../../domain/roster.ts';
+import { hasSender, type RosterMiner } from '../../../../domain/roster.ts';
 import type { SenderCheck } from '../../../proving/chain/sender-check.ts';
 import type { Wallets } from '../../../proving/chain/wallets.ts';
 import { ownProblem, type StepParts } from './parts.ts';
-import type { Problem, StepResult, StepSource } from './step.ts';
+import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
 /**
  * The average number of trial messages that a submitter signs per epoch, at most. With 40 miners, each is therefore
@@ -27,7 +28,7 @@ const REHEARSAL_SENDERS_PER_EPOCH = 2;
 
 export interface SubmissionParts {
 	readonly follower: { readonly head: TipSet | undefined; readonly status: 'following' | 'lost' };
-	readonly senders: Pick<SenderCheck, 'rehearse'>;
+	readonly senders: Pick<SenderCheck, 'rehearse' | 'rehearseEstimate'>;
 	/** True if this node can sign for the miner. */
 	readonly signs: (miner: ActorId) => boolean;
 }
@@ -49,17 +50,30 @@ export function submissionSteps(node: NodeParts, chain: SubmissionParts | undefi
 		const { head, status } = chain.follower;
 		if (head === undefined || status === 'lost') return 'later';
 		if (view?.sender.address !== sender || view.sender.fault) return 'later';
-		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
+		const fault = await chain.senders.rehearse({ miner, sender }).catch(expected);
 		if (fault instanceof Error) return 'later';
 		if (fault === null) return blockedSender(view, () => wallet?.sendersInFiles().includes(sender) === true);
 		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
+	/** Proofs can do without an estimate, so this step counts for no miner's verdict. One sender is enough for it. */
+	const estimate = async (senders: readonly RosterMiner[]): Promise<StepResult> => {
+		const { head, status } = chain.follower;
+		const usable = senders.find(({ miner }) => core.chainView(miner)?.sender.fault === null);
+		if (head === undefined || status === 'lost' || usable === undefined) return 'later';
+		const fault = await chain.senders.rehearseEstimate({ ...usable, at: head.key }).catch(expected);
+		if (fault instanceof Error) return 'later';
+		return fault === null
+			? []
+			: [ownProblem({ core }, 'full-node-unusable', 'gas-estimation', { ...fault, code: DEGRADED })];
+	};
 	return () => {
 		// Senders often share a wallet, so when one fails the others may too. This input makes all their steps run early.
 		const hasFault = roster().miners.some(({ miner }) => core.chainView(miner)?.sender.fault);
-		return roster()
-			.miners.filter((entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner))
-			.map(({ miner, sender }, _, all) => ({
+		const all = roster().miners.filter(
+			(entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner),
+		);
+		const steps = all.map(
+			({ miner, sender }): Step => ({
 				everyEpochs: Math.max(settings.current.rehearsal.intervalEpochs, all.length / REHEARSAL_SENDERS_PER_EPOCH),
 				step: 'submission',
 				target: sender,
@@ -74,7 +88,12 @@ export function submissionSteps(node: NodeParts, chain: SubmissionParts | undefi
 					stuckMessage(core.chainView(miner))?.cid,
 				],
 				run: () => run(miner, sender),
-			}));
+			}),
+		);
+		const inputs = [settings.current.chain];
+		return all.length === 0
+			? []
+			: [...steps, { step: 'estimate', target: 'full node', miners: [], inputs, run: () => estimate(all) }];
 	};
 }
 

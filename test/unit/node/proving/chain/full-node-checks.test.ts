@@ -90,7 +90,7 @@ test('a sole full node that is a gateway raises a critical alarm that names the 
 	};
 	await setGateway(true);
 	const methods =
-		'StateMinerPartitions,StateMinerSectors,StateMinerAvailableBalance,StateGetRandomnessFromBeacon,StateGetRandomnessFromTickets,WalletHas,WalletSignMessage';
+		'StateMinerPartitions,StateMinerSectors,StateGetRandomnessFromBeacon,StateGetRandomnessFromTickets,WalletSignMessage';
 	assert.partialDeepStrictEqual(alarms.list(), [
 		{ code: 'full-node-unusable', facts: { methods, severity: 'critical' } },
 	]);
@@ -98,7 +98,7 @@ test('a sole full node that is a gateway raises a critical alarm that names the 
 	assert.deepEqual(alarms.list(), []);
 });
 
-for (const method of ['GasEstimateGasPremium', 'ChainGetMessagesInTipset']) {
+for (const method of ['GasEstimateMessageGas', 'GasEstimateGasPremium', 'ChainGetMessagesInTipset']) {
 	test(`a submitter warns while a proxy blocks ${method}`, async (t) => {
 		const call = RpcEndpoint.prototype.call;
 		const blocked = t.mock.method(RpcEndpoint.prototype, 'call', function (request, signal) {
@@ -108,7 +108,7 @@ for (const method of ['GasEstimateGasPremium', 'ChainGetMessagesInTipset']) {
 		await nextCheck();
 		const [{ code, facts }] = alarms.list();
 		assert.deepEqual([code, facts['methods'], facts['severity'] === 'critical'], ['full-node-unusable', method, false]);
-		assert.match(facts['reason'], /may not see what other messages pay/);
+		assert.match(facts['reason'], /Proofs still land/);
 		blocked.mock.restore();
 		await nextCheck();
 		assert.deepEqual(alarms.list(), []);

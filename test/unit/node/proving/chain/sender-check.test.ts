@@ -141,7 +141,7 @@ test('a missing key or a wallet error is a fault and does not fail the read', as
 	trouble = undefined;
 	assert.equal((await senders.read(ask(worker))).fault, null, 'looked at again at each head');
 	trouble = new PosterError('chain-timeout', 'nobody answers');
-	await assert.rejects(senders.read(ask(worker, 60)), trouble);
+	assert.equal((await senders.read(ask(worker, 60))).fault, null, 'the key may well be there');
 });
 
 test('a fee limit below the price of one proof is a fault', async (t) => {
@@ -163,7 +163,7 @@ test('a trial message shows a hung wallet and a failing estimate', async (t) => 
 	trouble = new PosterError('chain-timeout', 'the remote wallet hangs');
 	assert.equal(await rehearse(), `${worker} cannot sign: the remote wallet hangs`);
 	[trouble, world.estimateError] = [undefined, new PosterError('chain-rpc', 'method not allowed')];
-	assert.equal(await rehearse(), 'Gas estimation fails: method not allowed');
+	assert.match((await senders.rehearseEstimate(ask(worker))).reason, /^Gas estimation fails.*: method not allowed/);
 	for (const code of ['chain-unreachable', 'verifier-unavailable']) {
 		trouble = new PosterError(code, 'not the fault of the wallet');
 		await assert.rejects(rehearse(), trouble);

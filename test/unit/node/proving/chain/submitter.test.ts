@@ -13,6 +13,7 @@ import { Submitter } from '../../../../../src/node/proving/chain/submitter.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
+import { recording } from '../../../../vectors/lotus-rpc.ts';
 
 const BASE_FEE = 150n;
 const SENDER = secpAddress(new Uint8Array(65));
@@ -46,6 +47,7 @@ async function look(
 		commitRandomness: () => Promise.resolve(hex32('00'.repeat(32))),
 		estimateGas: (message) => Promise.resolve(message),
 		tipSetByHeight: () => Promise.reject(new PosterError('chain-timeout', 'no answer')),
+		includedProofs: () => Promise.resolve([]),
 		pending: () => Promise.resolve([]),
 		nextNonce: () => Promise.resolve(7),
 		...change,
@@ -138,6 +140,25 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 		premium: 100n,
 	});
 	assert.equal(((await answers(0)) as EventOf<'prepared'>).gas.limit, PREPARE.gasLimit);
+});
+
+test("only the actor's refusal of an estimate, or a need for too much gas, stops the message", async () => {
+	const outcome = async (message: string) => {
+		const estimateGas = () => Promise.reject(new PosterError('chain-rpc', message));
+		const event = await look([], (submitter) => submitter.prepare(PREPARE), { estimateGas });
+		return event.isPredicted ? 'predicted' : (event.actor?.exit ?? event.type);
+	};
+	const expected = {
+		[recording('228').response.error.message]: 16,
+		// Venus and Forest.
+		'estimating gas used: message execution failed: exit ErrForbidden(18), reason: ': 18,
+		'message execution failed: exit code: 16, reason: ': 16,
+		'call ran out of gas': 'prepare-failed',
+		'message execution failed (exit=[SysErrFatal(10)], vm error=[00: f01000 (method 5) -- missing block (10)])':
+			'predicted',
+		'gas estimation failed: CallWithGas failed: failed to load state tree': 'predicted',
+	};
+	for (const [text, wanted] of Object.entries(expected)) assert.equal(await outcome(text), wanted, text);
 });
 
 test('a recovering or skipping partition does not reuse or replace the estimate of a plain one', async () => {

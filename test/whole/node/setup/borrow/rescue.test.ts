@@ -358,6 +358,23 @@ test('the first full node assigns every nonce, and the fallback does so only whi
 	assert.deepEqual(assigners, [0, 0, 1]);
 });
 
+test('a message whose reply is lost is not sent again, although no estimate shows that it is in the head', async () => {
+	using world = await attached();
+	const [fullNode] = world.chain.fullNodes;
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	await run(world, BORROW, ['mode', 'active']);
+	let pushes = 0;
+	fullNode.around = async (method, serve) => {
+		const answer = await serve();
+		if (method === 'MpoolPushMessage') pushes++;
+		return /MpoolPushMessage|GasEstimateMessageGas/.test(method) ? { status: 502, body: '' } : answer;
+	};
+	await lands(world, 1, 60);
+	await world.epochs(4);
+	assert.equal(pushes, 2);
+});
+
 test('a sealing message of the borrowed key is never replaced, and the operator hears that it blocks', async () => {
 	using world = await attached();
 	const { chain } = world;

@@ -23,7 +23,7 @@ test('a submitter rehearses the miners that the roster gives it and that it can 
 	const { steps, run } = setup();
 	assert.deepEqual(
 		steps().map(({ miners }) => miners),
-		[[1000]],
+		[[1000], []],
 	);
 	assert.deepEqual(await run(), []);
 });
