@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
-import { fetchReceiver, fetchThroughProxy } from '../../../../src/io/params/proxy.ts';
+import { fetchReceiver, fetchThroughProxy, proxyFor } from '../../../../src/io/params/proxy.ts';
 import { gatewaySource } from '../../../../src/io/params/source.ts';
 import { parseConfig } from '../../../../src/node/base/config/config.ts';
 import { httpReceiver } from '../../../../src/node/monitoring/notifications/receivers.ts';
@@ -82,15 +82,28 @@ test('with socks5 and socks5h, the proxy resolves the name', async (t) => {
 	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid']);
 });
 
-test('NO_PROXY takes ranges of addresses', async (t) => {
+// The expected results are those of http.ProxyFromEnvironment in Go 1.26.
+test('the scheme and NO_PROXY choose the proxy as in Go', (t) => {
+	const no_proxy =
+		'A.invalid, .b.invalid,*.c.invalid,d.invalid:80,192.0.2.0/25,2001:db8::/48,[2001:db8:2::7]:81,::/999';
+	setEnv(t, { http_proxy: 'proxy.invalid', no_proxy });
+	const direct = 'a.invalid x.a.invalid x.b.invalid x.c.invalid d.invalid 192.0.2.7 [2001:db8::7] [2001:db8:2::7]:81';
+	const others = 'xa.invalid b.invalid c.invalid d.invalid:81 192.0.2.200 [2001:db8:2::7]';
+	const usesProxy = (host) => proxyFor(new URL(`http://${host}/`)) === 'http_proxy';
+	assert.equal(`${direct} ${others}`.split(' ').filter(usesProxy).join(' '), others);
+	assert.equal(proxyFor(new URL('https://xa.invalid/')), undefined);
+	process.env.NO_PROXY = '*';
+	assert.ok(!others.split(' ').some(usesProxy));
+});
+
+test('a redirect gets its own proxy, and a malformed variable matters only to its scheme', async (t) => {
 	const { hosts, address } = await proxied(t);
-	t.mock.method(globalThis, 'fetch', async () => new Response('direct'));
-	setEnv(t, { http_proxy: address, no_proxy: 'lan.invalid, 192.0.2.0/25,2001:db8::/48,198.51.100.0/99' });
-	const answerOf = async (host) => (await fetchThroughProxy(`http://${host}/`, {})).text();
-	for (const host of ['192.0.2.7', '[2001:db8::7]']) assert.equal(await answerOf(host), 'direct');
-	const others = ['192.0.2.200', '[2001:db8:1::7]', '198.51.100.7', 'gateway.invalid'];
-	for (const host of others) await answerOf(host);
-	assert.deepEqual(hosts, others);
+	const server = createServer((_, response) => response.writeHead(302, { location: 'http://cdn.invalid/' }).end());
+	await once(server.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => server.close());
+	setEnv(t, { http_proxy: address, https_proxy: 'socks4://[' });
+	assert.equal(await (await fetchThroughProxy(`http://127.0.0.1:${server.address().port}`, {})).text(), 'parameters');
+	assert.deepEqual(hosts, ['cdn.invalid']);
 });
 
 test('a proxy that is malformed or fails is named as it was set, without its value', async (t) => {
@@ -145,7 +158,8 @@ test('a receiver is reached through the proxy, unless it can be reached directly
 	process.env.HTTP_PROXY = address;
 	for (const host of [`lan.invalid:${new URL(local).port}`, 'outside.invalid', 'dropped.invalid'])
 		assert.equal(await call(`http://${host}/`), null);
-	assert.deepEqual(hosts, ['outside.invalid', 'dropped.invalid']);
+	await call('https://outside.invalid/');
+	assert.deepEqual(hosts, ['outside.invalid', 'dropped.invalid', 'outside.invalid:443']);
 	process.env.HTTP_PROXY = `socks4://${address}`;
 	assert.equal(await call('http://outside.invalid/'), 'the connection failed, also with HTTP_PROXY');
 });
