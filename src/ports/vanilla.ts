@@ -22,6 +22,8 @@ export interface StorageProblem {
 	/** `slow` or `unavailable`. An unknown kind counts as `unavailable`. */
 	readonly kind: string;
 	readonly reason: string;
+	/** Set if the source knows the fix. `reason` then ends with it too, for the reports that show nothing else. */
+	readonly advice?: string | undefined;
 	/** `denied`: the node has no permission. `listing`: a directory takes longer to list than a scan may take. */
 	readonly cause?: 'denied' | 'listing';
 }

@@ -50,9 +50,9 @@ export async function* checkOwnCoverage(
 		]);
 		const stored = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
 		// Each miner's holdings repeat the problems of the paths.
-		for (const { reason } of problems.filter(({ reason }) => !reported.has(reason))) {
+		for (const { reason, advice } of problems.filter(({ reason }) => !reported.has(reason))) {
 			reported.add(reason);
-			yield warn(reason, 'Repair that storage.');
+			yield warn(reason, advice ?? 'Repair that storage.');
 		}
 		const notCompared = `this node stores ${countOf(stored.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
 		const missing = (wanted: Bitfield): number => wanted.subtract(stored).size;

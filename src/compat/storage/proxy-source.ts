@@ -91,7 +91,8 @@ export class ProxySource implements VanillaSource {
 			// A server that starts is soon back. An answer that we cannot use, such as a huge one, would only repeat.
 			const pauseMs = isPosterError(error, 'adapter-protocol') ? PROXY_LIST_MS : limits.compatRetryMs;
 			this.#freshUntilMs = this.#clock.now() + pauseMs;
-			this.#problems = [{ path: this.#rpc.label, kind: 'unavailable', reason: errorText(error) }];
+			const advice = isPosterError(error) ? error.advice : undefined;
+			this.#problems = [{ path: this.#rpc.label, kind: 'unavailable', reason: errorText(error), advice }];
 		}
 	}
 

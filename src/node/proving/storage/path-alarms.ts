@@ -45,7 +45,8 @@ export function pathAlarms(node: string, scans: ReadonlyMap<ActorId, Holdings>, 
 	const broken = new Set(problems.values().flatMap(({ path, kind }) => (kind === 'slow' ? [] : [path])));
 	const needed = new Set(broken.size === 0 ? [] : scans.values().flatMap((scan) => pathsWithOnlyCopy(scan, broken)));
 	for (const problem of problems.values()) {
-		const { path, kind, reason } = problem;
+		const { path, kind } = problem;
+		const reason = problem.advice ? problem.reason.replace(`. ${problem.advice}`, '') : problem.reason;
 		const counts = countsByPath.get(path) ?? [];
 		const count = counts.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
@@ -92,7 +93,7 @@ function tooSlowForBlocks(scans: ReadonlyMap<ActorId, Holdings>, blockMs: number
 
 function adviceFor(
 	node: string,
-	{ path, kind, cause, reason }: StorageProblem,
+	{ path, kind, cause, reason, advice: ownAdvice }: StorageProblem,
 	hasSectors: boolean,
 	hasOnlyCopy: boolean,
 ): Omit<Diagnosis, 'reason'> {
@@ -101,7 +102,8 @@ function adviceFor(
 		return { advice };
 	}
 	// Proxy storage names the URL of a Lotus or Curio machine.
-	if (!path.startsWith('/')) return { advice: `Make ${path} reachable from ${node}.` };
+	if (!path.startsWith('/'))
+		return { advice: ownAdvice ?? `Make ${path} reachable from ${node}, with a token that it accepts.` };
 	if (cause === 'denied') return { advice: permissionAdvice(node, path, reason) };
 	if (hasSectors && !hasOnlyCopy) {
 		const advice = `Every sector of ${path} is also on another path of ${node}. If the store has moved, remove the old path and run \`poster-node reload\` there. If it is a mirror, repair its mount or disk.`;

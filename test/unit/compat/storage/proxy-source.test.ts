@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROXY_LIST_MS, ProxySource } from '../../../../src/compat/storage/proxy-source.ts';
+import { pathAlarms } from '../../../../src/node/proving/storage/path-alarms.ts';
 import { ResponseTooLarge } from '../../../../src/ports/http.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -12,7 +13,8 @@ test('a sector index that is too large is reported as such, and is not asked for
 	});
 	await source.holdings(1000);
 	clock.advance(PROXY_LIST_MS - 1);
-	const { problems } = await source.holdings(1000);
-	assert.match(problems[0].reason, /index is too large .* Run a storage node on each machine/);
+	const { unavailable } = pathAlarms('main', new Map([[1000, await source.holdings(1000)]]));
+	assert.match(unavailable.get('curio').reason, /index is too large .* 9 bytes$/);
+	assert.match(unavailable.get('curio').advice, /^Run a storage node on each machine/);
 	assert.equal(post.mock.callCount(), 1);
 });
