@@ -218,8 +218,10 @@ async function discoveredLayer(
 	const hasFinding = [chain, storage, findings.get('prover'), findings.get('sectorSizes')].some(Boolean);
 	const hasProvingFlag = Boolean(flags.attach ?? flags.from ?? flags.params ?? flags.testParameters);
 	const mayProve = roles !== undefined || hasFinding || hasProvingFlag;
+	const joinsAndStarts = (flags.bootstrap ?? flags.invite) !== undefined;
+	const choosesPort = flags.listen === undefined && flags.discover !== false;
 	return compact({
-		network: { listen: flags.listen ?? (flags.discover === false ? undefined : await freeListenAddress()) },
+		network: { listen: choosesPort ? await freeListenAddress(undefined, joinsAndStarts) : flags.listen },
 		chain,
 		storage,
 		miner_software: findings.get('records'),

@@ -1,6 +1,6 @@
 /** Chooses the listen addresses for a new config, so that neither a shared machine nor a LAN without IPv4 needs a flag. */
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
+import { createServer, type ListenOptions } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isHostOnly } from '../../../io/libp2p/connections/addresses.ts';
 import { DEFAULT_PORT } from '../../base/config/values/peer-address.ts';
@@ -9,9 +9,14 @@ import { DEFAULT_PORT } from '../../base/config/values/peer-address.ts';
 const FALLBACK_PORTS = [14_101, 24_101] as const;
 const TRIES = 8;
 
-/** Returns undefined if the default suits this machine. */
-export async function freeListenAddress(interfaces = networkInterfaces()): Promise<string[] | undefined> {
-	const port = await freePort();
+const reserved = new Set<number>();
+
+/** Returns undefined if the default suits this machine. `reserves` keeps the port for this process. */
+export async function freeListenAddress(
+	interfaces = networkInterfaces(),
+	reserves = false,
+): Promise<string[] | undefined> {
+	const port = await freePort(reserves);
 	const own = Object.values(interfaces).flatMap((all = []) =>
 		all.filter(({ internal, scopeid }) => !internal && !scopeid),
 	);
@@ -23,15 +28,28 @@ export async function freeListenAddress(interfaces = networkInterfaces()): Promi
 }
 
 /** If the default is taken, the choice is random, so that nodes that join together differ. */
-async function freePort(): Promise<number> {
+async function freePort(reserves: boolean): Promise<number> {
 	const ports = [DEFAULT_PORT, ...Array.from({ length: TRIES }, () => randomInt(...FALLBACK_PORTS))];
-	for (const port of ports) if (await isFree(port)) return port;
+	for (const port of ports) if (await isFree(port, reserves)) return port;
 	return DEFAULT_PORT;
 }
 
-function isFree(port: number): Promise<boolean> {
+/**
+ * A joining node may download parameters for hours before it listens, and another one would find its port free. So it
+ * reserves the port, by taking a name for it among Linux's abstract sockets. These belong to the network namespace, as
+ * ports do, and the kernel frees the name when the process ends.
+ */
+async function isFree(port: number, reserves: boolean): Promise<boolean> {
+	if (process.platform === 'linux' && !reserved.has(port)) {
+		if (!(await canListen({ path: `\0poster-node-port-${port}` }, reserves))) return false;
+		if (reserves) reserved.add(port);
+	}
+	return canListen({ port, host: '0.0.0.0' }, false);
+}
+
+function canListen(address: ListenOptions, staysOpen: boolean): Promise<boolean> {
 	return new Promise((resolve) => {
-		const server = createServer((socket) => socket.destroy()).once('error', () => resolve(false));
-		server.listen(port, '0.0.0.0', () => server.close(() => resolve(true)));
+		const server = createServer((socket) => socket.destroy()).on('error', () => resolve(false));
+		server.unref().listen(address, () => (staysOpen ? resolve(true) : server.close(() => resolve(true))));
 	});
 }
