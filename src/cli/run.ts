@@ -6,14 +6,14 @@ import { chooseHome } from './home/choose-home.ts';
 import { separatePrivileges } from './privileges/index.ts';
 import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './process/exit.ts';
 import { HELP_ADVICE, program, wantsJson, wordsOf } from './program.ts';
-import { exitOnClosedStdout, printJson, printRemark } from './terminal/output.ts';
+import { printJson, printRemark, surviveOutputErrors } from './terminal/output.ts';
 
 export async function run(): Promise<void> {
 	const root = program().hook('preAction', async (_root, command) => {
 		await chooseHome(command);
 		await separatePrivileges(command, wordsOf(command));
 	});
-	exitOnClosedStdout();
+	surviveOutputErrors(EXIT.failed);
 	try {
 		await root.parseAsync();
 	} catch (error) {

@@ -14,7 +14,10 @@ after(() => {
 });
 
 /** Starts the node of a home and waits until it runs. */
-export async function started(home: string): Promise<ChildProcess & { told: () => string }> {
+export async function started(
+	home: string,
+	onStderr?: (text: string) => void,
+): Promise<ChildProcess & { told: () => string }> {
 	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', home, '--json'], {
 		stdio: ['ignore', 'pipe', 'pipe'],
 	});
@@ -22,6 +25,7 @@ export async function started(home: string): Promise<ChildProcess & { told: () =
 	let told = '';
 	child.stderr.setEncoding('utf8').on('data', (text: string) => {
 		told += text;
+		onStderr?.(text);
 	});
 	const [line] = await once(child.stdout, 'data');
 	assert.equal(JSON.parse(String(line)).event, 'started', told);

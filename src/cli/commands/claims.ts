@@ -6,7 +6,14 @@ import { limits } from '../../domain/limits.ts';
 import type { AlertsReport } from '../../node/entry/reports.ts';
 import { type ControlClient, connectControl, findControl } from '../client/control-client.ts';
 import { renderClaims } from '../render/claims.ts';
-import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../terminal/output.ts';
+import {
+	type CommonOptions,
+	exitWithStdout,
+	printJson,
+	printRemark,
+	printText,
+	safeScreen,
+} from '../terminal/output.ts';
 import { liveText } from '../terminal/progress-line.ts';
 
 export interface ClaimsOptions extends CommonOptions {
@@ -25,6 +32,7 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 		print(renderClaims(report, process.stdout.columns, await incidentsOf(from)));
 	};
 	if (!options.watch) return show(node);
+	exitWithStdout();
 	const ending = new AbortController();
 	process.once('SIGINT', () => ending.abort());
 	let client: ControlClient | undefined = node;

@@ -41,8 +41,6 @@ export async function compute(options: ComputeOptions): Promise<void> {
 async function run(node: ControlClient, options: ComputeOptions): Promise<ComputeState> {
 	const { deadline, partition, miner, includeFaulty, submit = false } = options;
 	let cancelled = false;
-	// Writing to a closed terminal fails, and must not end the process before it has cancelled the run.
-	process.stderr.on('error', () => undefined);
 	const cancel = (): void => {
 		cancelled = true;
 	};

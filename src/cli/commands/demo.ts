@@ -7,7 +7,7 @@ import { summaryText } from '../demo/summary.ts';
 import type { VictimKind } from '../demo/victim-kinds.ts';
 import { EXIT } from '../process/exit.ts';
 import { HANGUP } from '../process/hangups.ts';
-import { printResult } from '../terminal/output.ts';
+import { exitWithStdout, printResult } from '../terminal/output.ts';
 
 export interface DemoCommandOptions {
 	readonly keep?: boolean;
@@ -16,6 +16,7 @@ export interface DemoCommandOptions {
 }
 
 export async function demo({ keep = false, kill: victim, json = false }: DemoCommandOptions): Promise<void> {
+	exitWithStdout();
 	const ending = new AbortController();
 	const interrupt = (): void => ending.abort(new PosterError('demo-interrupted', 'the demo was interrupted'));
 	for (const signal of ['SIGINT', 'SIGTERM', ...HANGUP]) process.on(signal, interrupt);

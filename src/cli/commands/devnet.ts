@@ -15,7 +15,7 @@ import { type PreparationProgress, prepareNative, prepareParameters, prepareSect
 import { progressText } from '../demo/progress-text.ts';
 import { untilShutdown } from '../process/end-signals.ts';
 import { openScratch } from '../process/scratch.ts';
-import { printJson, printRemark, printText } from '../terminal/output.ts';
+import { printJson, printRemark, printText, useStdoutAsLog } from '../terminal/output.ts';
 
 export interface DevnetCommandOptions {
 	/** Tokens, key files, and the sectors of the default miner. */
@@ -42,6 +42,7 @@ const MINER = 1000;
 const WINDOW_2KIB = 10;
 
 export async function devnet(options: DevnetCommandOptions): Promise<void> {
+	useStdoutAsLog();
 	await untilShutdown((signal) => run(options, signal));
 }
 

@@ -17,6 +17,7 @@ import { ControlErrorBody, openHome } from '../../node/entry/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { announceExtProver } from '../client/announce-ext-prover.ts';
 import { connectControl, errorOf } from '../client/control-client.ts';
+import { exitWithStdout } from '../terminal/output.ts';
 
 const RESPONSE = z.union([
 	z.object({ proof: z.string().nullable(), skipped: z.array(sectorField).default([]) }),
@@ -27,6 +28,7 @@ const NO_STORAGE =
 
 /** A wrong home is fatal. A stopped node is not, because the manager refuses to start without its ext-prover. */
 export async function extProver(stage: Stage, { home }: { readonly home: string }): Promise<void> {
+	exitWithStdout();
 	const { paths } = await openHome(home).catch(adviseOwner);
 	// These checks only warn, so the start does not wait for them.
 	Promise.all([

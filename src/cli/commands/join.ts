@@ -60,6 +60,7 @@ import {
 	type JoinReport,
 	rosterSlots,
 } from '../home/new-member.ts';
+import { waitForStoppingNode } from '../home/stopping-node.ts';
 import { asOwner, becomeOwner } from '../privileges/index.ts';
 import { usageError } from '../process/exit.ts';
 import { renderChoices } from '../render/choices.ts';
@@ -96,6 +97,7 @@ export async function rejoinMesh(options: JoinOptions, fileOrText: string, signa
 		if (!isPosterError(error, 'invite-missing')) throw error;
 	});
 	await becomeOwner();
+	await waitForStoppingNode(options.home, signal);
 	const home = await openHome(options.home);
 	const { paths, identity } = home;
 	if (invitation === undefined) return;

@@ -23,7 +23,7 @@ import { askRoot } from '../privileges/index.ts';
 import { onEnd } from '../process/end-signals.ts';
 import { EXIT, usageError } from '../process/exit.ts';
 import { fileTitle } from '../render/transfer.ts';
-import { type CommonOptions, printJson, printResult, printText } from '../terminal/output.ts';
+import { type CommonOptions, printJson, printResult, printText, useStdoutAsLog } from '../terminal/output.ts';
 import { nativeWorker } from '../work/native-worker.ts';
 import { downloadParameters, type Fetched, type Source, withProgress } from '../work/params-download.ts';
 
@@ -42,6 +42,7 @@ export interface ParamsFetchOptions extends ParamsScope {
 }
 
 export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
+	if (!options.json) useStdoutAsLog();
 	const config = await configOf(options);
 	if (config === undefined && options.for === undefined) {
 		throw usageError(
@@ -151,6 +152,7 @@ export interface GenerateOptions {
 }
 
 export async function paramsGenerateTest({ dir, size, kind, seed, json }: GenerateOptions): Promise<void> {
+	useStdoutAsLog();
 	const native = await nativeWorker();
 	const flags = ['--dir', resolve(dir), '--size', size, '--kind', kind, '--seed', String(seed)];
 	await runNative(native, ['params', 'generate-test', ...flags], (line) => {

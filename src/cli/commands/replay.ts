@@ -4,7 +4,7 @@ import { isPosterError } from '../../domain/errors.ts';
 import { findRecordings, openReplay, type ReplayedStep } from '../../node/entry/replay.ts';
 import { EXIT } from '../process/exit.ts';
 import { renderHead, renderReplayed, renderSummary, type SegmentReport } from '../render/replay.ts';
-import { printJson, printRemark, printResult, printText } from '../terminal/output.ts';
+import { exitWithStdout, printJson, printRemark, printResult, printText } from '../terminal/output.ts';
 
 export interface ReplayOptions {
 	readonly from?: number;
@@ -13,6 +13,7 @@ export interface ReplayOptions {
 }
 
 export async function replay(path: string, options: ReplayOptions): Promise<void> {
+	exitWithStdout();
 	const reports: SegmentReport[] = [];
 	const files = await findRecordings(path);
 	for (const file of files) {

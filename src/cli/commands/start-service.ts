@@ -3,10 +3,11 @@
 import { PosterError } from '../../domain/errors.ts';
 import { homeFlag, isHome, isSeparated, openHome } from '../../node/entry/home.ts';
 import { connectControl } from '../client/control-client.ts';
+import { waitForStoppingNode } from '../home/stopping-node.ts';
 import { askRoot, becomeOwner } from '../privileges/index.ts';
 import { untilShutdown } from '../process/end-signals.ts';
 import { requireRootAndSystemd, unitType } from '../service/install.ts';
-import { printRemark, printResult } from '../terminal/output.ts';
+import { printRemark, printResult, useStdoutAsLog } from '../terminal/output.ts';
 import { setUpService } from './service.ts';
 import { checkJoinAddresses, ensureHome, runningText, type StartCommandOptions } from './start.ts';
 
@@ -14,6 +15,7 @@ import { checkJoinAddresses, ensureHome, runningText, type StartCommandOptions }
 const FLAGS_FOR_EXISTING_HOME = ['home', 'config', 'service', 'json'];
 
 export async function startService(options: StartCommandOptions): Promise<void> {
+	useStdoutAsLog();
 	if (!isSeparated()) requireRootAndSystemd('Repeat the command with sudo.');
 	if (!(await isHome(options.home))) {
 		await untilShutdown((signal) => ensureHome(options, signal));
@@ -23,6 +25,7 @@ export async function startService(options: StartCommandOptions): Promise<void> 
 		printRemark('This machine already has a home, so the service uses its config and ignores the other flags.');
 	}
 	await becomeOwner();
+	await waitForStoppingNode(options.home);
 	const home = await openHome(options.home);
 	await checkJoinAddresses(home, options.bootstrap ?? []);
 	const { root } = home.paths;

@@ -1,8 +1,8 @@
 /**
  * `start` runs the node until shutdown.
  *
- * On an empty machine it first joins a mesh. It then loads the config, warns where that disagrees with the roster,
- * downloads missing parameters and starts the node.
+ * On an empty machine it first joins a mesh. It waits for a previous node that is still stopping. It then loads the
+ * config, warns where that disagrees with the roster, downloads missing parameters and starts the node.
  *
  * Machine flags, such as --gpus and --storage, override the config for this run. The exception is the command line that
  * created the home: its flags were saved in the config, so the config decides from then on (saved-flags.ts).
@@ -41,6 +41,7 @@ import {
 	type Home,
 	homePaths,
 	isHome,
+	markStopping,
 	namedPeer,
 	openHome,
 	parsePeerAddress,
@@ -53,12 +54,13 @@ import { foreignBootstrap, loadRoster, ownEntry } from '../../node/entry/roster.
 import { hasOwnConfig } from '../home/new-home.ts';
 import { unreachableNotes } from '../home/other-machines.ts';
 import { rememberFlags, withoutSavedFlags } from '../home/saved-flags.ts';
+import { waitForStoppingNode } from '../home/stopping-node.ts';
 import { becomeOwner, showConfiguredPaths } from '../privileges/index.ts';
 import { secondSignal, untilShutdown } from '../process/end-signals.ts';
 import { onHangup, surviveHangups } from '../process/hangups.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { notify, reportFailure, startWatchdog } from '../service/supervisor.ts';
-import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../terminal/output.ts';
+import { type CommonOptions, printRemark, printResult, useStdoutAsLog } from '../terminal/output.ts';
 import { openLine } from '../terminal/progress-line.ts';
 import { watchTransfer } from '../terminal/transfer-watch.ts';
 
@@ -82,10 +84,12 @@ export async function start(options: StartCommandOptions): Promise<void> {
 }
 
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
-	ignoreClosedStdout();
+	useStdoutAsLog();
 	surviveHangups();
+	signal.addEventListener('abort', () => markStopping(homePaths(options.home).lock));
 	await ensureHome(options, signal);
 	await becomeOwner();
+	await waitForStoppingNode(options.home, signal);
 	await showConfiguredPaths(options);
 	const prepared = await prepare(options, signal);
 	await fetchMissingParameters(prepared);

@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import { bytes32, winningType } from '../../node/entry/ext-prover.ts';
 import { announceExtProver } from '../client/announce-ext-prover.ts';
 import { connectControl } from '../client/control-client.ts';
-import type { CommonOptions } from '../terminal/output.ts';
+import { type CommonOptions, exitWithStdout } from '../terminal/output.ts';
 
 const READY = 'winning_post processor ready';
 
@@ -26,6 +26,7 @@ type Answer = { readonly output: { readonly proofs: readonly string[] } } | { re
 
 /** Resolves when stdin ends. Rejects `node-not-running`, `winning-line`. */
 export async function winningProver({ home }: CommonOptions): Promise<void> {
+	exitWithStdout();
 	await connectControl(home);
 	announceExtProver(home, 'winning');
 	process.stdout.write(`${READY}\n`);

@@ -8,7 +8,9 @@ import { once } from 'node:events';
 import { existsSync, openSync } from 'node:fs';
 import { isUrl } from '../../node/entry/config.ts';
 import type { RepairPlan } from '../../node/entry/files.ts';
+import { EXIT } from '../process/exit.ts';
 import type { Account } from '../service/account.ts';
+import { surviveOutputErrors } from '../terminal/output.ts';
 import { openLine } from '../terminal/progress-line.ts';
 import { type Download, downloadParameters, type Source } from '../work/params-download.ts';
 import { type RepairFlags, repairAll } from '../work/repair-run.ts';
@@ -50,6 +52,7 @@ async function run(job: Job): Promise<unknown> {
 	return downloadParameters({ ...job.download, sources: sources.map((source) => source()) });
 }
 
+surviveOutputErrors(EXIT.failed);
 const [job] = await once(process, 'message');
 process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 process.send?.(await outcomeOf(run(job as Job)), () => process.exit());

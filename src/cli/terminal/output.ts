@@ -5,20 +5,32 @@ import { escapeControls, safeLines } from '../../text/safe-text.ts';
 const ESCAPE = '\u001b';
 const COLOR = new RegExp(`(${ESCAPE}\\[\\d{1,2}m)`);
 
-let readerLeft = (): void => process.exit();
+let isStdoutResult = true;
 
-/** Exits quietly when the reader closes stdout, as `| head` does. */
-export function exitOnClosedStdout(): void {
-	process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+/**
+ * A write can fail, as on a full disk, and Node would then end the process in the middle of its work. After this call
+ * the command goes on. It exits with `failureCode` if its result was lost, unless the reader has left, as `| head` does.
+ */
+export function surviveOutputErrors(failureCode: number): void {
+	process.stderr.on('error', () => undefined);
+	let isReported = false;
+	process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
 		// A closed terminal gives EIO.
-		if (error.code !== 'EPIPE' && !(error.code === 'EIO' && process.stdout.isTTY)) throw error;
-		readerLeft();
+		if (isReported || code === 'EPIPE' || (code === 'EIO' && process.stdout.isTTY)) return;
+		isReported = true;
+		printRemark(`${isStdoutResult ? 'error' : 'warning'}: cannot write to standard output: ${message}`);
+		if (isStdoutResult) process.once('exit', () => (process.exitCode ||= failureCode));
 	});
 }
 
-/** Keeps the process running after stdout is closed. */
-export function ignoreClosedStdout(): void {
-	readerLeft = () => undefined;
+/** For a command that runs a node or fetches files. Its stdout is only a log, so a failed write is no failure. */
+export function useStdoutAsLog(): void {
+	isStdoutResult = false;
+}
+
+/** For a command that keeps running only to print. It exits at the first write that fails. */
+export function exitWithStdout(): void {
+	process.stdout.on('error', () => process.exit());
 }
 
 /** One JSON value on one line. */

@@ -6,6 +6,7 @@ import type { NodeId } from '../../domain/ids.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { RunningNode, StartOptions } from '../base/config/reload/start-options.ts';
 import { eventRoute } from '../base/control/events.ts';
+import { markStopping } from '../base/home/lock.ts';
 import { followDirectoryPeers } from '../base/membership/directory-peers.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { foreignBootstrap } from '../base/membership/foreign-bootstrap.ts';
@@ -102,7 +103,11 @@ export async function runNode(
 	const { signal, hurry } = options;
 	// The listener below would miss an abort that has already happened.
 	signal.throwIfAborted();
-	const shutdown = new Shutdown(log, () => stack.disposeAsync());
+	const onStopping = (): void => markStopping(options.home.paths.lock);
+	const shutdown = new Shutdown(log, () => {
+		onStopping();
+		return stack.disposeAsync();
+	});
 	const fatal = (error: unknown): void => shutdown.fail(error);
 	const graceful = new AbortController();
 	const stop = (): void => {
@@ -231,7 +236,7 @@ export async function runNode(
 			foreign: diagnoseWrongMesh,
 		}),
 	);
-	const finishAndStop = tasks.optional('stop', () => startStop(node, requests, stop));
+	const finishAndStop = tasks.optional('stop', () => startStop(node, requests, stop, onStopping));
 	tasks.optional('doctor', () => startDoctor(node, health));
 	const reloader = tasks.optional('reload', () => startReload(node, options.configSource));
 	if (reloader)

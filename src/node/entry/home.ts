@@ -40,7 +40,7 @@ export {
 	serviceUid,
 	startCommandFor,
 } from '../base/home/location.ts';
-export { lockHolder, lockHome, takeLock } from '../base/home/lock.ts';
+export { lockHolder, lockHome, markStopping, stoppingHolder, takeLock } from '../base/home/lock.ts';
 export { isCurrentKey, readKeyring, saveMeshKey } from '../base/home/mesh-key.ts';
 export { programVersion } from '../base/runtime/version.ts';
 export { parseMinerList } from '../setup/discovery/miner-list.ts';

@@ -5,7 +5,7 @@
  * A pid says nothing about a holder on another machine, or in another container. So a lock in a shared directory is
  * also a lease: its holder keeps updating the file's time, and the others respect it until that time is too old.
  */
-import { link, lutimes, readFile, rename, rm, stat } from 'node:fs/promises';
+import { chmod, link, lutimes, readFile, rename, rm, stat } from 'node:fs/promises';
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
@@ -19,6 +19,12 @@ const PLACE_TRIES = 16;
 /** A lease survives this many late renewals, or a difference between the clocks of almost as long. */
 const RENEWALS_PER_LEASE = 12;
 
+/** The mode of a lock whose holder is stopping. Setting a mode takes one call, and works on a full disk. */
+const STOPPING_MODE = 0o444;
+
+/** The paths of the locks that this process holds. */
+const held = new Set<string>();
+
 const LockContent = z.object({ pid: z.int().positive(), started: z.string() });
 export type LockHolder = z.infer<typeof LockContent>;
 
@@ -30,6 +36,8 @@ interface Lease {
 }
 
 export interface HomeLock {
+	/** False after another process has taken over the lease. */
+	isHeld(): Promise<boolean>;
 	/** Idempotent. Never removes another process's lock. */
 	release(): Promise<void>;
 }
@@ -54,12 +62,26 @@ export async function takeLock(path: string, inUse: InUse, lease?: Lease): Promi
 		await rm(temporary, { force: true });
 	}
 	const stopRenewing = lease && keepRenewing(path, lease);
+	held.add(path);
+	const isHeld = async (): Promise<boolean> => String(await readSmallFile(path, limits.keyFileBytes)) === ownContent;
 	const release = async (): Promise<void> => {
+		held.delete(path);
 		stopRenewing?.();
-		const content = await readSmallFile(path, limits.keyFileBytes);
-		if (content?.toString('utf8') === ownContent) await rm(path, { force: true });
+		if (await isHeld()) await rm(path, { force: true });
 	};
-	return { release };
+	return { isHeld, release };
+}
+
+/** Tells a `start` that it can wait for this lock. Does nothing unless this process holds it. */
+export function markStopping(path: string): void {
+	// Without the mark, that `start` only fails as it would beside a running node.
+	if (held.has(path)) chmod(path, STOPPING_MODE).catch(() => undefined);
+}
+
+/** The running process that holds the lock, if it has called `markStopping`. */
+export async function stoppingHolder(path: string): Promise<LockHolder | undefined> {
+	const file = await unlessMissing(stat(path), path);
+	return file !== undefined && (file.mode & 0o777) === STOPPING_MODE ? lockHolder(path) : undefined;
 }
 
 /** Returns a function that stops it. A renewal that fails is only a late one. */
@@ -126,7 +148,7 @@ async function tryLink(temporary: string, path: string): Promise<boolean> {
 
 function homeInUse(path: string, holder: LockHolder): PosterError {
 	return new PosterError('home-in-use', `process ${holder.pid} uses this home (${path})`, {
-		advice: 'Stop that process first, or give this one its own --home.',
+		advice: 'Stop that process and wait until it has exited, or give this one its own --home.',
 		meta: { pid: holder.pid },
 	});
 }
@@ -152,6 +174,7 @@ async function processStart(pid: number): Promise<string> {
 	});
 	const boot = await unlessMissing(readFile('/proc/sys/kernel/random/boot_id', 'utf8'), '/proc');
 	// Field 22 of proc_pid_stat(5). Count from the end of the command name, which may contain spaces and parentheses.
-	const ticks = status?.slice(status.lastIndexOf(')') + 2).split(' ')[19];
-	return `${boot?.trim()} ${ticks}`;
+	const fields = status?.slice(status.lastIndexOf(')') + 2).split(' ');
+	// A killed process stays listed as a zombie until its parent collects it, which in a container may be never.
+	return `${boot?.trim()} ${fields?.[0] === 'Z' ? undefined : fields?.[19]}`;
 }

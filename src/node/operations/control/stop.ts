@@ -19,11 +19,12 @@ const REQUEST_DELIVER_MS = 2_000;
 
 type StopParts = Needs<'clock' | 'log' | 'core' | 'enqueue' | 'tasks' | 'control'>;
 
-/** Returns the handler of a signal. */
+/** Returns the handler of a signal. `onStopping` is called when a wait for the stop begins. */
 export function startStop(
 	{ clock, log, core, enqueue, tasks, control }: StopParts,
 	service: Pick<RequestService, 'drain' | 'openCalls'>,
 	stop: () => void,
+	onStopping?: () => void,
 ): () => void {
 	let isChecking = false;
 	let drainRequestedAt: number | undefined;
@@ -56,6 +57,7 @@ export function startStop(
 		if (handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs) stop();
 	};
 	const beginShutdown = (): void => {
+		onStopping?.();
 		service.drain();
 		check();
 		if (!isChecking) tasks.every('drain', limits.operationsPollMs, check);

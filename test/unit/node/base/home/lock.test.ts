@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { lockHolder, lockHome } from '../../../../../src/node/base/home/lock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
+import { until } from '../../../../support/until.ts';
 
 const root = temporaryFolder('poster-lock-');
 let locks = 0;
@@ -35,6 +36,16 @@ test("a locked home is refused with the holder's pid until the holder dies", asy
 	const lock = await lockHome(path);
 	assert.equal((await holder(path)).said, 'home-in-use');
 	await lock.release();
+});
+
+test('a killed holder that its parent never collects does not keep the lock', async (t) => {
+	const path = newPath();
+	const script = `exec 3<&0; "${process.execPath}" "${import.meta.dirname}/hold-lock.ts" "${path}" <&3 & exec sleep 600`;
+	const parent = spawn('sh', ['-c', script]);
+	t.after(() => parent.kill());
+	await once(parent.stdout, 'data');
+	process.kill((await lockHolder(path)).pid, 'SIGKILL');
+	await until('the lock is free', async () => (await lockHolder(path)) === undefined);
 });
 
 test("release removes the file, is idempotent and keeps the next holder's lock", async () => {

@@ -23,7 +23,12 @@ function running(calls) {
 		control: { routes },
 	};
 	const service = { drain: () => Object.assign(node, { refuses: true }), openCalls: () => node.calls };
-	const signal = startStop(parts, service, () => Object.assign(node, { stopped: true }));
+	const signal = startStop(
+		parts,
+		service,
+		() => Object.assign(node, { stopped: true }),
+		() => (node.isMarked = true),
+	);
 	const post = async (path) => (await routes.request(path, { method: 'POST' })).json();
 	const wait = (ms) => {
 		for (const end = node.now + ms; node.now < end; poll()) node.now += limits.operationsPollMs;
@@ -44,7 +49,7 @@ test('a signal and a drain refuse new calls, and keep the slots until the last p
 		wait(60_000);
 		node.calls = 0;
 		wait(limits.operationsPollMs);
-		assert.deepEqual([node.refuses, node.isDraining, node.stopped], [true, false, false]);
+		assert.deepEqual([node.refuses, node.isMarked, node.isDraining, node.stopped], [true, true, false, false]);
 		wait(5000);
 		assert.ok(node.stopped);
 	}
