@@ -9,7 +9,7 @@
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { PartFile } from './part-file.ts';
+import { PartFile, type PartOptions } from './part-file.ts';
 import type { ParameterSource } from './source.ts';
 
 /** A source is dropped after this many attempts in a row that made no progress. */
@@ -36,12 +36,11 @@ export interface FetchStep {
 	readonly total: number;
 }
 
-export interface FetchOptions {
+export interface FetchOptions extends PartOptions {
 	/** The destination. The download is written to `PATH.part` first. */
 	readonly path: string;
 	readonly sources: readonly ParameterSource[];
 	readonly onStep: (step: FetchStep) => void;
-	readonly signal: AbortSignal;
 }
 
 /**
@@ -53,7 +52,7 @@ export async function fetchParameterFile(clock: Clock, file: ParameterFile, opti
 	const { path, sources, onStep, signal } = options;
 	const resuming = (done: number): void =>
 		onStep({ what: 'resuming', source: '', reason: '', done, total: file.bytes });
-	const part = await PartFile.open(path, file, resuming, signal);
+	const part = await PartFile.open(path, file, resuming, options);
 	const transfers = sources.map((source) => new Transfer(clock, file, part, source, options));
 	try {
 		let remaining = transfers;

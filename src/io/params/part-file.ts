@@ -14,10 +14,17 @@ export function partPath(path: string): string {
 	return `${path}.part`;
 }
 
+export interface PartOptions {
+	readonly signal: AbortSignal;
+	/** Rejects if the file now belongs to another download. */
+	readonly beforeWrite?: () => Promise<void>;
+}
+
 export class PartFile {
 	readonly #path: string;
 	readonly #file: ParameterFile;
 	readonly #handle: FileHandle;
+	readonly #beforeWrite: () => Promise<void>;
 	#digest: FileDigest;
 
 	/** Resumes an earlier download unless it is for another circuit. Rejects with `params-io` or the signal's reason. */
@@ -25,10 +32,10 @@ export class PartFile {
 		path: string,
 		file: ParameterFile,
 		onBytes: (done: number) => void,
-		signal: AbortSignal,
+		{ signal, beforeWrite = async () => undefined }: PartOptions,
 	): Promise<PartFile> {
 		const handle = await openOrCreate(partPath(path));
-		const part = new PartFile(path, file, handle);
+		const part = new PartFile(path, file, handle, beforeWrite);
 		try {
 			await digestFile(readerOf(partPath(path)), part.#digest, onBytes, signal);
 		} catch (error) {
@@ -42,10 +49,11 @@ export class PartFile {
 		return part;
 	}
 
-	private constructor(path: string, file: ParameterFile, handle: FileHandle) {
+	private constructor(path: string, file: ParameterFile, handle: FileHandle, beforeWrite: () => Promise<void>) {
 		this.#path = path;
 		this.#file = file;
 		this.#handle = handle;
+		this.#beforeWrite = beforeWrite;
 		this.#digest = new FileDigest(file);
 	}
 
@@ -55,6 +63,7 @@ export class PartFile {
 
 	/** Rejects with `params-io` or `params-circuit`. After `params-circuit`, the caller must call `clear`. */
 	async append(chunk: Uint8Array): Promise<void> {
+		await this.#beforeWrite();
 		try {
 			let written = 0;
 			while (written < chunk.length) {
@@ -74,6 +83,7 @@ export class PartFile {
 
 	/** Discards the downloaded bytes. */
 	async clear(): Promise<void> {
+		await this.#beforeWrite();
 		await this.#handle.truncate(0);
 		this.#digest = new FileDigest(this.#file);
 	}
@@ -82,6 +92,7 @@ export class PartFile {
 	async finish(): Promise<void> {
 		try {
 			await this.#handle.sync();
+			await this.#beforeWrite();
 			await rename(partPath(this.#path), this.#path);
 		} catch (error) {
 			throw ioError(this.#path, error);

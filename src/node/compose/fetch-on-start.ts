@@ -50,6 +50,7 @@ export async function fetchOnStart(
 			files,
 			onStep,
 			signal: options.signal,
+			waitsForLocal: true,
 		});
 	} catch (error) {
 		if (isPosterError(error, 'params-io', 'params-no-space')) {

@@ -14,7 +14,7 @@ import { partPath } from '../../../io/params/part-file.ts';
 import type { ParameterSource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { bytesText } from '../../../text/format.ts';
-import { makeFolder } from '../../base/home/files.ts';
+import { makeFolder, unlessMissing } from '../../base/home/files.ts';
 import { type HomeLock, lockHolder, takeLock } from '../../base/home/lock.ts';
 
 /** The progress of one file. */
@@ -28,6 +28,8 @@ export interface ParamsOptions {
 	readonly files: readonly ParameterFile[];
 	readonly onStep: (step: ParamsStep) => void;
 	readonly signal: AbortSignal;
+	/** By default, another download on this machine is an error, because the operator can see and end it. */
+	readonly waitsForLocal?: boolean;
 }
 
 export interface ParamsFinding {
@@ -64,34 +66,59 @@ export async function fetchParameters(
 	sources: readonly ParameterSource[],
 	options: ParamsOptions,
 ): Promise<readonly FetchedFile[]> {
-	const { folder, files, onStep, signal } = options;
+	const { folder, files } = options;
 	const missing = await missingFiles(options);
 	if (missing.length === 0) return files.map((file) => ({ file, source: null }));
 	await makeFolder(folder, FOLDER_MODE).catch((error: unknown) => {
 		throw isPosterError(error, 'file-io') ? ioError(folder, error.cause) : error;
 	});
 	await requireSpace(folder, missing);
-	const sourceOf = new Map<ParameterFile, string>();
-	for (const file of missing) {
+	const sourceOf = new Map<ParameterFile, string | null>();
+	for (const file of missing) sourceOf.set(file, await fetchUnderLock(clock, sources, file, options));
+	// Checking a file can take ten minutes. We hold no lock by now, so all machines that have waited do it at once.
+	const fetchedByOthers = missing.filter((file) => sourceOf.get(file) === null);
+	for (const { problem } of await verifyParameters({ ...options, files: fetchedByOthers })) if (problem) throw problem;
+	return files.map((file) => ({ file, source: sourceOf.get(file) ?? null }));
+}
+
+/**
+ * Returns the name of the source, or null if another process has fetched the file.
+ *
+ * If this machine stalls for longer than the lease, another one takes over the partial file, and may even finish it.
+ * We must then not write to it any more, and wait like the other machines.
+ */
+async function fetchUnderLock(
+	clock: Clock,
+	sources: readonly ParameterSource[],
+	file: ParameterFile,
+	options: ParamsOptions,
+): Promise<string | null> {
+	const path = join(options.folder, file.name);
+	const onStep = (step: FetchStep): void => options.onStep({ ...step, file });
+	for (;;) {
 		const lock = await lockFile(clock, file, options);
+		let checkedMs = clock.wallMs();
+		const beforeWrite = async (): Promise<void> => {
+			if (Math.abs(clock.wallMs() - checkedMs) < LOCK_POLL_MS) return;
+			checkedMs = clock.wallMs();
+			if (!(await lock.isHeld())) throw new Error('the lease was lost');
+		};
 		try {
-			// Another process may have fetched the file before we took the lock.
-			if ((await missingFiles({ ...options, files: [file] })).length === 0) continue;
-			const report = (step: FetchStep): void => onStep({ ...step, file });
-			const path = join(folder, file.name);
-			sourceOf.set(file, await fetchParameterFile(clock, file, { path, sources, onStep: report, signal }));
+			if (await unlessMissing(stat(path), path)) return null;
+			return await fetchParameterFile(clock, file, { path, sources, onStep, signal: options.signal, beforeWrite });
+		} catch (error) {
+			if (await lock.isHeld()) throw error;
 		} finally {
 			await lock.release();
 		}
 	}
-	return files.map((file) => ({ file, source: sourceOf.get(file) ?? null }));
 }
 
-/** Waits for a download on another machine. One on this machine is an error, because the operator can see and end it. */
+/** Waits while another process downloads the file. */
 async function lockFile(
 	clock: Clock,
 	file: ParameterFile,
-	{ folder, onStep, signal }: ParamsOptions,
+	{ folder, onStep, signal, waitsForLocal }: ParamsOptions,
 ): Promise<HomeLock> {
 	const path = join(folder, `.${file.name}.lock`);
 	for (;;) {
@@ -99,7 +126,7 @@ async function lockFile(
 			return await takeLock(path, ({ pid }) => inUse(folder, pid), { ms: LEASE_MS, clock });
 		} catch (error) {
 			if (isPosterError(error, 'file-io')) throw ioError(folder, error.cause);
-			if (!isPosterError(error, 'params-in-use') || (await lockHolder(path)) !== undefined) throw error;
+			if (!isPosterError(error, 'params-in-use') || (!waitsForLocal && (await lockHolder(path)))) throw error;
 		}
 		const done = await downloadedBytes(join(folder, file.name));
 		onStep({ file, what: 'waiting', source: '', reason: '', done, total: file.bytes });

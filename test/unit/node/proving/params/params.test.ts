@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
@@ -29,6 +30,8 @@ async function newFolder(...present: readonly number[]): Promise<string> {
 }
 
 const lockOf = (folder: string, { name }: ParameterFile): string => join(folder, `.${name}.lock`);
+
+const FOREIGN_LOCK = JSON.stringify({ pid: process.pid, started: 'another-boot 1' });
 
 const options = (folder: string, wanted: readonly ParameterFile[] = files) => ({
 	folder,
@@ -98,7 +101,9 @@ test('only one process of a machine fetches a file at a time', async () => {
 		assert.equal(error.meta['pid'], process.pid);
 		return true;
 	});
-	await lock.release();
+	// `start` waits instead.
+	const clock = { ...systemClock, sleep: () => lock.release() };
+	await fetchParameters(clock, [folderSource(await newFolder(0, 1))], { ...options(folder), waitsForLocal: true });
 });
 
 test("a fetch waits for another machine's download of the same file, and resumes it if that machine dies", async (t) => {
@@ -112,16 +117,38 @@ test("a fetch waits for another machine's download of the same file, and resumes
 		[dies, source],
 	]) {
 		const folder = await newFolder();
-		await writeFile(lockOf(folder, entry), JSON.stringify({ pid: process.pid, started: 'another-boot 1' }));
+		await writeFile(lockOf(folder, entry), FOREIGN_LOCK);
 		const clock = { ...systemClock, sleep: t.mock.fn(() => otherMachine(folder)) };
-		const fetched = await fetchParameters(clock, [folderSource(source)], options(folder));
+		const wasLocked = new Set();
+		const onStep = ({ what }) => what === 'checking' && wasLocked.add(existsSync(lockOf(folder, entry)));
+		const fetched = await fetchParameters(clock, [folderSource(source)], { ...options(folder), onStep });
 		assert.deepEqual(
 			fetched.map((file) => file.source),
 			[source, expected],
 		);
+		assert.deepEqual([...wasLocked], expected ? [] : [false], "another machine's file is checked, without the lock");
 		assert.equal(clock.sleep.mock.callCount(), 1);
 		assert.equal((await readdir(folder)).length, files.length);
 	}
+});
+
+test('a download that has stalled beyond its lease leaves the file to the machine that took over', async () => {
+	const { entry, bytes } = made[1];
+	const folder = await newFolder();
+	const path = join(folder, entry.name);
+	let nowMs = Date.now();
+	const clock = { ...systemClock, wallMs: () => nowMs, sleep: () => rm(lockOf(folder, entry)) };
+	async function* chunks() {
+		yield bytes.subarray(0, 5000);
+		await writeFile(lockOf(folder, entry), FOREIGN_LOCK);
+		await writeFile(`${path}.part`, bytes);
+		await rename(`${path}.part`, path);
+		nowMs += 61_000;
+		yield Buffer.alloc(bytes.length - 5000);
+	}
+	const source = { name: 'bad', open: async () => ({ total: bytes.length, offset: 0, chunks: chunks() }) };
+	assert.deepEqual(await fetchParameters(clock, [source], options(folder, [entry])), [{ file: entry, source: null }]);
+	assert.ok(bytes.equals(await readFile(path)));
 });
 
 test('the holder of a lease keeps renewing it', async () => {
