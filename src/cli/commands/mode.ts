@@ -135,7 +135,7 @@ async function change(
 
 /** Sends one miner's new setting to the mesh. Returns its row as the command prints it, with the members reached. */
 async function changeMiner(options: ModeOptions, row: ModeRow, newMode: Mode) {
-	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? row.earlierEpochs ?? limits.standbyEpochs;
+	const beforeCloseEpochs = standbyEpochs(options, row);
 	const earlierEpochs =
 		newMode === 'active' && beforeCloseEpochs !== limits.standbyEpochs ? beforeCloseEpochs : undefined;
 	const setting: MinerMode = newMode === 'standby' ? { mode: newMode, beforeCloseEpochs } : { mode: newMode };
@@ -159,6 +159,11 @@ async function changeMiner(options: ModeOptions, row: ModeRow, newMode: Mode) {
 	return { ...row, beforeCloseEpochs: null, ...setting, rescuedFrom, earlierEpochs, ...restoredSender, ...delivery };
 }
 
+/** Without `--before-close`, standby keeps its number, also through active mode. */
+function standbyEpochs({ beforeClose }: ModeOptions, row: ModeRow): number {
+	return beforeClose ?? row.beforeCloseEpochs ?? row.earlierEpochs ?? limits.standbyEpochs;
+}
+
 /** The mode to return to after a rescue. A further change during the rescue keeps the original one. */
 function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
 	return row.rescuedFrom ?? (row.mode === 'active' ? undefined : row.mode);
@@ -166,7 +171,9 @@ function earlierMode(row: ModeRow): MinerMode['rescuedFrom'] {
 
 async function risksOf(options: ModeOptions, rows: readonly ModeRow[], newMode: Mode): Promise<readonly string[]> {
 	const modes = Object.fromEntries(rows.map(({ miner }) => [miner, newMode]));
-	const risks = await forecastWarnings(await connectControl(options.home), { modes });
+	const early = rows.filter((row) => newMode === 'standby' && isSetToSendFirst(standbyEpochs(options, row)));
+	const sendingFirst = early.length > 0 ? early.map(({ miner }) => miner) : undefined;
+	const risks = await forecastWarnings(await connectControl(options.home), { modes, sendingFirst });
 	const partlySent = rows.flatMap(({ miner, isPartlySent }) => (isPartlySent && sendsNothing(newMode) ? miner : []));
 	if (partlySent.length === 0) return risks;
 	const borrow = rows.some(({ borrowed }) => borrowed) ? ' --borrow' : '';

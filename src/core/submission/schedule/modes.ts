@@ -7,7 +7,9 @@
  * at the `usual` time or `last`, and `standbyEpoch` converts that to an epoch.
  *
  * Invariants: in watch and shadow mode, and while the mode is unknown, nothing is signed or pushed. Beside sound software,
- * only a whole batch is sent before the default time, so an earlier setting costs no sector.
+ * only a whole batch is sent before the default time. An earlier setting can still cost sectors. The mesh sends a batch
+ * as one message per partition, and the first of them voids the software's. If the last submitter fails before it has
+ * sent the others, nobody lands them. `mode` warns of that, and docs/guides/stand-by.md lists the other limits.
  *
  * Example: a miner is in standby mode with the default of 20 epochs, and its deadline is open from epoch 100 to 160.
  * The mesh may send a partition's proof from one of these epochs.

@@ -1,6 +1,6 @@
 /**
  * Warns before a roster edit or a change of mode. It forecasts the deadlines twice, and names those that only the
- * change would put at risk.
+ * change would put at risk. It also says what a miner lacks for a standby that sends first.
  *
  * Example: two provers share deadlines of 4 partitions, and need 10 minutes per proof. Without one of them, each
  * deadline would take 40 minutes, so its removal gets the warning "too slow".
@@ -16,10 +16,12 @@ import { coarseDuration, countOf } from '../../../../text/format.ts';
 import { minersText } from '../../../../text/lists.ts';
 import { queryMiner } from '../../../base/control/routes.ts';
 import { headline } from '../../alarms/incident.ts';
+import { probersOf } from '../miner-software.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 import { NO_ABSENCE } from './absence.ts';
 import { Forecast } from './forecast.ts';
 import { collectInBatches, outlooksOf, type WindowOutlook } from './outlook.ts';
+import { PlannedPath } from './planned-path.ts';
 import { whyNot } from './problems.ts';
 import { type Window, windowsOf } from './windows.ts';
 
@@ -37,17 +39,45 @@ export const Change = z.strictObject({
 	/** The members whose entry in the roster changes. */
 	changed: z.array(Grant).default([]),
 	modes: z.record(queryMiner, z.enum(MODES)).default({}),
+	/** The miners whose standby will send before the miner software can. Nodes before release 0.15 refuse this key. */
+	sendingFirst: z.array(queryMiner).default([]),
 });
 type Change = z.infer<typeof Change>;
 
 /** A fault of one of these keeps the miner software from landing a proof. */
 const SOFTWARE_PATH: readonly Component[] = [...SOFTWARE, 'caller', 'caller-sender'];
 
-/** Says nothing about a miner whose deadlines are unknown. */
 export async function changeWarnings(
 	clock: Pick<Clock, 'nextTurn'>,
 	situation: Situation,
 	change: Change,
+): Promise<readonly string[]> {
+	const changed = applyChange(situation, change);
+	const miners = situation.miners.filter((miner) => change.sendingFirst.includes(minerAddress(miner)));
+	const paths = miners.map((miner) => new PlannedPath(changed, miner));
+	return [...(await deadlineWarnings(clock, situation, changed)), ...sendingFirstWarnings(paths)];
+}
+
+function sendingFirstWarnings(paths: readonly PlannedPath[]): readonly string[] {
+	const alone = paths.filter((path) => path.workingMembers('submitter').length < 2).map(({ address }) => address);
+	const unprobed = paths.filter((path) => probersOf(path, 'caller-process').length === 0).map(({ address }) => address);
+	const warnings: string[] = [];
+	if (alone.length > 0)
+		warnings.push(
+			`no second submitter works for ${minersText(alone)}. If the only one fails between two messages, lotus-miner and Damocles can no longer send the rest of their batch. Give another member that role.`,
+		);
+	if (unprobed.length > 0)
+		warnings.push(
+			`no member probes the miner software of ${minersText(unprobed)}. While the mesh sends first, that software can die without a page, and you lose its blocks. Add its \`api\` to [[miner_software]].`,
+		);
+	return warnings;
+}
+
+/** Says nothing about a miner whose deadlines are unknown. */
+async function deadlineWarnings(
+	clock: Pick<Clock, 'nextTurn'>,
+	situation: Situation,
+	changed: Situation,
 ): Promise<readonly string[]> {
 	const { epoch, epochMs } = situation;
 	if (epoch < 0) return [];
@@ -59,7 +89,7 @@ export async function changeWarnings(
 		return collectInBatches(clock, risks);
 	};
 	const before = await risksIn(situation);
-	const after = await risksIn(applyChange(situation, change));
+	const after = await risksIn(changed);
 	const endangered = after.flatMap((risk, i) => {
 		const reason = addedRisk(before[i] as Risk, risk);
 		return reason === undefined ? [] : { ...(windows[i] as Window), reason };

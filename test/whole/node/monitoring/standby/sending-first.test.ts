@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, type MachineLayout, range } from '../../../../sim/whole/layout.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
-import { complete, expectAmong, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
+import { complete, expectAmong, layoutOf, startHealthy } from '../../../../sim/whole/steps/monitored.ts';
+import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
@@ -53,6 +54,19 @@ test(
 		assert.deepEqual(world.chain.faults(1000), []);
 	},
 );
+
+test('`mode` warns if a miner that sends first has one submitter, or no `api` to probe', async () => {
+	const one = { ...complete('one'), config: { miner_software: [{ program: 'lotus', miners: ['f01000'] }] } };
+	const two: MachineLayout = { name: 'two', roles: ['chain', 'submitter'], hasRecord: true };
+	using world = await startHealthy([one, two], { caller: 'lotus' });
+	const node = world.machine('one');
+	assert.doesNotMatch(await run(node, 'mode standby --before-close 59'), /second submitter|`api`/);
+	await run(node, 'roster remove two');
+	assert.match(await run(node, 'mode standby'), /Warning: no second submitter .*\nWarning: no member probes .*`api`/);
+	assert.equal((await json(node, 'mode standby --before-close 59')).warnings.length, 2);
+	for (const setting of ['active', 'standby --before-close 20'])
+		assert.doesNotMatch(await run(node, `mode ${setting}`), /second submitter|`api`/);
+});
 
 test('a safe verdict says that nothing shows the failure of miner software that is not probed', LONG, async () => {
 	for (const config of [{}, { miner_software: [{ program: 'lotus', miners: ['f01000'] }] }]) {
