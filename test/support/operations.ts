@@ -96,6 +96,12 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 	};
 }
 
+/** The mesh sees that the miner software runs, and makes no WindowPoSt. */
+export function takenOver(situation: Situation): Situation {
+	const machine = { address: 'curio:12300', namedBy: situation.members[0], isUp: true, proves: false, stores: null };
+	return { ...situation, probedMachines: () => [machine] };
+}
+
 export function historyRow(index: number, change: Partial<HistoryRow> = {}): HistoryRow {
 	return {
 		work: index.toString(16).padStart(64, 'a'),

@@ -287,8 +287,8 @@ async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
 	const { miner } = site;
 	await type(site, fromGuide('take-over', 'mode f01000 active'));
 	await miner.configure('DisableWindowPoSt = true');
+	await beginMaintenance(site);
 	const deadline = await nextToOpen(site);
-	await beginMaintenance(site, deadline);
 	await miner.stop();
 	await miner.start();
 	await untilSafe(site);

@@ -75,19 +75,20 @@ export async function landedBy(site: Site, deadline: Deadline, sender: string): 
 }
 
 /**
- * Waits until `maintenance` lets the miner software stop now and stay down until `deadline` needs it, and types the
- * mutes that it prints. Returns the time at which the software must run again, or null if no deadline needs it.
+ * Waits until `maintenance` lets the miner software stop now, and types the mutes that it prints. With `deadline`, the
+ * interval must last until that one needs it.
+ * Returns the time at which the software must run again, or null if no deadline needs it.
  */
-export async function beginMaintenance(site: Site, deadline: Deadline): Promise<number | null> {
+export async function beginMaintenance(site: Site, deadline?: Deadline): Promise<number | null> {
 	const command = (minutes: number): string => `poster-node maintenance --software --minutes ${minutes}`;
 	let interval: Interval | null = null;
 	await waitFor(site, '`maintenance` allows the downtime', async () => {
 		interval = (await site.operator.json(command(1))).interval;
-		return interval?.startInMs === 0 && (interval.endedBy?.deadline ?? deadline.index) === deadline.index;
+		return interval?.startInMs === 0 && (!deadline || interval.endedBy?.deadline === deadline.index);
 	});
 	const { endWallMs } = interval;
 	const minutes = endWallMs === null ? 1 : Math.floor((endWallMs - Date.now() - 2 * site.chain.epochMs) / 60_000);
-	const answer = await type(site, command(minutes));
+	const answer = await type(site, command(Math.max(1, minutes)));
 	log(site, printed(answer, /.* can be down from now.*/));
 	for (const mute of answer.match(/poster-node alerts mute .*/g) ?? []) await type(site, mute);
 	return endWallMs;

@@ -6,7 +6,7 @@
  *
  * A fault seed breaks a mesh, and judges its verdicts and pages (play.ts and oracle.ts). In an operator's seed,
  * somebody acts on the mesh's advice (operator/play.ts). Consecutive seeds take the kinds of faults, or the tasks, in
- * turn. The fixed seeds begin at 1, and have every kind and every task once.
+ * turn. The fixed seeds begin at 1, and have every kind and every task once, and the guides beside each program.
  *
  * A seed fails only for harm: lost power or money, a wrong verdict, a missed or late page, or a page when nothing is
  * wrong. One further page for a real fault fails no seed. Instead, a run with 30 or more faults fails if it sends more
@@ -50,7 +50,7 @@ function chooseSeeds(): Record<Seed['kind'], number[]> {
 	if (faults.length + operator.length > 0) return { faults, operator };
 	return {
 		faults: [...range(FAULT_KINDS, 1), ...FOUND_SEEDS.faults],
-		operator: [...range(TASKS.length, 1), ...FOUND_SEEDS.operator],
+		operator: [...range(TASKS.length, 1), 2 * TASKS.length, 3 * TASKS.length, ...FOUND_SEEDS.operator],
 	};
 }
 

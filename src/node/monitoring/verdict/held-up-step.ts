@@ -29,7 +29,9 @@ const NEEDS_NO_RESTART: readonly (Component | null)[] = ['caller-full-node', 'fu
 
 /** For a fault that hides sectors. The step depends on how many of them a window has. */
 export function readingStep(forecast: Forecast, path: PlannedPath, cause: Incident): (window: Window) => Step {
-	const step = stepWithoutSectors(path, knownAbsences(forecast, path, cause));
+	// A page assumes that a take-over is complete. Only planned work allows for the short time in which both send.
+	const isActive = path.situation.modeOf(path.miner) === 'active';
+	const step = isActive ? 'reading' : stepWithoutSectors(path, knownAbsences(forecast, path, cause));
 	return (window) => (step === 'reading' && isSentWithoutHold(path, cause, window) ? 'early-reading' : step);
 }
 

@@ -86,9 +86,14 @@ export function softwareWithout(
 /**
  * True if the stopped software skips no sector when its provers start last, in any order. That fails if a prover needs a
  * store of another prover, and with storage workers, which join the program only after it has begun to prove.
+ *
+ * In active mode, the start may turn WindowPoSt on again, and we do not know where. So every machine counts as a prover.
  */
 export function canStartSafely(situation: Situation, miner: ActorId): boolean {
-	const machines = situation.probedMachines(miner);
+	const isActive = situation.modeOf(miner) === 'active';
+	const machines = situation
+		.probedMachines(miner)
+		.map((one) => (isActive && !one.workerFor ? { ...one, proves: true } : one));
 	const counts = sectorsByStore(summaryOf(situation, miner));
 	const neededStores = new Set(machines.flatMap(({ stores }) => stores ?? []).filter((key) => counts.get(key) !== 0));
 	const startedFirst = machines.filter(({ proves, workerFor }) => !proves && workerFor === undefined);

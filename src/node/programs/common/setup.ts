@@ -53,6 +53,8 @@ const SharedSetup = z.object({
 	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
+	/** Its config has switched WindowPoSt on or off since its process started. Absent before release 0.15. */
+	awaitsRestart: z.boolean().exactOptional(),
 	/** Its WinningPoSt is switched off, so another program mines the blocks. */
 	isMiningOff: z.boolean().exactOptional(),
 	/** Changes with each start of its process. */

@@ -263,6 +263,7 @@ class SetupReader {
 			...(hasRemoteSectors && this.#workers?.window.otherWorkers === 0 && { remoteSectors: this.#index.remoteSectors }),
 			...(this.#configError !== undefined && { configError: this.#configError }),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
+			...(config && this.#process?.startedOff !== config.subsystems.disablewindowpost && { awaitsRestart: true }),
 			...(this.#process && { session: this.#process.session }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),
 			...(config?.subsystems.disablewinningpost && { isMiningOff: true }),

@@ -3,7 +3,8 @@
  *
  * A seed draws up to three machines, and up to three staggered miners with sectors in 46 deadlines. Epochs take 30 s.
  * A disk can also be mounted by a second machine, or read through lotus-miner. The miner software and its full node
- * often run on a member's machine.
+ * often run on a member's machine. In the task `guides`, that software has several machines. Either it proves much
+ * faster than the mesh, and so lands its skips, or the mesh is fast enough to send first.
  *
  * The world is irregular:
  * - A seed draws the slowest ordinary proof, of 5 to 15 minutes. Each proof takes from two thirds of that time to all
@@ -18,6 +19,7 @@ import { MODES } from '../../../../src/domain/mode.ts';
 import { ROLES } from '../../../../src/domain/roster.ts';
 import { Random } from '../../common/random.ts';
 import { type CallerKind, type Layout, type MachineLayout, type MinerLayout, range, sectorsOf } from '../layout.ts';
+import { withSoftwareMachines } from '../software-machines.ts';
 
 export const EPOCH_MS = 30_000;
 export const DEADLINE_EPOCHS = 60;
@@ -66,6 +68,8 @@ export interface Case {
 	readonly part: string | undefined;
 	/** The command lines of the task `edit`. */
 	readonly edits: readonly string[];
+	/** In the task `guides`, standby has `--before-close 59`. */
+	readonly sendsFirst: boolean;
 }
 
 export function drawCase(seed: number): Case {
@@ -73,31 +77,46 @@ export function drawCase(seed: number): Case {
 	const task = TASKS[(seed - 1) % TASKS.length];
 	const setups = SETUPS_OF[task] ?? SETUPS;
 	const setup = setups[(seed - 1) % setups.length];
-	const caller = PROGRAMS[(seed - 1) % PROGRAMS.length];
-	const proofEpochs = random.between(10, 30);
+	const isGuides = task === 'guides';
+	// The seeds of the task `guides` take the three programs in turn, and every second one sends first.
+	const round = Math.floor(seed / TASKS.length);
+	const caller = PROGRAMS[isGuides ? round % 3 : (seed - 1) % PROGRAMS.length];
+	const sendsFirst = isGuides && round % 2 === 0;
+	const isMeshSlower = isGuides && !sendsFirst;
+	const proofEpochs = isMeshSlower ? 36 : random.between(10, sendsFirst ? 15 : 30);
 	const miners = drawMiners(random, setup, task);
 	const machines = drawMachines(random, { task, setup, caller, miners, proofEpochs });
 	// Attached software has given its card to the mesh, so its own prover is too slow.
-	const ownEpochs = setup === 'attached' ? 90 : random.between(10, 30);
+	const ownEpochs = setup === 'attached' ? 90 : isMeshSlower ? 3 : random.between(10, 30);
 	const provesAlone = setup !== 'active' && setup !== 'attached';
-	const startsEarly = task === 'edit' || task === 'guides';
+	const startsEarly = task === 'edit' || isGuides;
 	// A quarter of the other meshes are new to their miner software.
 	const hasLandings = provesAlone && (startsEarly || random.chance(750));
 	const landing = Math.max(SEND_EPOCHS, START_EPOCHS[caller] + ownEpochs) + CONFIRM_EPOCHS;
 	const pastEpochs = hasLandings && !startsEarly ? landing + miners.at(-1).periodOffset : 0;
 	// The mesh reads the sectors at the challenge, so some of its faults must come before that.
-	const offset = task === 'plan' || task === 'guides' ? -2 : random.between(provesAlone ? 0 : -15, 30);
+	const offset = task === 'plan' || isGuides ? -2 : random.between(provesAlone ? 0 : -15, 30);
 	const begin = FIRST_CHALLENGE + pastEpochs + offset;
 	const startEpoch = Math.min(begin, FIRST_CHALLENGE) - WARM_UP_EPOCHS;
+	const layout = {
+		machines,
+		miners,
+		caller,
+		startEpoch,
+		epochMs: EPOCH_MS,
+		pollMs: POLL_MS,
+		proveMs: ownEpochs * EPOCH_MS,
+	};
 	return {
 		seed,
 		task,
 		setup,
-		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, pollMs: POLL_MS, proveMs: ownEpochs * EPOCH_MS },
+		layout: isGuides ? withSoftwareMachines(random, layout) : layout,
 		begin,
 		hasLandings,
 		part: random.pick(partsFor(task, setup, machines)),
 		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
+		sendsFirst,
 	};
 }
 
@@ -131,10 +150,10 @@ interface Provider extends Pick<Case, 'task' | 'setup'> {
 function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs }: Provider): MachineLayout[] {
 	const half = (parity: number) =>
 		Object.fromEntries(miners.map((miner) => [miner.id, sectorsOf(miner).filter((sector) => sector % 2 === parity)]));
-	const hasStore = task === 'reboot' || task === 'repair' || task === 'edit';
+	const hasStore = ['reboot', 'repair', 'edit', 'guides'].includes(task);
 	const choices = hasStore ? [['main'], ['main'], ['store'], ['main', 'store'], ['gpu']] : [['main']];
 	const provers = task === 'guides' ? ['gpu'] : random.pick(choices);
-	const rounds = Math.floor(drawBusyEpochs(random, task, setup) / proofEpochs);
+	const rounds = task === 'guides' ? 1 : Math.floor(drawBusyEpochs(random, task, setup) / proofEpochs);
 	const proofs = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 	const slots = Math.ceil(proofs / rounds / provers.length);
 	const followers = random.pick([['main'], ['main'], ['main', 'store']]);

@@ -9,7 +9,7 @@
  * - `rescue`: types the page's rescue in that epoch.
  * - `edit`: makes the roster edits and mode changes that raise no warning.
  * - `plan`: does nothing if `plan` says that a heavy load fits.
- * - `guides`: adds a prover, stands by, takes over, reboots and goes back.
+ * - `guides`: adds a prover, stands by, takes over and goes back, with restarts and reboots on the way.
  *
  * A seed is `untested` if it gives no promise to act on, as when a disk fails too late for any repair. Outliers occur
  * only in the history, and blocks are not judged.

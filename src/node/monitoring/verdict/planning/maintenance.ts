@@ -122,7 +122,7 @@ export async function maintenance(
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectorsOf(summary, absence), 0),
 		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + recoverableSectors(summary), 0),
 		attached: alwaysNeeding.map(({ path }) => path.address),
-		notes: notesOf(forecast, miners, (first ?? longest)?.endedBy),
+		notes: notesOf(forecast, miners, needs, (first ?? longest)?.endedBy),
 		muteCodes: muteCodesOf(forecast, miners),
 		muteMs: minutes * MINUTE_MS + RESUME_EPOCHS * epochMs,
 	};
@@ -159,11 +159,20 @@ function soleSectorsOf(summary: MinerSummary, { member, hasDisks }: Absence): nu
 	return hasDisks ? sectorsLostWithMachine(summary, member.name) : soleSectors(summary, member.name);
 }
 
-function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need | undefined): readonly string[] {
+function notesOf(
+	forecast: Forecast,
+	miners: readonly ActorId[],
+	needs: readonly Need[],
+	endedBy?: Need,
+): readonly string[] {
 	const notes = [...forecast.unknowns()];
 	const paths = miners.map(forecast.pathOf);
 	const affected = paths.filter(losesBlocks).map(({ address }) => address);
 	if (affected.length > 0) notes.push(`${minersText(affected)} may lose a block that is won during the downtime.`);
+	if (needs.some(({ step, window }) => step === 'start' && forecast.situation.modeOf(window.miner) === 'active'))
+		notes.push(
+			'This assumes that your miner software may send proofs too. If its WindowPoSt is off for good, see docs/guides/take-over.md#longer-intervals.',
+		);
 	if (paths.some(needsRestartOrder))
 		notes.push(
 			'Stop the machines that make WindowPoSt first, and start them last. They skip the sectors of a machine that is down.',
@@ -185,14 +194,13 @@ function notesOf(forecast: Forecast, miners: readonly ActorId[], endedBy: Need |
 
 /** True if the whole program stops, and its provers read sectors from its other machines. */
 function needsRestartOrder({ situation, miner, absence }: PlannedPath): boolean {
-	if (situation.modeOf(miner) === 'active' || !absence.software(miner).isStopped) return false;
+	if (!absence.software(miner).isStopped) return false;
 	const machines = machinesOf(situation, miner);
 	const hasSeveral = new Set(machines.map(({ address }) => address)).size > 1;
 	return hasSeveral && machines.some(({ stores }) => stores?.length);
 }
 
 function hasNoSafeOrder({ situation, miner, absence }: PlannedPath): boolean {
-	if (situation.modeOf(miner) === 'active') return false;
 	return absence.software(miner).losesAllProvers && !canStartSafely(situation, miner);
 }
 

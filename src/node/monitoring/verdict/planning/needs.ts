@@ -88,7 +88,7 @@ function stepOf(path: PlannedPath, problem: Problem): Step {
 			return 'running-software';
 		case 'slow-storage':
 		case 'sectors-lost':
-			return path.absence.isRestart ? 'reading' : stepWithoutSectors(path, [path.absence]);
+			return path.absence.isRestart || !path.softwareMaySend() ? 'reading' : stepWithoutSectors(path, [path.absence]);
 	}
 }
 
@@ -112,7 +112,6 @@ export function stepWithoutAdapter(path: PlannedPath): Step {
  * hide the sectors stops it too. Software that is down for another reason may return before the sectors do.
  */
 export function stepWithoutSectors({ situation, miner }: PlannedPath, absences: readonly Absence[]): Step {
-	if (situation.modeOf(miner) === 'active') return 'reading';
 	const isSoftwareStopped = absences.length > 0 && absences.every(({ software }) => software(miner).isStopped);
 	if (!isSoftwareStopped) return 'start';
 	return isSubmitting(situation, miner) ? 'reading' : 'software';

@@ -199,9 +199,9 @@ function indirectlyLostSectors(path: PlannedPath, summary: DeadlineSummary): num
 }
 
 /** The sectors that the rest of the miner software would leave out of the proofs that it sends. */
-export function skippedSectors({ situation, miner, absence }: PlannedPath): number {
-	const loss = absence.software(miner);
-	return situation.modeOf(miner) === 'active' || loss.isStopped ? 0 : loss.skippedSectors;
+export function skippedSectors(path: PlannedPath): number {
+	const loss = path.absence.software(path.miner);
+	return loss.skippedSectors > 0 && !loss.isStopped && path.softwareMaySend() ? loss.skippedSectors : 0;
 }
 
 function softwareProblems({ situation, miner, absence }: PlannedPath): readonly Problem[] {

@@ -92,7 +92,7 @@ function memberTarget(situation: Situation, member: Member, request: TargetReque
 function softwareStopsWithDisks(situation: Situation, member: Member, machine: Absence): boolean {
 	const stopsWithItsSectors = (summary: MinerSummary): boolean => {
 		const miner = actorId(summary.minerId);
-		const readsSectors = situation.modeOf(miner) !== 'active' && soleSectors(summary, member.name) > 0;
+		const readsSectors = soleSectors(summary, member.name) > 0 && new PlannedPath(situation, miner).softwareMaySend();
 		return readsSectors && machine.software(miner).isStopped;
 	};
 	const requestsProofs = (miner: ActorId): boolean => new PlannedPath(situation, miner).requesters().length > 0;

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Change, changeWarnings } from '../../../../../../src/node/monitoring/verdict/planning/change.ts';
 import { maintenance } from '../../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../../src/node/monitoring/verdict/planning/plan.ts';
-import { minerWith, prover, situationOf } from '../../../../../support/operations.ts';
+import { minerWith, prover, situationOf, takenOver } from '../../../../../support/operations.ts';
 import { systemClock } from '../../../../../support/system-clock.ts';
 
 const EPOCH_MS = 30_000;
@@ -88,7 +88,8 @@ test('attached software gets its proofs only from the time at which it asks', ()
 
 test('a server with sectors in every deadline gets a window', async () => {
 	const active = situationOf([everyDeadline(1000), everyDeadline(2000, 30)], [prover('a', 2.5)]);
-	assert.deepEqual(await windowOf(active, { node: 'store' }, 40), [5, 95]);
+	assert.deepEqual(await windowOf(takenOver(active), { node: 'store' }, 40), [5, 95]);
+	assert.deepEqual(await windowOf(active, { node: 'store' }, 1), [25, 29], 'unknown software may still send');
 	const watched = beside('lotus', situationOf([everyDeadline(1000)], []), { landing: 25 });
 	assert.deepEqual(await windowOf(watched, { node: 'store' }), [25, 59]);
 });

@@ -11,7 +11,7 @@ import { mergeIncidents } from '../../../../../../src/node/monitoring/alarms/inc
 import { maintenance } from '../../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { nextDeadline } from '../../../../../../src/node/monitoring/verdict/planning/windows.ts';
-import { MINUTE, member, minerWith, prover, situationOf } from '../../../../../support/operations.ts';
+import { MINUTE, member, minerWith, prover, situationOf, takenOver } from '../../../../../support/operations.ts';
 import { systemClock } from '../../../../../support/system-clock.ts';
 
 const two = [prover('a', 10), prover('b', 10)];
@@ -92,7 +92,7 @@ test('the next deadline skips empty ones and wraps into the next proving period'
 });
 
 test('maintenance takes the first gap that is long enough, and ends in time for the next proof', async () => {
-	const situation = situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two);
+	const situation = takenOver(situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two));
 	const interval = async (node: string, minutes: number) =>
 		(await maintenance(systemClock, situation, { node, minutes })).interval;
 	assert.partialDeepStrictEqual(await interval('store', 65), { startInMs: 0, endWallMs: 65 * MINUTE });
@@ -222,7 +222,7 @@ test('a recovery needs its members from before the fault cutoff, unless the sect
 		const miner = minerWith(1000, { 5: 1 });
 		for (const counts of [miner, miner.deadlines[5]])
 			Object.assign(counts, { faulty: 2349, duePartitions: 0, ...change });
-		return await maintenance(systemClock, situationOf([miner], [prover('a', 10)]), { node, minutes: 30 });
+		return await maintenance(systemClock, takenOver(situationOf([miner], [prover('a', 10)])), { node, minutes: 30 });
 	};
 	// The fault cutoff is at epoch 330, and the challenge at 380.
 	for (const node of ['store', 'chain', 'a']) {

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Layout, MachineLayout, Mode } from '../../../../../sim/whole/layout.ts';
+import { setWindowPost } from '../../../../../sim/whole/operator/provider.ts';
 import type { Curio } from '../../../../../sim/whole/programs/curio.ts';
 import { epochsOf } from '../../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, SECTORS, startHealthy } from '../../../../../sim/whole/steps/monitored.ts';
 import { json, run } from '../../../../../sim/whole/steps/operator-steps.ts';
 import type { World } from '../../../../../sim/whole/world.ts';
-import { LONG } from '../../../../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../../../../support/sweep.ts';
 
 const EPOCH_MS = 4_000;
 const { open, close } = epochsOf(2);
@@ -49,6 +50,31 @@ test('a Curio machine that only serves sectors is back before the others read th
 	assert.deepEqual(await takeDown(world, `--software ${store.host}`, store), ['sectors-lost']);
 	await assertNothingLost(world);
 });
+
+for (const caller of sweep(1, ['lotus', 'curio', 'damocles'] as const)) {
+	test(`a disk of an active miner may stay away longer only while ${caller} makes no WindowPoSt`, SWEPT, async () => {
+		const store: MachineLayout = { name: 'store', roles: ['storage'], disks: { '/b': { 1000: [2, 4] } } };
+		const machines = [{ ...ONE, disks: { '/a': { 1000: [1, 3] } } }, store];
+		const miners = [{ id: 1000, deadlines: { 2: SECTORS } }];
+		using world = await startHealthy(machines, { miners, caller, epochMs: EPOCH_MS, startEpoch: open - 80 });
+		const [program] = world.callers;
+		const outlastsOpening = async () => {
+			await world.epochs(4);
+			const { interval } = await json(world.machine('one'), 'maintenance store --minutes 1');
+			return world.chain.height + (interval.endWallMs - interval.startWallMs) / EPOCH_MS > open;
+		};
+		for (const isOn of [true, false]) {
+			setWindowPost(program, isOn);
+			// Only for lotus-miner can the mesh tell an edit of the config from a restart.
+			if (caller === 'lotus') assert.equal(await outlastsOpening(), false, `after the edit to ${isOn}`);
+			await program.restart();
+			assert.equal(await outlastsOpening(), !isOn);
+		}
+		const machine = world.machine('store');
+		await takeDown(world, 'store', { kill: () => machine.switchOff(), start: () => machine.switchOn() });
+		await assertNothingLost(world);
+	});
+}
 
 test('the only full node of an active mesh is back in time for the proofs', LONG, async () => {
 	using world = await start('active', { caller: 'lotus' }, { ...ONE, proveMs: 10 * EPOCH_MS });
