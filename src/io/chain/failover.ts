@@ -17,7 +17,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { isRateLimited, mayBeRandom, mayFailOver, mostInformative, timedOut } from './errors.ts';
-import type { Method } from './methods.ts';
+import { isNeeded, type Method } from './methods.ts';
 import type { RpcEndpoint, RpcRequest } from './rpc-endpoint.ts';
 
 /** The first and the longest pause before a rate-limited call is repeated. */
@@ -29,6 +29,13 @@ export const ATTEMPTS = 20;
 const REPEAT_MS = 2_000;
 /** After all attempts have failed, the method is not repeated for this long, to spare a full node that is down. */
 const REST_MS = 10_000;
+/** Timeout of a call that the caller can do without, and should not wait for. */
+export const BRIEF_CALL_MS = 3_000;
+/**
+ * After a timeout, a method that proofs do not need gets only brief calls for this long. With dozens of miners, its
+ * hung calls would otherwise hold up the needed ones.
+ */
+const HUNG_REST_MS = 300_000;
 
 export interface ChainRequest<T> extends RpcRequest<T> {
 	readonly method: Method;
@@ -45,15 +52,19 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 	const { method, isAnswer } = request;
 	const start = clock.now();
 	const isResting = start < (restsUntil.get(method) ?? start);
+	const isBrief = isResting && !isNeeded(method);
 	let failure: PosterError | undefined;
 	for (let attempt = 1; ; attempt++) {
 		try {
-			const answer = await endpoint.call(request, signal);
+			const answer = await endpoint.call(isBrief ? { ...request, timeoutMs: BRIEF_CALL_MS } : request, signal);
 			restsUntil.delete(method);
 			endpoint.randomFailure ??= failure;
 			return answer;
 		} catch (error) {
-			if (isResting || signal.aborted || !mayBeRandom(error) || isAnswer?.(error)) throw error;
+			if (isResting || signal.aborted) throw error;
+			if (isPosterError(error, 'chain-timeout') && !isNeeded(method))
+				restsUntil.set(method, clock.now() + HUNG_REST_MS);
+			if (!mayBeRandom(error) || isAnswer?.(error)) throw error;
 			failure = error;
 		}
 		if (attempt === ATTEMPTS || clock.now() - start >= REPEAT_MS) break;

@@ -41,7 +41,7 @@ import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
 import { badResponse, rpcError } from './errors.ts';
-import { ask, type ChainRequest, Failover, retryRateLimited } from './failover.ts';
+import { ask, BRIEF_CALL_MS, type ChainRequest, Failover, retryRateLimited } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
 import { HealthCheck } from './health-check.ts';
@@ -55,8 +55,6 @@ import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
-/** Timeout of an optional read, such as the market premium, for which every view waits. */
-const OPTIONAL_CALL_MS = 3_000;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;
 const POST_CHAIN_COMMIT = 9;
@@ -434,7 +432,7 @@ export class LotusChain implements StateSource {
 
 	/** The caller can do without the answer, so the read is brief, and its failure causes no failover. */
 	#readOptional<T>(method: Method, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return ask(this.#failover.current, { method, params, read, timeoutMs: OPTIONAL_CALL_MS }, this.#closing.signal);
+		return ask(this.#failover.current, { method, params, read, timeoutMs: BRIEF_CALL_MS }, this.#closing.signal);
 	}
 
 	#request<T>(request: ChainRequest<T>): Promise<T> {

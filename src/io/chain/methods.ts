@@ -50,6 +50,10 @@ export type Method =
 	| (typeof WANTED)[keyof typeof WANTED][number]
 	| (typeof OTHERS)[number];
 
+export function isNeeded(method: Method): boolean {
+	return Object.values(NEEDED).some((methods: readonly Method[]) => methods.includes(method));
+}
+
 type ByPermission = Readonly<Record<'read' | 'write' | 'sign', readonly Method[]>>;
 
 export function methodsFor(permission: string, { read, write, sign }: ByPermission): readonly Method[] {

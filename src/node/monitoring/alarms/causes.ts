@@ -18,7 +18,7 @@
  * Example: /mnt/1 fails on the member "disks". The `sectors-at-risk` of that path gets it as its cause, by rule 1. So
  * does the failure of /mnt/2 ten seconds later, by rule 3. If /mnt/3 fails an hour later, it is a root of its own.
  */
-import { ALARMS } from '../../../domain/alarms.ts';
+import { ALARMS, DEGRADED } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component, type Dependencies } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
 import {
@@ -64,9 +64,11 @@ const beganEarlyEnough: Relation = (effect, cause, { togetherMs }) =>
 
 /**
  * A fault that comes and goes stays listed between its failures, with `isPaused`. It can then explain what it has left
- * behind, such as a missed deadline, but nothing that is still broken.
+ * behind, such as a missed deadline, but nothing that is still broken. A full node that still serves proofs explains
+ * only further warnings of that kind.
  */
 function mayExplain(effect: Incident, cause: Incident): boolean {
+	if (cause.error === DEGRADED && effect.error !== DEGRADED) return false;
 	return !cause.isPaused || effect.isPaused === true || outlastsCause(effect);
 }
 

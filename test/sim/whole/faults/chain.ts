@@ -47,6 +47,13 @@ export function failAtRandom(fullNode: FullNodeHost, permille: number, failures 
 	return set(fullNode, 'around', async (_, serve) => (random.chance(permille) ? random.pick(failures) : serve()));
 }
 
+/** Half of all calls fail. Its warning ends half an hour after the last failure. */
+export const FLAKY_FULL_NODE: FaultKind = {
+	...onFullNode((fullNode) => failAtRandom(fullNode, 500)),
+	blinds: undefined,
+	lingers: true,
+};
+
 const needsSigning = ({ roles, hasKeyFiles }: Machine['layout']): boolean =>
 	roles.includes('submitter') && !hasKeyFiles;
 
@@ -78,8 +85,6 @@ export const CHAIN_FAULTS: FaultKinds = sharing(TRAITS, {
 	}),
 	'full-node-hangs': onFullNode(({ clock }) => clock.suspend()),
 	'full-node-stalled': onFullNode((fullNode) => fullNode.stall()),
-	// Its warning ends half an hour after the last failure.
-	'full-node-flaky': { ...onFullNode((fullNode) => failAtRandom(fullNode, 500)), blinds: undefined, lingers: true },
 	'token-revoked': badToken(({ tokenFile }, { chain }) => chain.parts.tokens.revoke(readFileSync(tokenFile, 'utf8'))),
 	// A node keeps its token until it restarts.
 	'token-emptied': { ...badToken(({ tokenFile }) => writeFileSync(tokenFile, '')), isLatent: true },

@@ -1,6 +1,6 @@
 /** Every kind of fault. The seeds draw from them, and the drill picks some. */
 import type { Layout } from '../layout.ts';
-import { CHAIN_FAULTS } from './chain.ts';
+import { CHAIN_FAULTS, FLAKY_FULL_NODE } from './chain.ts';
 import { DISK_FAULTS } from './disks.ts';
 import { ENGINE_FAULTS } from './engines.ts';
 import type { FaultKinds } from './fault.ts';
@@ -23,6 +23,7 @@ export const FAULTS: FaultKinds = {
 	...CALLER_FAULTS,
 	...ENGINE_FAULTS,
 	[STANDBY_KIND]: LOST_PART,
+	'full-node-flaky': FLAKY_FULL_NODE,
 };
 
 const MESH_FAULTS = { ...MACHINE_FAULTS, ...WORKER_FAULTS, ...NETWORK_FAULTS, ...ROSTER_FAULTS, ...ENGINE_FAULTS };

@@ -6,9 +6,9 @@ import { methodsFor, NEEDED, OTHERS, WANTED } from '../../../../../src/io/chain/
 import { FAILURES, failAtRandom } from '../../../../sim/whole/faults/chain.ts';
 import { range } from '../../../../sim/whole/layout.ts';
 import { assertPaidOnce, epochsOf, pushPost, untilLanded } from '../../../../sim/whole/steps/deadline-steps.ts';
-import { statesOf } from '../../../../sim/whole/steps/monitored.ts';
+import { inject, statesOf } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
-import { SWEPT, sweep } from '../../../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const MINER = 1000;
 const { challenge, open, close } = epochsOf(1);
@@ -48,6 +48,28 @@ for (const name of sweep(SAMPLES.length, [...CASES])) {
 		if (isNeeded) assert.match(sent(world).join(), /firing critical/);
 	});
 }
+
+for (const method of ['StateSearchMsg', 'MpoolGetNonce']) {
+	test(`the hung calls of ${method} for 40 miners do not hold up the needed ones`, LONG, async () => {
+		const ids = range(40, MINER);
+		const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, range(6)])) };
+		const machines = [{ ...LAYOUT.machines[0], disks, slots: 8 }];
+		const miners = ids.map((id) => ({ ...LAYOUT.miners[0], id }));
+		using world = await World.start({ ...LAYOUT, machines, miners, startEpoch: challenge - 2 });
+		world.chain.fullNodes[0].around = (one, serve) => (one === method ? BREAKS.hangs() : serve());
+		await untilLanded(world, ids, 1, close - 30);
+	});
+}
+
+test('a fault that begins together with random failures gets a page of its own', LONG, async () => {
+	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 40 });
+	await world.untilHealthy();
+	await inject(world, 'full-node-flaky lotus-1');
+	await world.epochs(5);
+	await inject(world, 'sender-dismissed f01000');
+	await world.epochs(15);
+	assert.deepEqual(sent(world).toSorted(), ['firing critical sender-refused', 'firing warning full-node-unusable']);
+});
 
 test('failing estimates warn once, and the miner stays safe', async () => {
 	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 30 });

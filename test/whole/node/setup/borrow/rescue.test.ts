@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { daemonRepoOf } from '../../../../sim/whole/command.ts';
 import type { Layout } from '../../../../sim/whole/layout.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { inject } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
@@ -374,6 +375,21 @@ test('a message whose reply is lost is not sent again, although no estimate show
 	await world.epochs(4);
 	assert.equal(pushes, 2);
 });
+
+test(
+	'a full node that fails half of its calls still gets the rescue printed, and each proof is paid once',
+	LONG,
+	async () => {
+		using world = await attached();
+		await world.machine('first').installToken('sign');
+		await inject(world, 'full-node-flaky lotus-1');
+		await world.until('the warning', () => world.notifications[0]);
+		world.callers[0].kill();
+		await run(world, ...(await notifiedCommands(world)));
+		await world.runTo(close + 3);
+		await assertPaidOnce(world, 2);
+	},
+);
 
 test('a sealing message of the borrowed key is never replaced, and the operator hears that it blocks', async () => {
 	using world = await attached();
