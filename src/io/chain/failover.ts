@@ -62,6 +62,8 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 			return answer;
 		} catch (error) {
 			if (isResting || signal.aborted) throw error;
+			// Our own repeats have used up the rate limit, which must not hide the error that caused them.
+			if (failure !== undefined && isRateLimited(error)) break;
 			if (isPosterError(error, 'chain-timeout') && !isNeeded(method))
 				restsUntil.set(method, clock.now() + HUNG_REST_MS);
 			if (!mayBeRandom(error) || isAnswer?.(error)) throw error;

@@ -277,6 +277,15 @@ test('a slow failure and a proper answer are not repeated', async (t) => {
 	}
 });
 
+test('a rate limit that the repeats use up does not hide their error', async (t) => {
+	const node = new FullNode(NETWORK);
+	const chain = chainAt(t, [await node.listen(t)]);
+	await chain.admit();
+	let calls = 0;
+	node.refuse = (request) => (++calls % 4 === 0 ? { status: 429, body: '' } : rpcError(1, 'pruned')(request));
+	await assert.rejects(chain.version(), { message: 'pruned' });
+});
+
 test('errors do not show an API key in the path of a URL', async (t) => {
 	const chain = chainAt(t, [`${await new FullNode(undefined).listen(t)}/s3cret`]);
 	await assert.rejects(
