@@ -68,6 +68,8 @@ export class Outage {
 		await provider.runTo(epoch);
 		this.#mountDisks();
 		if (hasSoftware) for (const program of world.callers) await program.start();
+		for (const part of world.callers.flatMap(({ parts }) => parts))
+			if (part.host === machine?.host && !part.isRunning) part.start();
 		if (machine?.isRunning === false) {
 			// Attached software then asks before its adapter listens.
 			if (hasSoftware && machine.layout.hasAdapter) await world.epochs(1);
