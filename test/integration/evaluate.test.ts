@@ -6,71 +6,19 @@ import { cp, mkdtemp, readdir, readFile, readlink, writeFile } from 'node:fs/pro
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { provenSectors } from '../../src/cli/demo/preparation.ts';
-import { proveDirectly } from '../../src/cli/demo/prove-directly.ts';
-import { encodeSubmitWindowedPoSt } from '../../src/codec/chain/miner-params.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
-import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
-import { memoryMetrics } from '../support/memory-metrics.ts';
+import { landProofs, TWO_MINERS } from '../support/landed-proofs.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 import { startCurio } from '../support/programs/curio/real/cluster.ts';
 import { assertReleasedJson } from '../support/release.ts';
-import { silentLog } from '../support/silent-log.ts';
-import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
 const HELD_PROVER = join(import.meta.dirname, '../support/fakes/held-prover.ts');
 const [KEY, PARAMETERS] = parameterFiles([10], true);
-
-/**
- * Lands one message for both partitions of f01000, which skips sector 1. A stranger's message fails in the same tipset.
- * f01001 also sends two partitions, but its second SNARK is of other sectors. The chain accepts that optimistically.
- */
-async function landProofs(bench) {
-	const { chain } = bench.cluster;
-	const { challenge, open, close } = epochsOf(1);
-	await bench.mineTo(open + 9);
-	const ports = { clock: systemClock, log: silentLog, metrics: memoryMetrics() };
-	const client = new LotusChain(ports, { endpoints: [{ url: chain.started.url }] });
-	const { key } = await client.head();
-	const commit = { commitEpoch: challenge, commitRandomness: await client.commitRandomness(challenge, key) };
-	const prove = async (miner, numbers) => {
-		const { dir: storage, sectors: sealed } = bench.sealedOf(miner);
-		const scratch = await mkdtemp(join(bench.folder, 'prover-'));
-		const sectors = provenSectors(sealed).filter(({ number }) => numbers.includes(number));
-		const randomness = await client.postRandomness(miner, challenge, key);
-		const prover = { ...bench, scratch, storage, log: silentLog, nice: 0 };
-		return proveDirectly(prover, { proofType: 10, miner, randomness, sectors });
-	};
-	const snarks = [await prove(1000, [0, 2]), await prove(1000, [3])];
-	const halfValid = [await prove(1001, [0, 1]), snarks[1]];
-	await client.close();
-	const send = (from, miner, skips, bytes) => {
-		const partitions = skips.map((skipped, index) => ({ index, skipped: Bitfield.of(skipped) }));
-		const post = { deadline: 1, partitions, proofs: [{ type: 10, bytes }], ...commit };
-		return chain.send(from, miner, 5, encodeSubmitWindowedPoSt(post));
-	};
-	const [first, second] = chain.started.miners.map(({ sender }) => sender);
-	const receipts = Promise.all([
-		send(chain.started.faucet, 1000, [[]], snarks[1]),
-		send(first, 1000, [[1], []], Buffer.concat(snarks)),
-		send(second, 1001, [[], []], Buffer.concat(halfValid)),
-	]);
-	await bench.waitFor('three messages', async () => (await chain.call('Filecoin.MpoolPending', [null]))?.length === 3);
-	await chain.call('Devnet.Mine', [2, 3]);
-	assert.deepEqual(
-		(await receipts).map(({ exitCode }) => exitCode === 0),
-		[false, true, true],
-	);
-	// A null round ends the deadline.
-	await bench.mineTo(close - 2);
-	await chain.call('Devnet.Mine', [1, 1]);
-}
 
 async function listeningSockets(pids) {
 	const tables = await Promise.all(
@@ -90,10 +38,7 @@ async function listeningSockets(pids) {
 }
 
 test('evaluate', async (t) => {
-	const bench = await MeshBench.start(t, [
-		{ id: 1000, deadlines: { 1: [0, 1, 2, 3], 5: [4, 5] } },
-		{ id: 1001, deadlines: { 1: [0, 1, 2] } },
-	]);
+	const bench = await MeshBench.start(t, TWO_MINERS);
 	const { chain } = bench.cluster;
 	await landProofs(bench);
 	const token = (await readFile(join(chain.started.dir, 'token-read'), 'utf8')).trim();

@@ -23,7 +23,9 @@ const PLAIN = { challenge: '217', partitions: '011', sectors: '016' };
 const RECOVERING = { challenge: '249', partitions: '187', sectors: '016' };
 const OTHER_CHAIN = { challenge: '308', partitions: '010', sectors: '307' };
 
-async function judge(t, state, sent) {
+const noReceipt = () => Promise.reject(new Error('Failed to get parent receipt'));
+
+async function judge(t, state, sent, receipt) {
 	const { Challenge, Deadline, SeedB64 } = recording(state.challenge);
 	const [param] = recording(sent).request.params;
 	const open = Challenge + 20;
@@ -47,7 +49,7 @@ async function judge(t, state, sent) {
 		StateMinerDeadlines: (_miner, _at) =>
 			Array.from({ length: 48 }, (_, i) => (i === Deadline && height >= open + 7 ? posted : unposted)),
 		ChainGetMessagesInTipset: (_at) => [{ Cid: recordedResult('237').Message, Message: param.Message ?? param }],
-		StateSearchMsg: (_from, _cid, _limit, _replaced) => recordedResult('237'),
+		StateSearchMsg: (_from, _cid, _limit, _replaced) => receipt(),
 		StateMinerInfo: (_miner, _at) => recordedResult('026'),
 		StateMinerPartitions: (_miner, _deadline, _at) => recordedResult(state.partitions),
 		StateMinerSectors: (_miner, wanted, _at) =>
@@ -67,7 +69,7 @@ async function judge(t, state, sent) {
 	return status;
 }
 
-for (const [what, state, sent, status] of [
+for (const [what, state, sent, status, receipt = () => recordedResult('237')] of [
 	['survived its dispute', PLAIN, '232', 'passed'],
 	['recovered faulty sectors', RECOVERING, '250', 'passed'],
 	['landed on another chain', OTHER_CHAIN, '310', 'passed'],
@@ -75,8 +77,10 @@ for (const [what, state, sent, status] of [
 	['is valid, but has further bytes', PLAIN, '226', 'failed'],
 	['answers other challenges', RECOVERING, '245', 'failed'],
 	['is one byte short', RECOVERING, '247', 'failed'],
+	['is older than the snapshot', PLAIN, '232', 'passed', noReceipt],
+	['was tampered with, and may have been refused', PLAIN, '229', 'not-run', noReceipt],
 ] as const) {
 	test(`a recorded proof that ${what} is shown as ${status}`, async (t) => {
-		assert.equal(await judge(t, state, sent), status);
+		assert.equal(await judge(t, state, sent, receipt), status);
 	});
 }

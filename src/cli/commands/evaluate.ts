@@ -8,17 +8,18 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { raceSignal } from 'race-signal';
-import { PosterError } from '../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { minerIds, ROLES, type Role, type Roster } from '../../domain/roster.ts';
 import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { checkNetwork } from '../../node/entry/config.ts';
-import { STEPS, type StepResult } from '../../node/entry/evaluation.ts';
+import { adviceFor, PUBLIC_GUIDE, STEPS, type StepResult } from '../../node/entry/evaluation.ts';
 import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
 import { LAYER_ADVICE } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	type Draft,
 	draftConfig,
+	isBesideMiner,
 	MAX_SLOTS,
 	missingLayers,
 	type SurveyFlags,
@@ -51,8 +52,7 @@ interface Setup extends Draft {
 
 /** The temporary node does not use these choices of `init`. */
 const UNUSED_SETTINGS = ['senders', 'roles', 'wallet', 'listen'];
-const FULL_NODE_ADVICE =
-	'Run it as the user of your miner software, or name its repo with --from. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
+const FULL_NODE_ADVICE = `Without a miner, see ${PUBLIC_GUIDE}. With one, run it as the user of your miner software, or name its repo with --from. Or pass --full-node with the output of \`lotus auth api-info --perm read\`.`;
 
 export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const signal = interruption();
@@ -67,7 +67,7 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
 	// The result can quote a server's error, so hide any secret in it.
 	const redacted: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
-	printResult(options.json, redacted, () => renderEvaluation(redacted));
+	printResult(options.json, redacted, () => renderEvaluation(redacted, setup.config.storage !== undefined));
 	if (!ok) process.exitCode = EXIT.failed;
 }
 
@@ -103,11 +103,16 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 			missingLayers(survey)?.advice ?? [FULL_NODE_ADVICE, ...LAYER_ADVICE].join(' '),
 		);
 	}
-	await surveyChain(survey);
+	await surveyChain(survey).catch((error: unknown) => {
+		throw isPosterError(error)
+			? new PosterError(error.code, error.message, { advice: adviceFor(error), meta: error.meta })
+			: error;
+	});
 	const miners = minersOf(survey, 'evaluate').toSorted((a, b) => a.miner - b.miner);
-	await surveySoftware(survey);
 	const hasStorage = (findings.get('storage') ?? findings.get('proxies')) !== undefined;
-	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain', 'prover'];
+	// Someone who only checks another's miner needs no note that its software is not here.
+	if (hasStorage || isBesideMiner(survey)) await surveySoftware(survey);
+	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain'];
 	const draft = await draftConfig(survey, { file, roles, miners, isLowPriority: true });
 	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
 	checkNetwork(draft.config, roster.network);
@@ -156,7 +161,7 @@ async function runSteps(home: Home, setup: Setup, signal: AbortSignal): Promise<
 			report: (result) => {
 				if (signal.aborted) return;
 				add(result);
-				line.note(renderProgress(result));
+				if (setup.config.storage !== undefined) line.note(renderProgress(result));
 			},
 		});
 	} catch (error) {

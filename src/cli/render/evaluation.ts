@@ -3,7 +3,7 @@
 import { styleText } from 'node:util';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
-import { STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
+import { PUBLIC_GUIDE, STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
 import { defaultHome, forOperator, SERVICE_HOME } from '../../node/entry/home.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';
@@ -21,7 +21,7 @@ export interface Evaluation {
 const QUESTIONS: Readonly<Record<StepName, string>> = {
 	sectors: 'Is every live sector found?',
 	read: "Do one deadline's sectors read correctly?",
-	'landed-proof': 'Does a recent proof of your present system verify here?',
+	'landed-proof': "Does the miner's latest proof on the chain verify here?",
 	'own-proof': 'Does our proof of a real partition verify?',
 };
 const STATUSES = {
@@ -36,14 +36,23 @@ const MINERS_SHOWN = 3;
 const LINES_SHOWN = 8;
 /** Stands for an address that contains a secret. */
 const API_INFO = 'API_INFO';
+const NOT_TESTED =
+	"Not tested: finding, reading and proving sectors. That needs the miner's own disks, named with --storage.";
+const VERIFIED = `Success: poster-node reads this chain, and its challenges and verifier agree with a real proof.
+Nothing was sent or changed. ${PUBLIC_GUIDE} has the next checks, and says what to send us.`;
 
-export function renderEvaluation({ ok, steps, next }: Evaluation): string {
-	const answers = STEPS.flatMap((step) => [
+/** Without storage, the three steps that need it share one sentence, and verified proofs are a success. */
+export function renderEvaluation({ ok, steps, next }: Evaluation, hasStorage: boolean): string {
+	const shown = STEPS.filter((step) => hasStorage || step === 'landed-proof');
+	const answers = shown.flatMap((step) => [
 		QUESTIONS[step],
 		...Object.keys(STATUSES).flatMap((status) =>
 			groupLines(steps.filter((one) => one.step === step && one.status === status)),
 		),
 	]);
+	if (!hasStorage) answers.push('', NOT_TESTED);
+	if (!hasStorage && steps.every(({ step, status }) => status === 'passed' || !shown.includes(step)))
+		return ['', ...answers, '', VERIFIED].join('\n');
 	const watch = `${ok ? '' : 'follow the advice above, and '}create a node that only watches (docs/guides/watch.md)`;
 	const purpose = canWatch(steps) ? watch : 'follow the advice, and repeat';
 	const hint = next.includes(API_INFO) ? [`Replace ${API_INFO} with the value that you passed.`] : [];

@@ -4,6 +4,8 @@ import { KIB } from './units.ts';
 export const setupLimits = {
 	/** Timeout of each question that `init` asks a full node, a miner or the GPU driver. An operator is waiting. */
 	discoveryMs: 10_000,
+	/** How long `init` and `evaluate` wait for a rate limit. A public endpoint may count the calls of a whole minute. */
+	rateLimitMs: 90_000,
 	/** Maximum size of a join request. */
 	joinRequestBytes: KIB,
 	/** Attempts to redeem an invitation, and the pause between them. The pause also applies to polls for parameters. */

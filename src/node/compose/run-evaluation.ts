@@ -1,33 +1,43 @@
 /**
  * Wires the temporary node of `evaluate`. It has the proving path and the features behind `check`, `compute` and `plan`.
  * It has no listener, wallet, adapter, receiver or background check, whatever the config says.
+ *
+ * Without storage, only the proofs on the chain can be checked. No node runs then, because its polls would use up the
+ * rate limit of a public endpoint.
  */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { LotusChain } from '../../io/chain/lotus-chain.ts';
 import { createClock } from '../../io/observe/clock.ts';
+import { createLog } from '../../io/observe/log.ts';
+import { createMetrics } from '../../io/observe/metrics.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { type Config, parseConfig } from '../base/config/config.ts';
 import type { StartOptions } from '../base/config/reload/start-options.ts';
+import { loadRoster } from '../base/membership/roster-file.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
 import { startHealth } from '../monitoring/observations/sectors/start.ts';
 import { situations } from '../monitoring/verdict/situations.ts';
 import { startCompute } from '../operations/compute/start.ts';
+import { endpointOptions } from '../proving/chain/open-full-node.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import type { ParamsStep } from '../proving/params/params.ts';
 import { watchHoldings } from '../proving/storage/start.ts';
 import { provideKeys } from '../setup/evaluation/keys.ts';
-import type { EvaluationParts } from '../setup/evaluation/parts.ts';
+import type { EvaluationParts, VerifierParts } from '../setup/evaluation/parts.ts';
 import type { StepResult } from '../setup/evaluation/result.ts';
-import { runSteps } from '../setup/evaluation/steps.ts';
+import { runSteps, runWithoutStorage } from '../setup/evaluation/steps.ts';
 import { buildChain } from './build-chain.ts';
 import { buildProving } from './build-proving.ts';
 import { openBase } from './open-base.ts';
+import { openWorkers } from './open-workers.ts';
 import { openServices } from './services.ts';
 import { followModes, startLoop } from './start-node.ts';
 
@@ -43,6 +53,11 @@ export async function runEvaluation(options: EvaluationOptions): Promise<void> {
 	const { home, config, progress, signal, onDownload: onStep } = options;
 	const folder = join(home.paths.root, 'params');
 	const { params, downloadError } = await provideKeys(createClock(), config, { folder, onStep, signal });
+	if (config.storage === undefined) {
+		await using stack = new AsyncDisposableStack();
+		const verifier = await openVerifier({ ...options, config: confined(config, params) }, stack);
+		return await raceSignal(runWithoutStorage({ ...options, ...verifier, downloadError }, options.report), signal);
+	}
 	const evaluateWith = async (prover: Config['prover'], proverError?: PosterError): Promise<void> => {
 		await using stack = new AsyncDisposableStack();
 		const node = await openNode({ ...options, config: confined({ ...config, prover }, params) }, stack);
@@ -69,6 +84,24 @@ function confined({ epochMs, chain, storage, prover, native, proofs }: Config, p
 		network: { ...defaults.network, listen: [], dht: false },
 		precheck: { sectorsPerMinute: 0 },
 	};
+}
+
+async function openVerifier(
+	options: StartOptions,
+	stack: AsyncDisposableStack,
+): Promise<Pick<VerifierParts, 'chain' | 'workers' | 'roster'>> {
+	const { home, config } = options;
+	assert(config.chain !== undefined, 'evaluate has a full node');
+	const logFile = stack.use(await open(join(home.paths.root, 'log'), 'a'));
+	const log = createLog({ level: 'error', base: {}, destination: logFile.fd });
+	stack.defer(() => log.flush());
+	const ports = { clock: createClock(), log, metrics: createMetrics() };
+	const { roster } = await loadRoster(home);
+	const { workers } = await openWorkers(options, roster, ports, stack);
+	const endpoints = await Promise.all([config.chain, ...config.chain.fallback].map(endpointOptions));
+	const chain = new LotusChain(ports, { endpoints, network: roster.network, timeoutMs: limits.rateLimitMs });
+	stack.defer(() => chain.close());
+	return { chain, workers, roster: () => roster };
 }
 
 async function openNode(options: StartOptions, stack: AsyncDisposableStack): Promise<TemporaryNode> {

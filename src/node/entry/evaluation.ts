@@ -1,3 +1,3 @@
 /** The results of `evaluate`. start.ts has the function that runs it. */
 
-export { STEPS, type StepName, type StepResult } from '../setup/evaluation/result.ts';
+export { adviceFor, PUBLIC_GUIDE, STEPS, type StepName, type StepResult } from '../setup/evaluation/result.ts';

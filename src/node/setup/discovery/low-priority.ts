@@ -30,7 +30,7 @@ export function lowPriorityNote({ flags: { gpus = [] }, findings }: Survey): str
 	const { slots = [], external = [] } = findings.get('prover') ?? {};
 	const unused = [...slots.map(toml), ...external.map(({ bin }) => String(bin))].join(', ');
 	const cards = gpus.length === 0 ? 'no GPU unless you pass --gpus' : 'only the GPUs of --gpus';
-	return `Beside the miner's own programs, the prover uses the low memory mode, the lowest priority and ${cards}. To give a node more, edit prover.memory_mode, native.nice and prover.slots in its config.toml (docs/proving.md#beside-a-miner).${unused && ` Left out from ${findings.origin('prover')}: ${unused}`}`;
+	return `To leave room for other programs, the prover uses the low memory mode, the lowest priority and ${cards}. To give a node more, edit prover.memory_mode, native.nice and prover.slots in its config.toml (docs/proving.md#beside-a-miner).${unused && ` Left out from ${findings.origin('prover')}: ${unused}`}`;
 }
 
 function hasMinerRepo(env: NodeJS.ProcessEnv): boolean {

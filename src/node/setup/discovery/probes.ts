@@ -5,13 +5,16 @@ import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { assert, expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { parseSectorSize } from '../../../input/values.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../io/chain/errors.ts';
+import { retryRateLimited } from '../../../io/chain/failover.ts';
 import { permissionsOf } from '../../../io/chain/permissions.ts';
 import { programOf } from '../../../io/chain/rpc-endpoint.ts';
+import { createClock } from '../../../io/observe/clock.ts';
 import type { TokenFacts } from '../../base/config/resolve/powers.ts';
 import { type Call, connect, open } from '../../programs/common/connect.ts';
 import type { Endpoint, Source } from '../../programs/common/findings.ts';
@@ -23,7 +26,11 @@ export async function connectFullNode([first, ...others]: readonly Endpoint[]): 
 }> {
 	assert(first !== undefined, 'the caller has a full node');
 	try {
-		const call = await connect(first, 'v1');
+		const once = await connect(first, 'v1');
+		// Another full node is a better answer to a rate limit than a wait.
+		const patienceMs = others.length === 0 ? limits.rateLimitMs : 0;
+		const call: Call = (...request) =>
+			retryRateLimited(createClock(), () => once(...request), patienceMs, new AbortController().signal);
 		const name = await call('StateNetworkName', [], (result) => readString(result, 'network name'));
 		return { call, network: canonicalNetwork(name) };
 	} catch (error) {

@@ -187,6 +187,7 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 			return undefined;
 		}
 		throw new PosterError(error.code, `${error.message} (the full node comes from ${origin})`, {
+			meta: error.meta,
 			advice: isDown
 				? 'Start it, name another with --full-node, or continue without asking it: --network mainnet.'
 				: error.advice,

@@ -2,7 +2,8 @@
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain.ts';
-import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/ids.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { type ActorId, type CidText, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
 import type { IncludedMessage } from '../../../domain/message.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -20,22 +21,23 @@ interface LandedProof {
 	readonly challenge: Epoch;
 	/** The tipset with the receipt. Its parents include the message, and show the state that the message met. */
 	readonly executed: TipSet;
+	/** False if the full node cannot show that the message succeeded. */
+	readonly hasReceipt: boolean;
 }
+
+const NEXT_PROOF = "Run the command again after the miner's next proof has landed, or name a larger miner.";
 
 /** Rejects with the errors of the chain and the verifier. */
 export async function checkLandedProof(chain: ProofChain, verifier: Verifier, miner: ActorId): Promise<Outcome> {
 	const landed = await findProof(chain, miner);
-	if (landed === undefined) {
-		return notRun(
-			'found no proof on the chain in the last proving period',
-			"Run the command again after the miner's next proof has landed.",
-		);
-	}
+	if (landed === undefined) return notRun('found no proof on the chain in the last proving period', NEXT_PROOF);
 	const { ok, detail, sectors } = await verifyProof(chain, verifier, miner, landed);
-	const { cid, post, executed } = landed;
+	const { cid, post, executed, hasReceipt } = landed;
 	const facts = { message: cid, deadline: post.deadline, epoch: executed.height, sectors };
 	const subject = `the proof of ${countOf(sectors, 'sector')} of deadline ${post.deadline} from epoch ${executed.height}`;
 	if (ok) return { status: 'passed', text: `${subject} verifies`, facts };
+	if (!hasReceipt)
+		return { ...notRun(`${subject} does not verify, but the full node lacks its receipt`, NEXT_PROOF), facts };
 	return {
 		status: 'failed',
 		text: `${subject} does not verify`,
@@ -55,16 +57,23 @@ async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof
 		const open = info.open - deadlinesAgo * challengeWindow;
 		const last = Math.min(open + challengeWindow - 1, head.height);
 		if (last <= 0) break;
-		const deadline = (info.index - deadlinesAgo + periodDeadlines) % periodDeadlines;
+		const deadline = deadlineIndex((info.index - deadlinesAgo + periodDeadlines) % periodDeadlines);
+		// Most deadlines of a small miner are empty. The head shows that in one call, which matters under a rate limit.
+		if ((await chain.partitions(miner, deadline, head.key)).length === 0) continue;
 		// The first tipset of that window in whose state the deadline has a proven partition.
 		const executed = await firstTipSet(chain, head, [Math.max(0, open), last], async ({ key }) =>
 			Boolean((await chain.deadlines(miner, key))[deadline]?.postSubmissions.size),
 		);
 		if (executed === undefined) continue;
 		for (const { cid, params } of await chain.includedProofs(miner, executed.parents)) {
-			// Anyone can send a message to the miner, so only the receipt shows which proof counts.
-			if ((await chain.searchMessage(cid, executed.key, challengeWindow))?.exitCode !== 0) continue;
-			return { cid, post: decodeSubmitWindowedPoSt(params), challenge: epoch(open - info.challengeLookback), executed };
+			// Anyone can send a message to the miner, so only the receipt shows which proof counts. But a snapshot has no
+			// receipts, so a new full node lacks them. A proof that verifies is a pass even then.
+			const receipt = await chain.searchMessage(cid, executed.key, challengeWindow).catch((error: unknown) => {
+				if (!isPosterError(error, 'chain-rpc')) throw error;
+			});
+			if (receipt && receipt.exitCode !== 0) continue;
+			const challenge = epoch(open - info.challengeLookback);
+			return { cid, post: decodeSubmitWindowedPoSt(params), challenge, executed, hasReceipt: Boolean(receipt) };
 		}
 	}
 	return undefined;

@@ -12,20 +12,24 @@ import type { ProofChain } from './landed-proof.ts';
 
 export const POLL_MS = 250;
 
-export interface EvaluationParts extends Needs<'config' | 'clock' | 'core' | 'roster' | 'hub' | 'alarms'>, ProofKeys {
+/** Enough to verify the proofs on the chain, which needs no node. */
+export interface VerifierParts extends Needs<'config' | 'roster'> {
 	readonly chain: ProofChain;
 	readonly workers: Pick<Workers, 'verifier' | 'usableMemory'>;
+	/** Why a verifying key could not be downloaded. */
+	readonly downloadError: PosterError | undefined;
+	/** `share` is from 0 to 1. */
+	readonly progress: (task: string, state: string, share: number) => void;
+	readonly signal: AbortSignal;
+}
+
+export interface EvaluationParts extends VerifierParts, Needs<'clock' | 'core' | 'hub' | 'alarms'>, ProofKeys {
 	readonly health: HealthMonitor;
 	readonly runs: ComputeRuns;
 	readonly situation: () => Situation;
 	/** The latest scan of the storage paths for each miner. */
 	readonly scans: ReadonlyMap<ActorId, Holdings>;
 	readonly rescan: () => void;
-	/** Why a verifying key could not be downloaded. */
-	readonly downloadError: PosterError | undefined;
 	/** Why the node runs without a prover. */
 	readonly proverError: PosterError | undefined;
-	/** `share` is from 0 to 1. */
-	readonly progress: (task: string, state: string, share: number) => void;
-	readonly signal: AbortSignal;
 }

@@ -9,11 +9,12 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import { isMissingMethod } from '../../../io/chain/errors.ts';
 import { bytesText } from '../../../text/format.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { checkLandedProof } from './landed-proof.ts';
 import { MEMORY_ADVICE, proveOnePartition } from './own-proof.ts';
-import type { EvaluationParts } from './parts.ts';
+import type { EvaluationParts, VerifierParts } from './parts.ts';
 import { awaitFreeDisks, type DeadlineRead, readSectors } from './read.ts';
 import { fromError, notRun, type Outcome, type StepName, type StepResult } from './result.ts';
 import { awaitListing, findSectors } from './sectors.ts';
@@ -23,18 +24,28 @@ const NO_STORAGE = notRun(
 	'Pass --storage with each directory that contains sealed/ and cache/.',
 );
 const NOT_READ = notRun('no sector could be read', 'Follow the advice above first.');
+/** A proving period has 2,880 epochs, and a snapshot or a public endpoint keeps the state of about 2,000. */
+const OLD_PROOF_ADVICE =
+	'The full node may have pruned the state of the latest proof. Run the command again after the next one has landed, or name a larger miner or another full node.';
+
+type Report = (result: StepResult) => void;
+
+/** Without storage, only the proofs on the chain can be checked. Rejects with the signal's reason. */
+export async function runWithoutStorage(parts: VerifierParts, report: Report): Promise<void> {
+	report({ step: 'sectors', miner: null, ...NO_STORAGE });
+	report({ step: 'read', miner: null, ...NOT_READ });
+	report({ step: 'own-proof', miner: null, ...NOT_READ });
+	await verifyLandedProofs(parts, report);
+}
 
 /** Rejects with the signal's reason. */
-export async function runSteps(parts: EvaluationParts, report: (result: StepResult) => void): Promise<void> {
+export async function runSteps(parts: EvaluationParts, report: Report): Promise<void> {
 	const miners = minerIds(parts.roster());
-	const failed = (error: unknown): Outcome => {
-		parts.signal.throwIfAborted();
-		return fromError('failed', expected(error));
-	};
+	const failed = (error: unknown): Outcome => failure(parts, error);
 	const run = async (step: StepName, miner: ActorId, outcome: Promise<Outcome>): Promise<void> =>
 		report({ step, miner: minerAddress(miner), ...(await outcome.catch(failed)) });
 
-	const obstacle = parts.config.storage === undefined ? NO_STORAGE : await awaitListing(parts, miners).catch(failed);
+	const obstacle = await awaitListing(parts, miners).catch(failed);
 	// The miners whose sectors are still to be read. One drops out if none of its sectors is found.
 	const toRead = new Set(obstacle === undefined ? miners : []);
 	if (obstacle !== undefined) {
@@ -50,7 +61,7 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 		toRead.delete(miner);
 		report({ step: 'read', miner: minerAddress(miner), ...NOT_READ });
 	}
-	for (const miner of miners) await run('landed-proof', miner, landedProof(parts, miner));
+	await verifyLandedProofs(parts, report);
 	const reads = new Map<ActorId, DeadlineRead>();
 	while (toRead.size > 0) {
 		const miner = await awaitFreeDisks(parts, [...toRead]);
@@ -63,7 +74,19 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 	else await run('own-proof', chosen[0], ownProof(parts, ...chosen));
 }
 
-async function landedProof(parts: EvaluationParts, miner: ActorId): Promise<Outcome> {
+function failure({ signal }: VerifierParts, error: unknown): Outcome {
+	signal.throwIfAborted();
+	return fromError('failed', expected(error));
+}
+
+async function verifyLandedProofs(parts: VerifierParts, report: Report): Promise<void> {
+	for (const miner of minerIds(parts.roster())) {
+		const outcome = await landedProof(parts, miner).catch((error: unknown) => failure(parts, error));
+		report({ step: 'landed-proof', miner: minerAddress(miner), ...outcome });
+	}
+}
+
+async function landedProof(parts: VerifierParts, miner: ActorId): Promise<Outcome> {
 	const { chain, workers, downloadError } = parts;
 	parts.progress('Looking for a proof on the chain', minerAddress(miner), 0);
 	const { windowPoStProofType: type } = await chain.minerInfo(miner, (await chain.head()).key);
@@ -71,10 +94,8 @@ async function landedProof(parts: EvaluationParts, miner: ActorId): Promise<Outc
 		return { ...lacksFiles(parts, type, 'verify'), details: downloadError?.message.trim().split(/\n\s*/) ?? [] };
 	return checkLandedProof(chain, workers.verifier, miner).catch((error: unknown) => {
 		if (!isPosterError(error, 'chain-rpc')) throw error;
-		return notRun(
-			`the full node cannot show a recent proof: ${error.message}`,
-			"Run the command again after the miner's next proof has landed, or name another full node with --full-node.",
-		);
+		const outcome = fromError('not-run', error);
+		return isMissingMethod(error) ? outcome : { ...outcome, advice: OLD_PROOF_ADVICE };
 	});
 }
 
@@ -99,12 +120,12 @@ async function ownProof(parts: EvaluationParts, miner: ActorId, read: DeadlineRe
 	return proveOnePartition(parts, summary, read);
 }
 
-function lacksFiles({ config: { proofs } }: EvaluationParts, type: PoStProofType, use: 'verify' | 'prove'): Outcome {
+function lacksFiles({ config: { proofs } }: VerifierParts, type: PoStProofType, use: 'verify' | 'prove'): Outcome {
 	const { params, testParameters } = proofs;
 	const size = sectorSizeOf(type);
 	const text = `${testParameters ?? params} has no usable ${use === 'prove' ? 'parameters' : 'verifying key'} for ${size} sectors`;
 	if (testParameters !== undefined) return notRun(text, "Name the private network's folder with --test-parameters.");
 	const bytes = parameterFiles([type], use === 'prove').reduce((sum, file) => sum + file.bytes, 0);
 	const command = shellCommand(['poster-node', 'params', 'fetch', '--for', use, '--size', size, '--dir', params]);
-	return notRun(text, `Name your prover's folder with --params, or download ${bytesText(bytes)} with \`${command}\`.`);
+	return notRun(text, `Download ${bytesText(bytes)} with \`${command}\`, or name another folder with --params.`);
 }
