@@ -1,5 +1,5 @@
 name: Report a trial
-description: Tell us how poster-node ran beside your miner, even if everything worked.
+description: Tell us how poster-node ran on a public network or beside your miner, even if everything worked.
 title: 'Trial: '
 body:
   - type: markdown
@@ -23,17 +23,18 @@ body:
     id: setup
     attributes:
       label: Your setup
-      description: Your miner software and full node with their versions, and the machine's system, CPU, RAM and GPUs.
+      description: Your full node and any miner software with their versions, and the machine's system, CPU, RAM and GPUs.
     validations:
       required: true
   - type: textarea
     id: evaluation
     attributes:
-      label: Evaluation
+      label: Output
       description: >-
-        The output of `sudo poster-node evaluate --json`, with `--gpus all` if a GPU is free.
-        It has no secret, but it names your miners, paths and full nodes. Replace what you want to keep private.
-      render: json
+        What each step of docs/guides/public-network.md printed. Beside your own miner, the output of
+        `sudo poster-node evaluate --json` instead.
+        It has no secret, but it names miners, paths and full nodes. Replace what you want to keep private.
+      render: text
     validations:
       required: true
   - type: textarea

@@ -9,7 +9,7 @@ export async function jsonServer(handle, wantedPort = 0) {
 		const reply = await handle(await json(request), request);
 		const body =
 			reply.base64 === undefined ? (reply.text ?? JSON.stringify(reply.json)) : Buffer.from(reply.base64, 'base64');
-		response.writeHead(reply.status).end(body);
+		response.writeHead(reply.status, reply.headers).end(body);
 	};
 	const server = createServer((request, response) => void respond(request, response).catch(() => response.destroy()));
 	await once(server.listen(wantedPort, '127.0.0.1'), 'listening');

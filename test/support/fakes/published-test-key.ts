@@ -1,12 +1,17 @@
 /**
  * Preload with `--import` to treat the test key in vectors/native/params as the published 2 KiB key. The real key is not
- * in the repository, and `params fetch` succeeds only with a matching digest.
+ * in the repository, and `params fetch` succeeds only with a matching digest. POSTER_TEST_PUBLISHED names another
+ * folder, whose parameters then count as published too.
  */
-import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parameterFiles } from '../../../src/domain/parameters.ts';
 
-const PUBLISHED_DIGEST = '0e0958009936b9d5e515ec97b8cb792d';
-const TEST_DIGEST = 'ae07b06e2db9388519e4585d1b97038b';
+const { POSTER_TEST_PUBLISHED } = process.env;
+const folder = POSTER_TEST_PUBLISHED ?? join(import.meta.dirname, '../../vectors/native/params');
+const [key, parameters] = parameterFiles([10], true);
+const digestOf = ({ name }) => hash('blake2b512', readFileSync(join(folder, name))).slice(0, 32);
 
-for (const file of PUBLISHED_PARAMETERS) {
-	if (file.digest === PUBLISHED_DIGEST) Object.assign(file, { digest: TEST_DIGEST });
-}
+key.digest = digestOf(key);
+if (POSTER_TEST_PUBLISHED) Object.assign(parameters, { digest: digestOf(parameters), head: key });
