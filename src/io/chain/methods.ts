@@ -1,6 +1,6 @@
 /**
- * Says of every method that we call on a full node whether a proof needs it. A call of any other method does not
- * compile. method-check.ts probes these lists, and the manual names the needed methods.
+ * Says of every method that we call on a full node whether a proof needs it. `ask` in failover.ts accepts no other
+ * method. method-check.ts probes these lists, and the manual names the needed methods.
  *
  * Invariant: a method outside `NEEDED` may fail or hang in every call, and the proofs still land.
  */
@@ -35,6 +35,7 @@ export const WANTED = {
 /** Some full nodes lack these, or only one feature uses them. They are not probed. */
 export const OTHERS = [
 	'AuthVerify',
+	'ChainNotify',
 	'ChainReadObj',
 	'MinerGetBaseInfo',
 	'StateAccountKey',
