@@ -64,7 +64,7 @@ function sendingFirstWarnings(paths: readonly PlannedPath[]): readonly string[] 
 	const warnings: string[] = [];
 	if (alone.length > 0)
 		warnings.push(
-			`no second submitter works for ${minersText(alone)}. If the only one fails between two messages, lotus-miner and Damocles can no longer send the rest of their batch. Give another member that role.`,
+			`no second submitter works for ${minersText(alone)}. If the only one fails between two messages, software that sends partitions in batches can no longer land the rest. Give another member that role.`,
 		);
 	if (unprobed.length > 0)
 		warnings.push(
