@@ -59,7 +59,7 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const { path } = await openScratch('poster-evaluate-');
 	// An exit handler also covers a second Ctrl-C and a closed terminal.
 	process.once('exit', () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }));
-	const setup = await raceSignal(findSetup(options, homePaths(path).config), signal);
+	const setup = await raceSignal(findSetup(options, homePaths(path).config, signal), signal);
 	const steps = await runSteps(await createWatchingHome(path, setup.roster), setup, signal);
 	const ok = !signal.aborted && steps.every(({ status }) => status !== 'failed');
 	const { roster, chosen, notes } = setup;
@@ -83,7 +83,7 @@ function interruption(): AbortSignal {
 	return stop.signal;
 }
 
-async function findSetup(options: EvaluateOptions, file: string): Promise<Setup> {
+async function findSetup(options: EvaluateOptions, file: string, signal: AbortSignal): Promise<Setup> {
 	const survey = await surveyMachine(options, process.env, file);
 	const { findings } = survey;
 	await surveyMiner(survey);
@@ -103,7 +103,7 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 			missingLayers(survey)?.advice ?? [FULL_NODE_ADVICE, ...LAYER_ADVICE].join(' '),
 		);
 	}
-	await surveyChain(survey).catch((error: unknown) => {
+	await surveyChain(survey, signal).catch((error: unknown) => {
 		throw isPosterError(error)
 			? new PosterError(error.code, error.message, { advice: adviceFor(error), meta: error.meta })
 			: error;

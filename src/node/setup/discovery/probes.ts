@@ -19,31 +19,34 @@ import type { TokenFacts } from '../../base/config/resolve/powers.ts';
 import { type Call, connect, open } from '../../programs/common/connect.ts';
 import type { Endpoint, Source } from '../../programs/common/findings.ts';
 
-/** Uses the first full node that answers. Rejects with `chain-…`. */
-export async function connectFullNode([first, ...others]: readonly Endpoint[]): Promise<{
-	call: Call;
-	network: string;
-}> {
+/** Uses the first full node that answers. `signal` ends a wait for a rate limit. Rejects with `chain-…`. */
+export async function connectFullNode(
+	[first, ...others]: readonly Endpoint[],
+	signal = new AbortController().signal,
+): Promise<{ call: Call; network: string }> {
 	assert(first !== undefined, 'the caller has a full node');
 	try {
 		const once = await connect(first, 'v1');
 		// Another full node is a better answer to a rate limit than a wait.
 		const patienceMs = others.length === 0 ? limits.rateLimitMs : 0;
-		const call: Call = (...request) =>
-			retryRateLimited(createClock(), () => once(...request), patienceMs, new AbortController().signal);
+		const call: Call = (...request) => retryRateLimited(createClock(), () => once(...request), patienceMs, signal);
 		const name = await call('StateNetworkName', [], (result) => readString(result, 'network name'));
 		return { call, network: canonicalNetwork(name) };
 	} catch (error) {
 		if (others.length === 0 || !isPosterError(error, 'chain-unreachable', 'chain-timeout')) throw error;
-		return connectFullNode(others);
+		return connectFullNode(others, signal);
 	}
 }
 
 /** Rejects with `chain-…`, or `config-miner` for a miner that is not on chain. */
-export async function askFullNode(endpoints: readonly Endpoint[], miners: readonly ActorId[]): Promise<Source> {
+export async function askFullNode(
+	endpoints: readonly Endpoint[],
+	miners: readonly ActorId[],
+	signal?: AbortSignal,
+): Promise<Source> {
 	const origin = 'the full node';
 	if (endpoints.length === 0) return { origin };
-	const { call, network } = await connectFullNode(endpoints);
+	const { call, network } = await connectFullNode(endpoints, signal);
 	const sizes = new Set<SectorSizeName>();
 	for (const miner of miners) sizes.add(await sectorSize(call, minerAddress(miner), network));
 	return { origin, network, sectorSizes: [...sizes] };

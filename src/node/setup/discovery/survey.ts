@@ -138,7 +138,7 @@ export function missingLayers(survey: Survey): { readonly name: string; readonly
 }
 
 /** Completes the miners, their sector sizes and the network. */
-export async function surveyChain(survey: Survey): Promise<void> {
+export async function surveyChain(survey: Survey, signal?: AbortSignal): Promise<void> {
 	const { findings } = survey;
 	const named = findings.get('miners');
 	// If nothing names the miners, the paths are listed in full to find them all. Otherwise a sample is enough.
@@ -151,21 +151,25 @@ export async function surveyChain(survey: Survey): Promise<void> {
 			`The storage paths also hold sectors of ${minersText(others)}. To add them, pass the paths to \`poster-node roster miner import\`.`,
 		);
 	}
-	const chain = await askChain(survey, miners);
+	const chain = await askChain(survey, miners, signal);
 	// A repo or worker in --from knows only the sizes of its own miners. The chain knows those of all, so it wins.
 	const hasChosenSizes = Boolean(survey.flags.sectorSize ?? survey.flags.confDir);
 	if (chain?.sectorSizes?.length && survey.flags.from && !hasChosenSizes) findings.drop('sectorSizes');
 	findings.add(...[chain, files].filter((source) => source !== undefined));
 }
 
-async function askChain({ flags, findings }: Survey, miners: readonly ActorId[]): Promise<Source | undefined> {
+async function askChain(
+	{ flags, findings }: Survey,
+	miners: readonly ActorId[],
+	signal?: AbortSignal,
+): Promise<Source | undefined> {
 	const origin = findings.origin('fullNodes');
 	const endpoints = (findings.get('fullNodes') ?? []).map(({ url, tokenFile }) => ({
 		url,
 		tokenFile: flags.tokenFile ?? tokenFile,
 	}));
 	try {
-		return requireMatchesFlags(await askFullNode(endpoints, miners), flags);
+		return requireMatchesFlags(await askFullNode(endpoints, miners, signal), flags);
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
 		const isDown = ['chain-unreachable', 'chain-timeout'].includes(error.code);
