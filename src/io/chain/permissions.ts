@@ -1,6 +1,6 @@
 /** Finds out what a full node's token permits. */
 import { readList, readString } from '../../codec/json-read.ts';
-import { isPosterError } from '../../domain/errors.ts';
+import { isPosterError, type PosterError } from '../../domain/errors.ts';
 import { isMissingMethod } from './errors.ts';
 import { ask } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
@@ -36,10 +36,11 @@ export async function permissionsOf(
 		if (!isMissingMethod(error)) throw error;
 	}
 	// Venus has no AuthVerify. It checks the permission before it runs a call, so a call that fails later has passed.
+	const isAnswer = (error: PosterError): boolean => error.code === 'chain-rpc';
 	const granted = ['read'];
 	for (const { permission, ...probe } of PERMISSION_PROBES) {
 		try {
-			await ask(endpoint, { ...probe, read: () => undefined }, signal);
+			await ask(endpoint, { ...probe, read: () => undefined, isAnswer }, signal);
 		} catch (error) {
 			if (isPosterError(error, 'chain-permission')) break;
 			// The codes of the protocol, such as that of a missing method, are negative. Such a call never reached the check.

@@ -277,6 +277,13 @@ test('a slow failure and a proper answer are not repeated', async (t) => {
 	}
 });
 
+test('the call that tests a Venus token is meant to fail, and is not repeated', async (t) => {
+	const venus = new FullNode(NETWORK);
+	venus.refuse = (request) => rpcError(request.method === 'AuthVerify' ? -32601 : 1, 'not found')(request);
+	assert.deepEqual(await (await chainOf(t, venus)).permissions(), ['read', 'write', 'sign']);
+	assert.equal(venus.asked().length, 3);
+});
+
 test('a rate limit that the repeats use up does not hide their error', async (t) => {
 	const node = new FullNode(NETWORK);
 	const chain = chainAt(t, [await node.listen(t)]);
