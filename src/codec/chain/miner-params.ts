@@ -4,7 +4,7 @@
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import type { Bitfield } from '../../domain/bitfield.ts';
-import { PosterError } from '../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import {
 	type DeadlineIndex,
 	deadlineIndex,
@@ -177,4 +177,15 @@ function onePartition(params: SubmitWindowedPoStParams): PostParams {
 		commitEpoch: params.commitEpoch,
 		commitRandomness: hex32(params.commitRandomness),
 	};
+}
+
+/** The partitions of the deadline that a SubmitWindowedPoSt proves. Empty if its parameters are malformed. */
+export function provenPartitions(params: Uint8Array, deadline: number): readonly number[] {
+	try {
+		const post = decodeSubmitWindowedPoSt(params);
+		return post.deadline === deadline ? post.partitions.map(({ index }) => index) : [];
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		return [];
+	}
 }

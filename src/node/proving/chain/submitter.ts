@@ -5,9 +5,8 @@
  * mpool, and `search` looks for its receipt. After a close, `lookBack` finds out which partitions were proven.
  */
 
-import { equalBytes } from '../../../codec/cbor.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
+import { encodeMinerCall, provenPartitions } from '../../../codec/chain/miner-params.ts';
 import { submissionOf } from '../../../codec/mesh/submission.ts';
 import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
@@ -323,7 +322,7 @@ export class Submitter {
 			const isMpoolBehind = head.height >= work.open && isBeforeOpening(error, work.open);
 			if (!isMpoolBehind) {
 				if (actorRefusal(error) !== undefined || isOutOfGas(error)) throw error;
-				if (await this.#isInHead(work.miner, params, head)) throw error;
+				if (await this.#isInHead(work, head)) throw error;
 				const facts = { error, code: expected(error).code, work: work.id };
 				this.#ports.log.warn(facts, 'gas estimation failed; predicting the gas');
 			}
@@ -338,13 +337,16 @@ export class Submitter {
 	}
 
 	/**
-	 * A proof in the head is neither in the mpool nor in the state, so normally only its estimate shows that it has been
-	 * sent. The core does not know of it if the full node assigned its nonce and the reply was lost.
+	 * True if the head has a message that proves just this partition. That message has left the mpool, and the state does
+	 * not show its result yet. Normally our estimate fails for it, so without one we would pay for a second message. The
+	 * first may be Curio's, or our own if the reply to MpoolPushMessage was lost.
+	 *
+	 * A batch of several partitions does not count. It fails if we have proven one of them, and the rest must not wait.
 	 */
-	async #isInHead(miner: ActorId, params: PostParams, head: TipSet): Promise<boolean> {
-		const own = encodeMinerCall({ kind: 'submit-post', params });
+	async #isInHead({ miner, deadline, partition }: WorkItem, head: TipSet): Promise<boolean> {
 		const included = await this.#ports.chain.includedProofs(miner, head.key).catch(expected);
-		return !isPosterError(included) && included.some((one) => equalBytes(one.params, own.params));
+		if (isPosterError(included)) return false;
+		return included.some(({ params }) => provenPartitions(params, deadline).join() === String(partition));
 	}
 
 	async #estimate(miner: ActorId, call: MinerCall, at: TipSetKey, nonce = 0): Promise<Gas> {

@@ -1,6 +1,6 @@
 /** Finds the partitions for which another system's proof is on its way to the chain. Standby mode leaves those alone. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { decodeSubmitWindowedPoSt, minerMethod } from '../../../codec/chain/miner-params.ts';
+import { minerMethod, provenPartitions } from '../../../codec/chain/miner-params.ts';
 import type { ChainView } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';
@@ -77,17 +77,8 @@ export async function proofsInMpool(
 	const { owner, worker, controlAddresses } = await chain.minerInfo(miner, key);
 	for (const [from, sent] of Map.groupBy(messages, (message) => message.from)) {
 		if (![owner, worker, ...controlAddresses].includes(await chain.lookupId(from, key))) continue;
-		for (const message of sent) for (const index of partitionsIn(message.params, deadline)) proofs.set(index, message);
+		for (const message of sent)
+			for (const index of provenPartitions(message.params, deadline)) proofs.set(index, message);
 	}
 	return proofs;
-}
-
-function partitionsIn(params: Uint8Array, deadline: number): readonly number[] {
-	try {
-		const post = decodeSubmitWindowedPoSt(params);
-		return post.deadline === deadline ? post.partitions.map(({ index }) => index) : [];
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		return [];
-	}
 }

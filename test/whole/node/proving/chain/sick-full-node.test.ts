@@ -71,6 +71,15 @@ test('a fault that begins together with random failures gets a page of its own',
 	assert.deepEqual(sent(world).toSorted(), ['firing critical sender-refused', 'firing warning full-node-unusable']);
 });
 
+test('without estimates, the mesh does not pay for a partition that another sender has put into the head', async () => {
+	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 4 });
+	await world.runTo(open + 3);
+	await pushPost(world, MINER, 1);
+	world.chain.fullNodes[0].around = (method, serve) => (method === 'GasEstimateMessageGas' ? BREAKS.fails() : serve());
+	await world.runTo(open + 12);
+	await assertPaidOnce(world, 1, 3);
+});
+
 test('failing estimates warn once, and the miner stays safe', async () => {
 	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 30 });
 	world.chain.fullNodes[0].around = (method, serve) => (method === 'GasEstimateMessageGas' ? BREAKS.fails() : serve());
