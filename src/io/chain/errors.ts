@@ -17,7 +17,7 @@ const NEW_TOKEN = `Save a new token in the token_file of that full node under [c
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
-/** Errors with which a working full node answers: about an actor, about an estimate, and about a message for its mpool. */
+/** Errors that a healthy full node returns too: for an unknown actor, a failed estimate, or a message that its mpool refuses. */
 const ANSWERS = [
 	/actor not found|actor code is not account/,
 	/message execution failed|out of gas/,
@@ -38,7 +38,7 @@ export function mayFailOver(error: unknown): boolean {
 	return isUnreachable(error) || isPosterError(error, 'chain-network', 'chain-permission', 'chain-bad-answer');
 }
 
-/** True if the same call may succeed at once. A timeout has taken too long to try again, and a rate limit needs a pause. */
+/** True if an immediate repeat of the call may succeed. A timeout is too slow to repeat, and a rate limit needs a pause. */
 export function mayBeRandom(error: unknown): error is PosterError {
 	if (!isPosterError(error, 'chain-rpc', 'chain-unreachable') || isRateLimited(error)) return false;
 	if (isMissingMethod(error) || error.meta['rpcCode'] === INVALID_PARAMS) return false;
@@ -118,15 +118,15 @@ export function missingMethods(url: string, methods: readonly string[]): PosterE
 }
 
 export function missingWanted(url: string, methods: readonly string[]): PosterError {
-	const message = `the full node at ${url} lacks or fails ${methods.join(', ')}. Proofs still land, but their fees, recoveries or monitoring may suffer`;
+	const message = `the full node at ${url} does not serve ${methods.join(', ')}. Proofs still land, but fees, recoveries or monitoring may suffer`;
 	return new PosterError('chain-rpc', message, {
-		advice: `Allow ${methods.join(' and ')} in the full node's proxy.`,
+		advice: `Check the full node's log. If it is behind a proxy, allow ${methods.join(' and ')} there.`,
 		meta: { url, methods: methods.join(','), optional: true },
 	});
 }
 
 export function flaky(url: string, cause: PosterError): PosterError {
-	return new PosterError('chain-rpc', `the full node at ${url} fails some calls at random: ${cause.message}`, {
+	return new PosterError('chain-rpc', `the full node at ${url} fails some calls at random. Example: ${cause.message}`, {
 		cause,
 		advice:
 			"Check the full node's log. If this address is a load balancer, list each daemon behind it in chain.url and chain.fallback instead, and run `poster-node reload`.",

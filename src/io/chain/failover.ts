@@ -25,17 +25,17 @@ const RATE_LIMIT_RETRY_MS = 100;
 const RATE_LIMIT_RETRY_MAX_MS = 2_000;
 /** If half of all calls fail, one in a million fails this often in a row. */
 export const ATTEMPTS = 20;
-/** No repeat starts later than this, so a full node that fails slowly or hangs is given up as soon as without them. */
+/** A call is repeated only within this time of its first attempt, so that repeats hardly delay a failover. */
 const REPEAT_MS = 2_000;
-/** After all attempts have failed, the method is not repeated for this long, to spare a full node that is down. */
-const REST_MS = 10_000;
+/** After all attempts have failed, each call of that method gets one attempt for this long. The full node may be down. */
+const BACKOFF_MS = 10_000;
 /** Timeout of a call that the caller can do without, and should not wait for. */
 export const BRIEF_CALL_MS = 3_000;
 /**
- * After a timeout, a method that proofs do not need gets only brief calls for this long. With dozens of miners, its
- * hung calls would otherwise hold up the needed ones.
+ * After a method that proofs do not need has timed out, its timeout is `BRIEF_CALL_MS` for this long. With dozens of
+ * miners, its hung calls would otherwise take all of `limits.chainCalls`, and the needed calls would wait behind them.
  */
-const HUNG_REST_MS = 300_000;
+const HUNG_BACKOFF_MS = 300_000;
 
 export interface ChainRequest<T> extends RpcRequest<T> {
 	readonly method: Method;
@@ -46,32 +46,35 @@ export interface ChainRequest<T> extends RpcRequest<T> {
 /**
  * Makes one call to one full node, and repeats it after an error that may be random. It does not pause, because a load
  * balancer gives the next attempt to another daemon. The call must be safe to run twice.
+ *
+ * If all attempts fail, or an optional method hangs, we back off from that method until it answers or the backoff ends.
+ * Its calls are then not repeated, and an optional method gets only the brief timeout.
  */
 export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, signal: AbortSignal): Promise<T> {
-	const { clock, restsUntil } = endpoint;
+	const { clock, backoffUntil } = endpoint;
 	const { method, isAnswer } = request;
 	const start = clock.now();
-	const isResting = start < (restsUntil.get(method) ?? start);
-	const isBrief = isResting && !isNeeded(method);
+	const isBackingOff = start < (backoffUntil.get(method) ?? start);
+	const isBrief = isBackingOff && !isNeeded(method);
 	let failure: PosterError | undefined;
 	for (let attempt = 1; ; attempt++) {
 		try {
 			const answer = await endpoint.call(isBrief ? { ...request, timeoutMs: BRIEF_CALL_MS } : request, signal);
-			restsUntil.delete(method);
+			backoffUntil.delete(method);
 			endpoint.randomFailure ??= failure;
 			return answer;
 		} catch (error) {
-			if (isResting || signal.aborted) throw error;
+			if (isBackingOff || signal.aborted) throw error;
 			// Our own repeats have used up the rate limit, which must not hide the error that caused them.
 			if (failure !== undefined && isRateLimited(error)) break;
 			if (isPosterError(error, 'chain-timeout') && !isNeeded(method))
-				restsUntil.set(method, clock.now() + HUNG_REST_MS);
+				backoffUntil.set(method, clock.now() + HUNG_BACKOFF_MS);
 			if (!mayBeRandom(error) || isAnswer?.(error)) throw error;
 			failure = error;
 		}
 		if (attempt === ATTEMPTS || clock.now() - start >= REPEAT_MS) break;
 	}
-	restsUntil.set(method, clock.now() + REST_MS);
+	backoffUntil.set(method, clock.now() + BACKOFF_MS);
 	throw failure;
 }
 

@@ -18,10 +18,10 @@ export class Flakiness {
 	/** The latest random failure, and the number of checks that have found one. */
 	#last: { readonly error: PosterError; readonly at: number; readonly checks: number } | undefined;
 	#failedInRow = 0;
-	/** The checks that must still pass in a row. */
+	/** The checks that must still pass in a row before an unfit full node counts as working again. */
 	#passesOwed = 0;
 
-	/** `error` is a failure since the last check that a repeat made up for. */
+	/** `error` is that of a call since the last check that failed, and then succeeded when it was repeated. */
 	update(now: number, error: PosterError | undefined, hasPassed: boolean): void {
 		if (error !== undefined) this.#last = { error, at: now, checks: (this.#last?.checks ?? 0) + 1 };
 		else if (now - (this.#last?.at ?? now) >= FORGET_MS) this.#last = undefined;

@@ -88,7 +88,8 @@ export class HealthCheck {
 		this.#flakiness.set(endpoint, flakiness);
 		flakiness.update(clock.now(), endpoint.randomFailure, !failure);
 		endpoint.randomFailure = undefined;
-		// Such failures come and go, so they stay under the one warning. `whyUnfit` reports when there are too many.
+		// A flaky full node fails some checks and passes others. Both give the same warning, so that the alarm does not
+		// flap. If too many checks fail, `whyUnfit` leads to the page.
 		if (flakiness.error && mayBeRandom(failure)) throw flaky(endpoint.url, failure);
 		// The follower reports an outage, but not an RPC error that keeps it from ever seeing a head.
 		if (failure?.code === 'chain-rpc' && failure.meta['method'] === NETWORK_NAME.method) {

@@ -2,8 +2,8 @@
  * Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but
  * cannot. health-check.ts runs this for each full node.
  *
- * Each check makes one real read of challenge randomness. The other methods of methods.ts are only probed for their existence, and
- * one that was found is not probed again for `METHOD_CHECK_MS`.
+ * Each check makes one real read of challenge randomness. The other methods of methods.ts are only probed for their
+ * existence, and one that was found is not probed again for `METHOD_CHECK_MS`.
  */
 import { hex32FromJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
 import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';

@@ -58,8 +58,9 @@ export class RpcEndpoint {
 	program: FullNodeProgram | undefined;
 	readonly clock: Clock;
 	readonly timeoutMs: number;
-	/** `ask` in failover.ts keeps these two: the methods that it does not repeat for now, and a failure that it made up for. */
-	readonly restsUntil = new Map<string, number>();
+	/** When the backoff from each method ends. See `ask` in failover.ts. */
+	readonly backoffUntil = new Map<string, number>();
+	/** The error of a call that then succeeded when `ask` repeated it. Each health check reads and clears it. */
 	randomFailure: PosterError | undefined;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;

@@ -94,8 +94,7 @@ async function testFullNode(trial: LotusChain, permission: string, wasListed: bo
 		await trial.admit();
 		for (const check of trial.checks(permission).values()) {
 			const error = await check().catch(expected);
-			// A full node that lacks only wanted methods can still serve deadlines. It gets a warning
-			// from full-node-checks.ts instead.
+			// Proofs can do without some methods (methods.ts). If only those are missing, full-node-checks.ts warns instead.
 			if (error && error.meta['optional'] !== true) throw error;
 		}
 		return await trial.head();
