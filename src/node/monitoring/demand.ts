@@ -10,7 +10,6 @@
  * Example: a disk of storage-1 fails at 10:00. At 11:00 the operator types `status` on storage-2. That node fetches the
  * miners' reports, learns from a chain node that the incident began at 10:00, judges, and answers. It rests at 11:05.
  */
-import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -23,9 +22,11 @@ import type { OpenIncident } from './verdict/judge.ts';
 
 /** A member stays awake for this long after a read. Prometheus calls a target stale after the same time. */
 const AWAKE_MS = 300_000;
-/** The routes of the control API that show a miner's summary, a verdict or the incidents. */
-const READERS =
-	/^\/(alerts|claims|doctor|events|maintenance|metrics|miners|modes|plan|sectors\/give-up|status|verdicts)/;
+/**
+ * Every route wakes the member, except these. They show no result of monitoring. Programs call them all day, or cannot
+ * wait until the member has caught up.
+ */
+const ROUTES_AT_REST = new Set(['/healthz', '/ext-prover', '/window-post', '/winning-post', '/drain', '/stop']);
 
 const openIncident = z.object({ id: text, code: text, subject: text, sinceWallMs: z.number().min(0) });
 
@@ -43,15 +44,14 @@ export class Demand {
 	/** Set while the member catches up. It still counts as resting. */
 	#waking: Promise<void> | undefined;
 
-	/** Create it before any route that it must precede. */
+	/** Create it before any public route. */
 	constructor(node: Needs<'clock' | 'control' | 'core' | 'queries' | 'settings' | 'tasks'>) {
 		this.#node = node;
-		const wake: MiddlewareHandler = async ({ req }, next) => {
-			if (READERS.test(req.path)) await this.read();
+		// Every request passes through the public routes first, even one that needs the token.
+		node.control.publicRoutes.use(async ({ req }, next) => {
+			if (!ROUTES_AT_REST.has(req.path)) await this.read();
 			return next();
-		};
-		node.control.publicRoutes.use('/metrics', wake);
-		node.control.routes.use(wake);
+		});
 	}
 
 	get isResting(): boolean {

@@ -30,11 +30,12 @@ async function answersOf(machine: Machine) {
 	};
 }
 
-test('a read fetches the reports if they were due to be dropped, even before a pass has begun the rest', async (t) => {
+test('a read of any route fetches the reports if they were due to be dropped, even before a pass has begun the rest', async (t) => {
 	const clock = new ManualClock();
+	const publicRoutes = new Hono();
 	const demand = new Demand({
 		clock,
-		control: { routes: new Hono(), publicRoutes: new Hono() },
+		control: { publicRoutes },
 		core: { hasQuietRoles: () => true, members: () => [] },
 		settings: { current: parseConfig('', 'config.toml') },
 		tasks: { run: (_name, task) => task(t.signal) },
@@ -42,10 +43,10 @@ test('a read fetches the reports if they were due to be dropped, even before a p
 	await demand.read();
 	const fetches = t.mock.method(demand, 'fetchReports');
 	await demand.read();
-	assert.equal(fetches.mock.callCount(), 0);
 	clock.advance(300_000);
-	assert.equal(demand.isWanted, false);
-	await demand.read();
+	for (const path of ['/healthz', '/winning-post', '/stop']) await publicRoutes.request(path);
+	assert.deepEqual([demand.isWanted, fetches.mock.callCount()], [false, 0]);
+	await publicRoutes.request('/a-new-route');
 	assert.equal(fetches.mock.callCount(), 1);
 });
 
