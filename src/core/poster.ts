@@ -138,7 +138,6 @@ function runRules(state: State): void {
 	proofs.offerResults(state, active);
 	proofs.planPrefetch(state, active);
 	leases.retryObjectedHolders(state, proofs.objectToSkips(state, active));
-	proofs.reviewSkips(state, active);
 	submission.checkSkips(state, active);
 	if (leases.scheduleJobs(state, active)) sync.repeatRecord(state);
 	submission.driveSubmissions(state);
@@ -179,6 +178,7 @@ function runHousekeeping(state: State): void {
 		extensions.pruneExtensions(state);
 		submission.retireRecoveries(state);
 		sectors.renewHoldings(state);
+		proofs.reviewSkips(state);
 		isReordered = leases.checkOverload(state);
 	});
 	if (isReordered || outputSize(state) > 0) wakeAtNextTick(state);
@@ -213,6 +213,8 @@ export function updateDeadlines(state: State, update: (usage: deadlines.Usage) =
 const PASSIVE_EVENTS: ReadonlySet<Event['type']> = new Set([
 	'tick',
 	'statement',
+	'connected',
+	'disconnected',
 	'sync-asked',
 	'sync-answered',
 	'pull-asked',

@@ -9,6 +9,9 @@ until 40
 never sign
 give-up even 5
 await sign within=3
+# The alarm ends within a second, before the proof lands.
+run 1
+posted 0
 alarms alpha unbacked-skip 0
 until 45
 posted 1

@@ -103,16 +103,25 @@ export function connectedPeers(state: Uses<'peers'>): readonly NodeId[] {
 	return state.peers.entries().flatMap(([id, { connected }]) => (connected ? [id] : []));
 }
 
+/**
+ * True if the peer is dialed whenever it is needed, so that the rules decide alike with and without a connection. A
+ * prover of a large mesh opens and closes one to every storage node for each partition.
+ */
+function isOnDemand(state: Uses<'roster' | 'peers'>, id: NodeId): boolean {
+	return !isNeighbour(state, id) && isPresent(state, id);
+}
+
 export function onConnected(state: Uses<'roster' | 'peers' | 'liveness'>, id: NodeId): void {
 	if (!state.roster.byId.has(id)) return;
 	const peer = peerOf(state, id);
 	// Nobody received the records published while this node had no connections. After a crash, they release its old
 	// leases.
-	if (connectedPeers(state).length === 0) markRecordChanged(state);
+	const isFirst = connectedPeers(state).length === 0;
+	if (isFirst) markRecordChanged(state);
+	if (isFirst || !isOnDemand(state, id)) state.dirty = true;
 	state.liveness.resets.delete(id);
 	peer.connected = true;
 	peer.suspect = false;
-	state.dirty = true;
 }
 
 export function onDisconnected(
@@ -123,7 +132,7 @@ export function onDisconnected(
 	if (peer === undefined) return;
 	peer.connected = false;
 	peer.disconnectedAt = state.now;
-	state.dirty = true;
+	if (cause === 'reset' || !isOnDemand(state, id)) state.dirty = true;
 	// A reset always suggests a crash. A large mesh also closes idle connections, but never those between neighbours. So
 	// there a neighbour's clean close means that it has stopped, which the other members would not notice.
 	const hasNeighbourLeft = isLarge(state) && !state.identity.stopping && isNeighbour(state, id);

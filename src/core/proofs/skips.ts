@@ -16,7 +16,8 @@ import type { Facts } from '../../domain/alarms.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type Epoch, epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { isClosed, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { isClosed, type Partition, raisePartitionAlarm, recentPartitions } from '../deadlines/index.ts';
+import { hasQuietRoles } from '../membership/index.ts';
 import { clearAlarm, isEpochReached } from '../runtime/index.ts';
 import { arrivingSectors, givenUp, holdersOf, holdingsOf, newSectorsOf, refusalBy } from '../sectors/index.ts';
 import { isReopened } from './objections.ts';
@@ -146,13 +147,17 @@ export function noteImproving(state: Uses<'results'>, partition: Partition, impr
 	resultsOf(state, partition).improving = improving;
 }
 
-/** Keeps the skip alarms raised while the skips can still be avoided. Afterwards the sectors show as faults. */
+/**
+ * Keeps the skip alarms raised while the skips can still be avoided. Afterwards the sectors show as faults. In a large
+ * mesh, a member that only stores sectors leaves these alarms to the provers and the chain nodes.
+ */
 export function reportSkips(state: HoldContext & Uses<'partitions'>, partition: Partition): void {
 	const { id } = partition.item;
 	const isOver = partition.posted || isClosed(state, partition);
 	// After a restart, old results are restored before the epoch is known.
 	const isUndated = partition.item.kind === 'post' && !isEpochReached(state, 0);
-	const skipped = isOver || isUndated ? Bitfield.empty : awaitedSkips(state, partition);
+	const isLeftToOthers = hasQuietRoles(state, state.config.self);
+	const skipped = isOver || isUndated || isLeftToOthers ? Bitfield.empty : awaitedSkips(state, partition);
 	const report = (code: 'unbacked-skip' | 'many-skips', isRaised: boolean): void => {
 		if (isRaised) raisePartitionAlarm(state, code, id, factsOf(partition, skipped));
 		else clearAlarm(state, code, id);
@@ -168,8 +173,8 @@ function factsOf({ item }: Partition, skipped: Bitfield): Facts<'many-skips'> {
 }
 
 /** Time, refusals and the operator change the alarms of a result. */
-export function reviewSkips(state: HoldContext & Uses<'partitions'>, partitions: readonly Partition[]): void {
-	for (const partition of partitions) {
+export function reviewSkips(state: HoldContext & Uses<'partitions'>): void {
+	for (const partition of recentPartitions(state)) {
 		if ((bestResult(state, partition)?.result.skipped.size ?? 0) > 0) reportSkips(state, partition);
 	}
 }

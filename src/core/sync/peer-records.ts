@@ -10,6 +10,7 @@ import type { Lease } from '../../codec/mesh/lease.ts';
 import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/mesh/record.ts';
 import { indexLeases, retryObjectedHolders } from '../leases/index.ts';
 import {
+	hasQuietRoles,
 	isClearlyAlive,
 	isNewer,
 	isOtherRoster,
@@ -59,15 +60,16 @@ function isUnchanged(
 	after: NodeRecord,
 ): boolean {
 	const hasSameStatus =
-		before.slots === after.slots &&
-		before.idle === after.idle &&
 		before.health === after.health &&
 		before.chain === after.chain &&
 		before.synced === after.synced &&
 		before.keys === after.keys &&
 		before.rosterHash === after.rosterHash &&
 		after.objections.length + after.suspects.length === 0;
-	if (!hasSameStatus || !isSameList(before.estimates, after.estimates, isSameEstimate)) return false;
+	// The other fields describe a prover's work, which no rule reads on a member that only stores sectors.
+	if (!hasSameStatus || hasQuietRoles(state, state.config.self)) return hasSameStatus;
+	if (before.slots !== after.slots || before.idle !== after.idle) return false;
+	if (!isSameList(before.estimates, after.estimates, isSameEstimate)) return false;
 	if (!isSameList(before.ended, after.ended, (x, y) => x.work === y.work && x.reason === y.reason)) return false;
 	// `have` acknowledges results, and `submissions` acknowledges messages. Only their authors wait for that.
 	if (selfHasRole(state, 'prover') && !isSameHave(before.have, after.have)) return false;

@@ -14,7 +14,7 @@
  * keep throwing, dead-man.ts pages after about three minutes.
  */
 import { minerAddress } from '../../codec/chain/address.ts';
-import { ALARMS, rowOf } from '../../domain/alarms.ts';
+import { rowOf } from '../../domain/alarms.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Needs } from '../base/node-base.ts';
@@ -36,9 +36,6 @@ import { isRetested } from './verdict/retested.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
 type MonitoringNeeds = NotificationNeeds & Needs<'mesh'> & { readonly demand: Demand };
-
-/** The components of the alarms that every core raises about the mesh's proofs, such as `many-skips`. */
-const ABOUT_PROOFS: ReadonlySet<string | null> = new Set(['proof', 'capacity']);
 
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
@@ -104,11 +101,8 @@ function startStages(
 
 	const updateAlarms = (): MeshStatus => {
 		let snapshot: Situation | undefined;
-		const observed = observe();
 		return meshAlarms.update({
-			...observed,
-			// Only the miners' reports show whether an alarm about proofs is over. The provers and submitters raise it too.
-			alarms: observed.alarms.filter(({ code }) => !demand.isResting || !ABOUT_PROOFS.has(ALARMS[code].component)),
+			...observe(),
 			// A node that the members refuse cannot tell which of them are down.
 			...(!isInRoster() && { peers: [] }),
 			relayed: relay.list(),

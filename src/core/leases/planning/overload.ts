@@ -11,7 +11,15 @@
 
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { compareCloses, type Partition, postpone, recentPartitions, tierOf } from '../../deadlines/index.ts';
+import {
+	compareCloses,
+	type Partition,
+	postpone,
+	recentPartitions,
+	requestsIn,
+	tierOf,
+} from '../../deadlines/index.ts';
+import { hasQuietRoles } from '../../membership/index.ts';
 import { bestResult } from '../../proofs/index.ts';
 import { clearAlarm, isWithin, largestGroup, msUntil, raiseAlarm, shortEpochMs } from '../../runtime/index.ts';
 import type { LeasesContext } from '../state.ts';
@@ -37,11 +45,15 @@ interface Backlog {
 export function checkOverload(state: LeasesContext): boolean {
 	// A node that cannot verify never learns which partitions are proven.
 	if (state.config.keys === null) return false;
-	const partitions = recentPartitions(state);
+	// In a large mesh, a member that only stores sectors leaves the alarm to the others. It needs the backlogs only to
+	// predict when its own requests end.
+	const isQuiet = hasQuietRoles(state, state.config.self);
+	const isRequester = requestsIn(state.partitions).some(({ announcers }) => announcers.has(state.config.self));
+	const partitions = isQuiet && !isRequester ? [] : recentPartitions(state);
 	const before = partitions.map(({ postponed }) => postponed);
 	for (const partition of partitions) postpone(partition, null);
 	const pools = allPools(state, partitions);
-	const overloaded = pools.filter((pool) => reportOverruns(state, pool));
+	const overloaded = isQuiet ? [] : pools.filter((pool) => reportOverruns(state, pool));
 	if (overloaded.length === 0) clearAlarm(state, 'infeasible', 'capacity');
 	let backlog = findBacklog(state, pools);
 	// Each round postpones one more miner, whose partitions then no longer count against the others (`tierOf`).

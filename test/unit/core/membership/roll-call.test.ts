@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isNeighbour } from '../../../../src/core/membership/index.ts';
 import { CoreReader } from '../../../../src/core/reader.ts';
 import { CoreBench, idleRecord, published } from '../../../support/core.ts';
 
@@ -36,6 +37,23 @@ test('quiet members stay up between their heartbeats, but not for ever', () => {
 	assert.deepEqual(down(), []);
 	seconds(300);
 	assert.deepEqual(down(), OTHERS);
+});
+
+test("a quiet member runs no rules for a prover's slots, or for a connection that a request opens and closes", () => {
+	const { bench, seconds } = largeMesh();
+	const peer = OTHERS.map((name) => bench.id(name)).find((id) => !isNeighbour(bench.state, id));
+	const runsRules = (event: () => unknown): boolean => {
+		seconds(2);
+		const before = bench.state.decidedAt;
+		event();
+		seconds(1);
+		return bench.state.decidedAt !== before;
+	};
+	const connect = () => bench.give({ type: 'connected', peer });
+	const close = (cause) => () => bench.give({ type: 'disconnected', peer, cause });
+	const takeSlot = () => bench.receive('s1', { kind: 'rec', body: idleRecord({ slots: 9, idle: 8 }) }, 0);
+	bench.give({ type: 'connected', peer: OTHERS.map((name) => bench.id(name)).find((id) => id !== peer) });
+	assert.deepEqual([takeSlot, connect, close('closed'), close('reset')].map(runsRules), [false, false, false, true]);
 });
 
 test('a suspect answers at once, and is then not probed', () => {

@@ -79,6 +79,21 @@ test('a skip is backed only when every holder has refused the sector', async () 
 	);
 });
 
+test('in a large mesh, a member that only stores leaves the skip alarms to others, but objects for its own sectors', () => {
+	const others = Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`p${index}`, ['prover']]));
+	const made = new CoreBench({ self: ['storage', 'chain'], ...others });
+	see(made);
+	const body = { work: item.id, proof: new Uint8Array(192), skipped: Bitfield.of([1, 2]), refusals: [], proveMs: 1 };
+	made.receive('p0', { kind: 'res', body }, NOW);
+	made.give({ type: 'verified', work: item.id, hash: resultHash(body.proof, body.skipped), verdict: 'good' });
+	assert.deepEqual(made.state.alarms.keys(), [`many-skips/${item.id}`, `unbacked-skip/${item.id}`]);
+	made.give({ type: 'roster', roster: made.rosterOf({ self: ['storage'], ...others }, 2), hash: item.sectorRoot });
+	made.give({ type: 'opened', work: item.id, ok: Bitfield.of([2]), failed: [] });
+	const records = published([...made.second(), ...made.second()], 'rec');
+	assert.deepEqual(made.state.alarms.keys(), []);
+	assert.deepEqual(records.at(-1).body.objections, [{ work: item.id, sector: 2, holder: made.id('self') }]);
+});
+
 test('an absent holder never backs a skip', () => {
 	const made = bench();
 	hold(made, 'store', all);
