@@ -90,7 +90,7 @@ interface Draft {
 	readonly results: ReadonlyMap<string, boolean | null>;
 }
 
-type Published = Pick<Draft, 'summary' | 'results'> & { readonly atMs: number };
+type Published = Pick<Draft, 'summary' | 'results'> & { readonly sameAs: ActorId | undefined; readonly atMs: number };
 
 export class RehearsalRunner {
 	readonly #ports: RunnerPorts;
@@ -241,13 +241,20 @@ export class RehearsalRunner {
 		const miners = this.#ports.miners();
 		const gone = [...this.#published.keys()].filter((miner) => !miners.includes(miner));
 		const mayShare = this.#ports.mayShare?.() ?? false;
-		const all = miners.map((miner) => this.#draftOf(miner, mayShare));
+		// Of the miners with equal results, the first in this order lists them, and the others refer to it. A change of that
+		// miner republishes them all. So one that has a list keeps it, and the next is the last that a failing step retests.
+		const refers = (miner: ActorId): number => Number(this.#published.get(miner)?.sameAs !== undefined);
+		const ordered = miners.toReversed().sort((a, b) => refers(a) - refers(b));
+		const all = ordered.map((miner) => this.#draftOf(miner, mayShare));
 		const due = all.filter((draft) => this.#isDue(draft));
-		// Evidence that refers to another miner's must stay equal to it, so all miners are then published together.
-		const isAllDue = mayShare && due.length + gone.length > 0;
-		for (const draft of isAllDue ? all : due) {
+		// Evidence that refers to another miner's must stay equal to it, so all changes are then published together.
+		const sendsAllChanges = mayShare && due.length + gone.length > 0;
+		for (const draft of sendsAllChanges ? all : due) {
 			const first = mayShare ? all.find(({ summary }) => summary === draft.summary) : undefined;
-			this.#send(draft, first === draft ? undefined : first?.miner);
+			const sameAs = first === draft ? undefined : first?.miner;
+			const before = this.#published.get(draft.miner);
+			if (due.includes(draft) || before?.summary !== draft.summary || before.sameAs !== sameAs)
+				this.#send(draft, sameAs);
 		}
 		// Until now, other miners' evidence may have referred to these.
 		for (const miner of gone) {
@@ -279,7 +286,7 @@ export class RehearsalRunner {
 
 	#send({ miner, steps, results, summary }: Draft, sameAs: ActorId | undefined): void {
 		const { clock, values } = this.#ports;
-		this.#published.set(miner, { summary, results, atMs: clock.now() });
+		this.#published.set(miner, { summary, results, sameAs, atMs: clock.now() });
 		const listed = sameAs === undefined ? steps.slice(0, REHEARSAL_OUTCOMES) : [];
 		values.publish(EVIDENCE, minerAddress(miner), {
 			enabled: this.#config().enabled,

@@ -109,6 +109,19 @@ test('evidence that refers to another miner gives the results of separate eviden
 	await fc.assert(fc.asyncProperty(fc.array(change, { minLength: 4 }), play), { numRuns: 20 });
 });
 
+test('while a step fails for one miner after another, each change publishes the evidence of only that miner', async () => {
+	const miners = [1000, 1001, 1002, 1003, 1004];
+	const { state, epochs, published } = world({ intervalEpochs: 2 }, { mayShare: () => true, renewalRounds: () => 100 });
+	Object.assign(state, { miners, fields: { miners } });
+	await epochs(6);
+	for (const miner of miners.slice(0, -1)) {
+		published.length = 0;
+		state.result = [...state.result, { ...BROKEN[0], miners: [miner] }];
+		await epochs(8);
+		assert.equal(published.map(({ subject }) => subject).join(), `f0${miner}`);
+	}
+});
+
 test('a failure that lasts only two epochs raises no alarm and is not published', async () => {
 	const { state, epochs, changes, published } = world();
 	await epochs(6);
