@@ -22,6 +22,7 @@ import { sendsNothing } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import {
 	faultAlarm,
 	isCertain,
@@ -127,7 +128,7 @@ export class MinerWatch {
 
 	/** With `fresh`, it reads every deadline and asks every storage node, even if nothing seems to have changed. */
 	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
-		const { queries, members, cursors, signal } = this.#ports;
+		const { clock, queries, members, cursors, signal } = this.#ports;
 		const release = await this.#lock.acquire(signal);
 		try {
 			// Read the sectors from the chain, and their copies from the storage nodes.
@@ -148,6 +149,8 @@ export class MinerWatch {
 			// Gaps in the miner software's index matter only while the software, and not the mesh, sends the proofs.
 			const unindexed = sendsNothing(members.mode(state.miner)) ? await this.#findUnindexed(state) : [];
 
+			// All miners get their answers together, and each report takes time for every storage node and every risk.
+			await ownTurn(clock);
 			const unchangedPaths = areSpeedsDue || hasChanged ? undefined : this.report?.summary.paths;
 			const paths = unchangedPaths ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);

@@ -114,10 +114,10 @@ export class Inventory {
 		if (runs === undefined) return [];
 		const located = this.#lookups.get(runs) ?? new Map<number, number[]>();
 		const found = located.get(offset) ?? [];
-		if (!located.has(offset))
-			forEachRun(runs, (first, last, index) => {
-				if (first <= offset && offset <= last) found.push(index);
-			});
+		if (located.has(offset)) return found;
+		forEachRun(runs, (first, last, index) => {
+			if (first <= offset && offset <= last) found.push(index);
+		});
 		setBounded(located, offset, found, LOCATED_SECTORS);
 		this.#lookups.set(runs, located);
 		return found;
