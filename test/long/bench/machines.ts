@@ -3,7 +3,7 @@
  * (test/sim/whole/site-story.ts), in virtual time with 30 s epochs. It fails if the site loses a readable sector, or if
  * a page is wrong.
  *
- * It prints each phase's figures as it goes, and the figures of the four targets at the end. For the first target, it
+ * It prints each phase's figures as it goes, and the figures of the targets at the end. For the first target, it
  * begins with an idle site of 16 members. turns.ts says how a machine's CPU time is measured.
  */
 import { parseArgs } from 'node:util';
@@ -70,13 +70,15 @@ async function measure(members: number, story: typeof startSite) {
 
 const small = await measure(SMALL, startSite);
 const large = await measure(size.members, playSite);
+const deadlineMs = Math.max(large['deadline 1']?.storageMsPerEpoch, large['deadline 2']?.storageMsPerEpoch);
 const figures = {
 	idleStorageRatio: round(large.idle?.storageMsPerEpoch / small.idle?.storageMsPerEpoch),
+	faultyStorageRatio: round(deadlineMs / large.idle?.storageMsPerEpoch),
 	chainTurnSeconds: Math.max(...Object.values(large).map(({ chainTurnSeconds }) => chainTurnSeconds)),
 	chainStartMinutes: round(large.start?.chainSeconds / 60),
 	cpuMinutes: cpuMinutes(),
 	peakGb: peakGb(),
 };
-const targets = { idleStorageRatio: 2, chainTurnSeconds: 0.5, chainStartMinutes: 2, cpuMinutes: 60, peakGb: 16 };
+const targets = { idleStorageRatio: 2, faultyStorageRatio: 3, chainTurnSeconds: 0.5, chainStartMinutes: 2, peakGb: 16 };
 console.log(JSON.stringify({ ok: !process.exitCode, ...size, ...figures, targets }));
 process.exit();

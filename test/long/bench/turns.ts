@@ -15,6 +15,8 @@ export interface Usage {
 /** Shorter turns are only added up. */
 const LONG_TURN_SECONDS = 0.02;
 
+const isFullGc = ({ detail }): boolean => detail.kind !== constants.NODE_PERFORMANCE_GC_MINOR;
+
 function threadSeconds(): number {
 	const { user, system } = process.threadCpuUsage();
 	return (user + system) / 1e6;
@@ -26,8 +28,9 @@ export class Turns implements Disposable {
 	readonly #seconds = new Map<ProcessClock, number>();
 	#long: { clock: ProcessClock; seconds: number; fromMs: number; toMs: number }[] = [];
 	#current = { clock: undefined, startSeconds: 0, fromMs: 0 };
-	readonly #collections = new PerformanceObserver((list) => this.#gcEntries.push(...list.getEntries()));
-	#gcEntries = [];
+	readonly #collections = new PerformanceObserver((list) => this.#fullGcs.push(...list.getEntries().filter(isFullGc)));
+	/** A full collection has two entries: one when it begins to mark, and one for its final pause. */
+	readonly #fullGcs = [];
 
 	/** Create it before the nodes start. */
 	constructor(world: World) {
@@ -63,11 +66,14 @@ export class Turns implements Disposable {
 		this.#begin(undefined);
 		// The reports of garbage collections arrive in a later turn of the real event loop.
 		await new Promise((resolve) => setTimeout(resolve, 10));
-		// A full collection goes through the memory of all machines, so such a turn says nothing about one of them.
-		const full = this.#gcEntries.filter(({ detail }) => detail.kind !== constants.NODE_PERFORMANCE_GC_MINOR);
-		const turns = this.#long.filter(
-			({ fromMs, toMs }) => !full.some((gc) => fromMs <= gc.startTime && gc.startTime < toMs),
-		);
+		// A full collection goes through the memory of all machines, so such a turn says nothing about one of them. That
+		// includes the turns in which it marks: one of them can take as long as the final pause, and has no entry.
+		const turns = this.#long.filter(({ fromMs, toMs }) => {
+			const gc = this.#fullGcs.findLast(({ startTime }) => startTime < toMs);
+			return (
+				gc === undefined || (gc.startTime < fromMs && gc.detail.kind !== constants.NODE_PERFORMANCE_GC_INCREMENTAL)
+			);
+		});
 		// Gossip is delivered in the network's turns, and every member gets the same.
 		const gossipSeconds = (this.#seconds.get(network.clock as ProcessClock) ?? 0) / machines.length;
 		const usageOf = (clock): Usage => ({
@@ -77,7 +83,6 @@ export class Turns implements Disposable {
 		const usage = new Map(machines.map(({ id, name }) => [name, usageOf(network.get(id).clock)]));
 		this.#seconds.clear();
 		this.#long = [];
-		this.#gcEntries = [];
 		return usage;
 	}
 
