@@ -44,7 +44,7 @@ test('the commands in the manual and the example files work', () => {
 		const all = findCommands(readFileSync(join(repository, file), 'utf8'));
 		return [file, all.filter((one) => isCommand(one, one.before.endsWith('`')))] as const;
 	});
-	assertAllWork(found, 50);
+	assertAllWork(found, 40);
 });
 
 test('the commands in the messages work', () => {
