@@ -51,7 +51,7 @@ export function program(): Command {
 		.addHelpText('after', EXIT_HELP)
 		.showHelpAfterError(`(${HELP_ADVICE})`)
 		// Set before adding commands, which inherit it. With --json, `run` prints the error instead.
-		.configureOutput({ writeErr: (text) => void (wantsJson() || process.stderr.write(safeLines(text))) })
+		.configureOutput({ writeErr: (text) => wantsJson() || process.stderr.write(safeLines(text)) })
 		.exitOverride();
 	for (const [heading, ...declarations] of HELP_GROUPS) {
 		for (const declare of declarations) declare(root.commandsGroup(heading));

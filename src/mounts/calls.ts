@@ -15,7 +15,7 @@ export const CALLS = {
 	realpath: (path: string): Promise<string> => realpath(path),
 	readFile: (path: string): Promise<Buffer> => readFile(path),
 	/** Creates the parents too. Only the node's user may enter a new folder. */
-	mkdir: async (path: string) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
+	mkdir: (path: string) => mkdir(path, { recursive: true, mode: 0o700 }).then(() => undefined),
 	/** Removes a file. A missing one is no error. */
 	rm: (path: string) => rm(path, { force: true }),
 

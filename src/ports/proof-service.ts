@@ -47,8 +47,7 @@ export type WindowProgress = 'gathered' | 'stalled';
  * - `absent`: no slot is in service.
  */
 export type Offer =
-	| { readonly state: 'offered'; readonly proofEpochs: number }
-	| { readonly state: 'withdrawn' | 'untested' | 'absent' };
+	{ readonly state: 'offered'; readonly proofEpochs: number } | { readonly state: 'withdrawn' | 'untested' | 'absent' };
 
 /**
  * Equal requests share one proof, which is cancelled when the last caller aborts. Methods reject with the signal's

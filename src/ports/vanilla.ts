@@ -14,8 +14,7 @@ export interface ReadFailure {
 }
 
 export type VanillaResult =
-	| { readonly sector: SectorNumber; readonly proof: Uint8Array }
-	| ({ readonly sector: SectorNumber } & ReadFailure);
+	{ readonly sector: SectorNumber; readonly proof: Uint8Array } | ({ readonly sector: SectorNumber } & ReadFailure);
 
 export interface StorageProblem {
 	readonly path: string;
@@ -74,8 +73,7 @@ export interface Spool {
 }
 
 export type CheckVerdict =
-	| { readonly ok: true }
-	| { readonly ok: false; readonly code: string; readonly detail: string };
+	{ readonly ok: true } | { readonly ok: false; readonly code: string; readonly detail: string };
 
 export interface SpoolSession {
 	readonly spool: Spool;

@@ -45,7 +45,7 @@ async function restart() {
 	const env = { ...process.env, POSTER_NATIVE: native };
 	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', home], { env, stdio: 'ignore' });
 	const ended = once(child, 'exit');
-	stop = async () => void (child.kill() && (await ended));
+	stop = async () => child.kill() && (await ended);
 	await until('the node knows its modes', async () => (await ask('/modes'))?.miners[0].known, 120_000, 200);
 }
 

@@ -117,7 +117,9 @@ test('many probes of one peer can run at once', async () => {
 test('libp2p writes a protocol to the peer store once per connection, and not for every stream', async (t) => {
 	const [client, server] = await Promise.all([plainNode(t, 1), plainNode(t, 2)]);
 	let served = 0;
-	await server.handle(ECHO, () => void served++);
+	await server.handle(ECHO, () => {
+		served++;
+	});
 	const connection = await client.dial(server.getMultiaddrs());
 	const merges = [client, server].map(({ peerStore }) => t.mock.method(peerStore, 'merge').mock);
 	for (const count of [1, 2, 3]) {

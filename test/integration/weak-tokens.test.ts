@@ -75,7 +75,7 @@ async function start(home: string): Promise<AsyncDisposable> {
 	const child = spawn(process.execPath, [CLI_MAIN, 'start', '--home', at(home)], { env, stdio: 'ignore' });
 	const ended = once(child, 'exit');
 	const isReady = async () => (await (await findControl(at(home)))?.get('/borrow'))?.wallets.length > 0;
-	const stop = async () => void (child.kill() && (await ended));
+	const stop = async () => child.kill() && (await ended);
 	await until('the node runs', isReady, 120_000, 200).catch(async (error) => {
 		await stop();
 		throw error;

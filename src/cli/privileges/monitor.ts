@@ -10,8 +10,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { HANGUP } from '../process/hangups.ts';
 
 export type Outcome =
-	| { readonly value: unknown }
-	| { readonly error: Pick<PosterError, 'code' | 'message' | 'advice' | 'meta'> };
+	{ readonly value: unknown } | { readonly error: Pick<PosterError, 'code' | 'message' | 'advice' | 'meta'> };
 
 const FORWARDED = ['SIGINT', 'SIGTERM', ...HANGUP, 'SIGQUIT', 'SIGWINCH'] as const;
 

@@ -8,13 +8,7 @@ import { min } from '../../domain/fees.ts';
 import type { Message } from '../../domain/message.ts';
 
 export type GasClass =
-	| 'send'
-	| 'refused'
-	| 'post-recorded'
-	| 'post-verified'
-	| 'declare-faults'
-	| 'declare-recovered'
-	| 'dispute';
+	'send' | 'refused' | 'post-recorded' | 'post-verified' | 'declare-faults' | 'declare-recovered' | 'dispute';
 
 /** What a call did to the sectors of its partitions. */
 export interface SectorWork {

@@ -43,8 +43,7 @@ export function loadMiner(at: TipSetNode, address: string): Miner {
 }
 
 export type LoadedActor =
-	| { readonly kind: 'account'; readonly account: Account }
-	| { readonly kind: 'miner'; readonly miner: Miner };
+	{ readonly kind: 'account'; readonly account: Account } | { readonly kind: 'miner'; readonly miner: Miner };
 
 export function findActor(at: TipSetNode, address: string): LoadedActor | undefined {
 	const miner = findMiner(at.before, address);

@@ -115,7 +115,7 @@ export class RpcServer {
 	accept(request: RequestHead): Answer | ((client: WebSocket) => void) {
 		const target = this.#target(request);
 		if ('status' in target) return target;
-		return (client) => void new RpcSocket(client, target.permissions, { ...this.#parts, ...target });
+		return (client) => new RpcSocket(client, target.permissions, { ...this.#parts, ...target });
 	}
 
 	async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {

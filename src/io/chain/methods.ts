@@ -47,9 +47,7 @@ export const OTHERS = [
 ] as const;
 
 export type Method =
-	| (typeof NEEDED)[keyof typeof NEEDED][number]
-	| (typeof WANTED)[keyof typeof WANTED][number]
-	| (typeof OTHERS)[number];
+	(typeof NEEDED)[keyof typeof NEEDED][number] | (typeof WANTED)[keyof typeof WANTED][number] | (typeof OTHERS)[number];
 
 export function isNeeded(method: Method): boolean {
 	return Object.values(NEEDED).some((methods: readonly Method[]) => methods.includes(method));

@@ -39,6 +39,7 @@ const RANKS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 
 export function createLog(options: LogOptions): NodeLog {
 	// Accessing process.stderr makes its pipe non-blocking. A stalled reader would otherwise block a thread and the exit.
+	// oxlint-disable-next-line typescript/no-meaningless-void-operator
 	if (options.destination === STDERR) void process.stderr;
 	const writer = new LineWriter(createClock(), options.destination, (lines) =>
 		log.warn({ lines }, 'log lines could not be written'),

@@ -68,7 +68,7 @@ export interface Archive extends AsyncDisposable {
 /** Rejects `backup-bad`, `backup-format`, `file-io`. */
 export async function openArchive(file: string): Promise<Archive> {
 	const lines = unzippedLines(file);
-	const close = async (): Promise<void> => void (await lines.return());
+	const close = (): Promise<void> => lines.return().then(() => undefined);
 	const header = Header.safeParse(parseJson((await lines.next()).value ?? '')).data;
 	if (header?.format === FORMAT) return { header, items: readItems(lines, file), [Symbol.asyncDispose]: close };
 	await close();

@@ -102,7 +102,9 @@ export function shareLotusSetups(node: SetupPorts): void {
 				if (minersRead.has(reader.miner)) continue;
 				minersRead.add(reader.miner);
 			}
-			const share = async (signal: AbortSignal): Promise<void> => void (await reader.share(signal).catch(expected));
+			const share = async (signal: AbortSignal): Promise<void> => {
+				await reader.share(signal).catch(expected);
+			};
 			void node.tasks.run(`lotus-setup/${target.label}`, share);
 		}
 	});

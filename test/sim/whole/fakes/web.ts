@@ -253,6 +253,8 @@ export class Socket extends EventEmitter {
 	#transmit(arrive: (other: Socket) => unknown): void {
 		const other = this.#other;
 		if (other === undefined || this.isClosed) return;
-		this.#sent = this.#sent.then(this.#arrival).then(() => void (other.isClosed || arrive(other)));
+		this.#sent = this.#sent.then(this.#arrival).then(() => {
+			if (!other.isClosed) arrive(other);
+		});
 	}
 }

@@ -56,12 +56,12 @@ test('shutdown aborts the tasks, leaves no timer and raises no alarm', async () 
 	const { tasks, clock, changes, pass } = setUp();
 	let runs = 0;
 	tasks.every('waits', 1000, (signal) => clock.sleep(5000, signal));
-	tasks.every('counts', 1000, () => void runs++);
+	tasks.every('counts', 1000, () => runs++);
 	tasks.onChange('follows', 1000, () => undefined);
 	await pass(1);
 	tasks[Symbol.dispose]();
 	await pass(1);
-	await tasks.run('late', () => void runs++);
+	await tasks.run('late', () => runs++);
 	assert.deepEqual([runs, changes, clock.timers], [2, [], 0]);
 });
 
@@ -82,7 +82,7 @@ test('a task that follows changes runs at once after a change, once for a burst,
 test('a change during a run is not lost', async () => {
 	const { tasks, clock, pass } = setUp();
 	let runs = 0;
-	tasks.onChange('slow', 1000, () => clock.sleep(2000).then(() => void runs++));
+	tasks.onChange('slow', 1000, () => clock.sleep(2000).then(() => runs++));
 	await pass(1);
 	tasks.changed();
 	await pass(8);
@@ -93,7 +93,7 @@ test('without a change, a task runs again only while it waits for a time or fail
 	const { tasks, pass } = setUp();
 	const runs = { waits: 0, fails: 0 };
 	const isWaiting = () => runs.waits < 3;
-	tasks.onChange('waits', 1000, () => void runs.waits++, isWaiting);
+	tasks.onChange('waits', 1000, () => runs.waits++, isWaiting);
 	tasks.onChange('fails', 1000, () => assert.fail(`a bug in run ${++runs.fails}`));
 	await pass(8);
 	assert.deepEqual(runs, { waits: 3, fails: 9 });
@@ -103,7 +103,7 @@ test('a task ends with its own signal', async () => {
 	const { tasks, pass } = setUp();
 	const until = new AbortController();
 	let runs = 0;
-	tasks.every('poll', 1000, () => void (++runs === 2 && until.abort()), until.signal);
+	tasks.every('poll', 1000, () => ++runs === 2 && until.abort(), until.signal);
 	await pass(5);
 	assert.equal(runs, 2);
 });
@@ -128,7 +128,7 @@ test('a throw while the pause is computed ends no task', async () => {
 		tasks[kind](
 			kind,
 			() => assert.fail('a bug'),
-			() => void runs[kind]++,
+			() => runs[kind]++,
 		);
 	await pass(30);
 	assert.ok(runs.every > 2 && runs.onChange > 2);

@@ -91,7 +91,7 @@ function device(t: TestContext): readonly [ProverSlot, ProverSlot] {
 
 /** Resolves with the proof and the phases that began, or with the code of what failed. */
 async function outcome(slot: ProverSlot, job: ProofJob, phases: string[] = [], signal = never): Promise<unknown> {
-	const heard = ({ phase, state }: ProofPhase): void => void (state === 'start' && phases.push(phase));
+	const heard = ({ phase, state }: ProofPhase) => state === 'start' && phases.push(phase);
 	return slot.prove(job, heard, signal).then(
 		({ engine, device: on }) => [engine, on],
 		(error: { code: string }) => error.code,
