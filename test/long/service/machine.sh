@@ -37,6 +37,8 @@ start)
 boot)
 	[ $$ = 1 ]
 	mount -t overlay overlay -o "lowerdir=/,upperdir=$dir/upper,workdir=$dir/work" "$root"
+	# An overlay does not show the mounts below its root. This variable lists the folders on those that the tests read.
+	for folder in ${POSTER_TEST_VOLUMES-}; do mount --bind -o ro,X-mount.mkdir "$folder" "$root$folder"; done
 	cd "$root"
 	mount -t proc proc proc
 	# The kernel's settings are not private.
