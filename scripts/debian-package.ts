@@ -62,7 +62,8 @@ export function buildPackage(release: string, out: string, isFast: boolean): str
 	];
 	save('DEBIAN/control', [...fields, read('bootstrap/debian/control')].join('\n'));
 	run(tree, 'sh', '-c', 'find lib usr -type f -exec md5sum {} + >DEBIAN/md5sums');
-	const name = `poster-node_${VERSION}_${architecture}.deb`;
+	// GitHub replaces a tilde in the name of a published file, and SHA256SUMS would then name a missing file.
+	const name = `poster-node_${programVersion()}_${architecture}.deb`;
 	// Ubuntu's default is zstd, which Debian 11 cannot read.
 	run(tree, 'dpkg-deb', '--root-owner-group', '-Zgzip', isFast ? '-z1' : '-z6', '--build', '.', join(out, name));
 	return name;
