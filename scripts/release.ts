@@ -48,6 +48,8 @@ try {
 	const build = (...flags: readonly string[]): string => run(process.execPath, 'scripts/build-native.ts', ...flags);
 	cpSync(build(), join(root, 'bin/poster-native'));
 	for (const backend of values.gpu) cpSync(build(`--${backend}`), join(root, `bin/poster-native-${backend}`));
+	// A copy keeps the mode of its source, which an earlier umask has set.
+	run('chmod', '-R', 'go=rX', root);
 	const archive = join(out, `${name}.tar.gz`);
 	run('tar', '--owner=0', '--group=0', '-I', values.fast ? 'gzip -1' : 'gzip', '-cf', archive, '-C', staging, name);
 	const files = [tarball, basename(archive)];
