@@ -33,7 +33,7 @@ jobs:
     timeout-minutes: 60
     strategy:
       matrix:
-        image: ['ubuntu:20.04', 'ubuntu:22.04', 'ubuntu:24.04', 'debian:12']
+        image: ['ubuntu:20.04', 'ubuntu:22.04', 'ubuntu:24.04', 'debian:12', 'debian:13']
     container: ${{ matrix.image }}
     steps:
       - uses: actions/checkout@v7
