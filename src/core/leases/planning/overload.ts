@@ -11,14 +11,7 @@
 
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import {
-	compareCloses,
-	type Partition,
-	postpone,
-	recentPartitions,
-	requestsIn,
-	tierOf,
-} from '../../deadlines/index.ts';
+import { compareCloses, type Partition, postpone, recentPartitions, tierOf } from '../../deadlines/index.ts';
 import { hasQuietRoles } from '../../membership/index.ts';
 import { bestResult } from '../../proofs/index.ts';
 import { clearAlarm, isWithin, largestGroup, msUntil, raiseAlarm, shortEpochMs } from '../../runtime/index.ts';
@@ -46,9 +39,9 @@ export function checkOverload(state: LeasesContext): boolean {
 	// A node that cannot verify never learns which partitions are proven.
 	if (state.config.keys === null) return false;
 	// In a large mesh, a member that only stores sectors leaves the alarm to the others. It needs the backlogs only to
-	// predict when its own requests end.
+	// predict when its own requests end, which are the only partitions that it announces.
 	const isQuiet = hasQuietRoles(state, state.config.self);
-	const isRequester = requestsIn(state.partitions).some(({ announcers }) => announcers.has(state.config.self));
+	const isRequester = recentPartitions(state).some(({ announcers }) => announcers.has(state.config.self));
 	const partitions = isQuiet && !isRequester ? [] : recentPartitions(state);
 	const before = partitions.map(({ postponed }) => postponed);
 	for (const partition of partitions) postpone(partition, null);

@@ -241,8 +241,9 @@ export class RehearsalRunner {
 		const miners = this.#ports.miners();
 		const gone = [...this.#published.keys()].filter((miner) => !miners.includes(miner));
 		const mayShare = this.#ports.mayShare?.() ?? false;
-		// Of the miners with equal results, the first in this order lists them, and the others refer to it. A change of that
-		// miner republishes them all. So one that has a list keeps it, and the next is the last that a failing step retests.
+		// Of the miners with equal results, the first in this order lists them, and the others refer to it. If that miner's
+		// results change, all its references must be published again. So a miner that already has a list comes first.
+		// Otherwise the order is reversed, because a failing step retests the miners one by one, and the last changes last.
 		const refers = (miner: ActorId): number => Number(this.#published.get(miner)?.sameAs !== undefined);
 		const ordered = miners.toReversed().sort((a, b) => refers(a) - refers(b));
 		const all = ordered.map((miner) => this.#draftOf(miner, mayShare));
