@@ -85,6 +85,7 @@ test('the check on a public network', async (t) => {
 		assert.match(output, /passed +f01000: the proof of 3 sectors.*\nNot tested: .*\nSuccess: .*exit 0$/s);
 		assert.doesNotMatch(output, /not run|advice|Note:/);
 		assert.ok(endpoint.requests < 120, `${endpoint.requests} requests`);
+		assert.match(await type(`${evaluate.trim()} --json`), /"ok":true.*"setting":"slots".*"step":"own-proof"/s);
 	});
 
 	await bench.rule(t, 'steps 2 and 3 prove, and step 4 gets as far as the card', async () => {

@@ -20,6 +20,7 @@ import {
 	type Draft,
 	draftConfig,
 	isBesideMiner,
+	lowPriorityNote,
 	MAX_SLOTS,
 	missingLayers,
 	type SurveyFlags,
@@ -112,12 +113,14 @@ async function findSetup(options: EvaluateOptions, file: string, signal: AbortSi
 	const hasStorage = (findings.get('storage') ?? findings.get('proxies')) !== undefined;
 	// Someone who only checks another's miner needs no note that its software is not here.
 	if (hasStorage || isBesideMiner(survey)) await surveySoftware(survey);
-	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain'];
+	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain', 'prover'];
 	const draft = await draftConfig(survey, { file, roles, miners, isLowPriority: true });
 	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
 	checkNetwork(draft.config, roster.network);
 	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED_SETTINGS.includes(setting));
-	return { ...draft, roster, chosen };
+	// Without storage the prover does not run, so advice on its settings would only distract.
+	const notes = draft.notes.filter((note) => hasStorage || note !== lowPriorityNote(survey));
+	return { ...draft, roster, chosen, notes };
 }
 
 /** In watch mode a node proves only what it is asked for. The config stays in memory, so no token reaches the disk. */

@@ -55,7 +55,8 @@ export async function runEvaluation(options: EvaluationOptions): Promise<void> {
 	const { params, downloadError } = await provideKeys(createClock(), config, { folder, onStep, signal });
 	if (config.storage === undefined) {
 		await using stack = new AsyncDisposableStack();
-		const verifier = await openVerifier({ ...options, config: confined(config, params) }, stack);
+		const withoutProver = confined({ ...config, prover: undefined }, params);
+		const verifier = await openVerifier({ ...options, config: withoutProver }, stack);
 		return await raceSignal(runWithoutStorage({ ...options, ...verifier, downloadError }, options.report), signal);
 	}
 	const evaluateWith = async (prover: Config['prover'], proverError?: PosterError): Promise<void> => {
