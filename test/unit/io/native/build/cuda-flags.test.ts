@@ -21,7 +21,7 @@ async function compiled(t, known: readonly number[]): Promise<string[]> {
 }
 
 test('the build compiles exactly the architectures that the docs promise for each CUDA version', async (t) => {
-	const rows = [...page('gpus').matchAll(/^\|[^|]+\| `(sm_\d+)` \| ([^|]+) \|$/gm)];
+	const rows = [...page('development/prover').matchAll(/^\|[^|]+\| `(sm_\d+)` \| ([^|]+) \|$/gm)];
 	const codes = (selected) => selected.map(([, code]) => code).sort();
 	assert.deepEqual(await compiled(t, CUDA_12), codes(rows.filter(([, , toolkit]) => toolkit.startsWith('11.8'))));
 	assert.deepEqual(await compiled(t, CUDA_12_9), codes(rows));
