@@ -66,7 +66,7 @@ function isUnchanged(
 		before.keys === after.keys &&
 		before.rosterHash === after.rosterHash &&
 		after.objections.length + after.suspects.length === 0;
-	// The other fields describe a prover's work, which no rule reads on a member that only stores sectors.
+	// The other fields describe a prover's work, on which a member that only stores sectors need not act at once.
 	if (!hasSameStatus || hasQuietRoles(state, state.config.self)) return hasSameStatus;
 	if (before.slots !== after.slots || before.idle !== after.idle) return false;
 	if (!isSameList(before.estimates, after.estimates, isSameEstimate)) return false;

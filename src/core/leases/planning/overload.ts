@@ -39,10 +39,11 @@ export function checkOverload(state: LeasesContext): boolean {
 	// A node that cannot verify never learns which partitions are proven.
 	if (state.config.keys === null) return false;
 	// In a large mesh, a member that only stores sectors leaves the alarm to the others. It needs the backlogs only to
-	// predict when its own requests end, which are the only partitions that it announces.
+	// order the partitions that it has yet to read, and to predict the end of its own requests, which it announces.
 	const isQuiet = hasQuietRoles(state, state.config.self);
+	const hasUnread = state.prefetching.some(({ work }) => !state.localReads.has(work));
 	const isRequester = recentPartitions(state).some(({ announcers }) => announcers.has(state.config.self));
-	const partitions = isQuiet && !isRequester ? [] : recentPartitions(state);
+	const partitions = isQuiet && !hasUnread && !isRequester ? [] : recentPartitions(state);
 	const before = partitions.map(({ postponed }) => postponed);
 	for (const partition of partitions) postpone(partition, null);
 	const pools = allPools(state, partitions);
