@@ -57,6 +57,7 @@ async function measure(members: number, story: typeof startSite) {
 			chainMsPerEpoch: msPerEpoch('chain'),
 			chainSeconds: round(Math.max(...usageOf('chain').map((one) => one.seconds))),
 			chainTurnSeconds: round(Math.max(...usageOf('chain').map((one) => one.longestTurnSeconds))),
+			chainTurnWithGcSeconds: round(Math.max(...usageOf('chain').map((one) => one.longestWithGcSeconds))),
 		};
 		console.log(`${phase}: ${JSON.stringify(phases[phase])}; so far ${cpuMinutes()} CPU min and ${peakGb()} GB`);
 		for (const { text } of world.notifications.slice(before.notifications)) console.log(`  ${text.split('\n')[0]}`);

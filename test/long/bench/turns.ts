@@ -10,6 +10,8 @@ import { MemoryStreams } from '../../support/fakes/memory-streams.ts';
 export interface Usage {
 	readonly seconds: number;
 	readonly longestTurnSeconds: number;
+	/** The same, including the turns that a full garbage collection overlaps. */
+	readonly longestWithGcSeconds: number;
 }
 
 /** Shorter turns are only added up. */
@@ -76,9 +78,11 @@ export class Turns implements Disposable {
 		});
 		// Gossip is delivered in the network's turns, and every member gets the same.
 		const gossipSeconds = (this.#seconds.get(network.clock as ProcessClock) ?? 0) / machines.length;
+		const longest = (some, clock): number => Math.max(0, ...some.filter((one) => one.clock === clock).map(({ seconds }) => seconds));
 		const usageOf = (clock): Usage => ({
 			seconds: (this.#seconds.get(clock) ?? 0) + gossipSeconds,
-			longestTurnSeconds: Math.max(0, ...turns.filter((one) => one.clock === clock).map(({ seconds }) => seconds)),
+			longestTurnSeconds: longest(turns, clock),
+			longestWithGcSeconds: longest(this.#long, clock),
 		});
 		const usage = new Map(machines.map(({ id, name }) => [name, usageOf(network.get(id).clock)]));
 		this.#seconds.clear();
