@@ -78,7 +78,8 @@ export class Turns implements Disposable {
 		});
 		// Gossip is delivered in the network's turns, and every member gets the same.
 		const gossipSeconds = (this.#seconds.get(network.clock as ProcessClock) ?? 0) / machines.length;
-		const longest = (some, clock): number => Math.max(0, ...some.filter((one) => one.clock === clock).map(({ seconds }) => seconds));
+		const longest = (some, clock): number =>
+			Math.max(0, ...some.filter((one) => one.clock === clock).map(({ seconds }) => seconds));
 		const usageOf = (clock): Usage => ({
 			seconds: (this.#seconds.get(clock) ?? 0) + gossipSeconds,
 			longestTurnSeconds: longest(turns, clock),
