@@ -1,4 +1,4 @@
-/** Access to the recorded exchanges in lotus-rpc/ and venus-rpc/. Each is one JSON file as the recorder wrote it. */
+/** Access to the recorded exchanges in lotus-rpc/, venus-rpc/ and forest-rpc/. Each is one JSON file as the recorder wrote it. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** One HTTP exchange, one WebSocket session (`frames`) or a file of exact parameters. */
@@ -27,7 +27,7 @@ export interface RecordedFrame {
 	readonly frame: unknown;
 }
 
-export function readRecordings(name: 'lotus-rpc' | 'venus-rpc'): readonly Recording[] {
+export function readRecordings(name: 'lotus-rpc' | 'venus-rpc' | 'forest-rpc'): readonly Recording[] {
 	const folder = new URL(`./${name}/`, import.meta.url);
 	return readdirSync(folder)
 		.filter((file) => file.endsWith('.json'))

@@ -19,7 +19,7 @@ const ERROR_TEXT_MAX = 2000;
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
 /** Errors that a healthy full node returns too: for an unknown actor, a failed estimate, or a message that its mpool refuses. */
 const ANSWERS = [
-	/actor not found|actor code is not account/,
+	/actor (\w+ )?not found|actor code is not|unknown actor code|failed to lookup the id address/i,
 	/message execution failed|out of gas/,
 	/already (exists|in mempool)|too low|gas price is lower|enough funds/,
 ];

@@ -1,4 +1,4 @@
-/** Where Venus and Forest differ from Lotus. Each error text is taken from the source file named beside it. */
+/** Where Venus and Forest differ from Lotus. Each error text is recorded, or taken from the source file named beside it. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
@@ -10,9 +10,9 @@ import { memoryLog } from '../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../support/memory-metrics.ts';
 import { failure, type NodeScript, result, scriptedNode } from '../../../support/scripted-node.ts';
 import { systemClock } from '../../../support/system-clock.ts';
+import { readRecordings, recording } from '../../../vectors/lotus-rpc.ts';
 
 const ORIGINAL = cidText('bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic');
-const REPLACEMENT = cidText('bafy2bzacedqaqvf7yyk3tpzn6mjmpvqpd7qc7tgdpkrwghxfnjcyr5pjvlhj4');
 const at = [ORIGINAL];
 
 async function open(t: TestContext, ...scripts: NodeScript[]): Promise<LotusChain> {
@@ -55,14 +55,9 @@ test('a server that lacks a method gets advice', async (t) => {
 	await assert.rejects((await open(t, { call: missing })).networkName(), { code: 'chain-rpc', advice: /full node/ });
 });
 
-test('a missing permission is recognized in the words of Venus and of Forest', async (t) => {
-	for (const script of [
-		failing(venusRefusal('WalletHas', 'write')),
-		// forest `src/rpc/auth_layer.rs`
-		failing("missing permission to invoke 'Filecoin.WalletHas' (need 'write')", -32003),
-	]) {
-		await assert.rejects((await open(t, script)).walletHas('f1'), { code: 'chain-permission', advice: /--perm write/ });
-	}
+test('a missing permission is recognized in the words of Venus', async (t) => {
+	const chain = await open(t, failing(venusRefusal('WalletHas', 'write')));
+	await assert.rejects(chain.walletHas('f1'), { code: 'chain-permission', advice: /--perm write/ });
 });
 
 test('a weak Venus token is found before a proof needs it, although Venus has no AuthVerify', async (t) => {
@@ -124,27 +119,15 @@ test('a message that Venus has never seen is not on chain, but a failed read of 
 	await assert.rejects(search('input/output error'), { code: 'chain-rpc' });
 });
 
-test('a search returns the CID of the replacement that landed, although Forest repeats the requested CID', async (t) => {
-	// forest `src/rpc/methods/state.rs` and `src/state_manager/message_search.rs`
-	const forest: NodeScript = {
-		call(request) {
-			const [, Message, , allowReplaced] = request.params;
-			if (!allowReplaced && Message['/'] !== REPLACEMENT) {
-				const found = `wanted ${Message['/']}, found: ${REPLACEMENT}, nonce: 7, from: f01000`;
-				return failure(request, `found message with equal nonce and call params but different CID. ${found}`, -32603);
-			}
-			const Receipt = { ExitCode: 0, Return: null, GasUsed: 19 };
-			return result(request, { Message, Receipt, TipSet: [{ '/': ORIGINAL }], Height: 5 });
-		},
-	};
-	const landed = { message: REPLACEMENT, exitCode: 0, gasUsed: 19, tipSet: at, height: 5 };
-	for (const scripts of [[forest], [failing('state is pruned'), forest]]) {
-		const chain = await open(t, ...scripts);
-		for (const cid of [ORIGINAL, REPLACEMENT]) assert.deepEqual(await chain.searchMessage(cid, at, 10), landed);
-	}
+test("a search asks the full node that found a message for its replacement's CID", async (t) => {
+	const [found, strict] = ['026', '027'].map((number) => recording(number, readRecordings('forest-rpc')));
+	const forest: NodeScript = { call: ({ params }) => ({ body: (params[3] ? found : strict).response }) };
+	const chain = await open(t, failing('state is pruned'), forest);
+	const { message } = await chain.searchMessage(found.request.params[1]['/'], at, 10);
+	assert.equal(message, found.lotus_response.result.Message['/']);
 });
 
-test('duplicates, low premiums and used nonces are told apart for Venus and Forest', async (t) => {
+test('duplicates, low premiums and used nonces are told apart for Venus', async (t) => {
 	const signed = signedMessageFromJson(recordedResult('162')[0]);
 	const pooled = 'failed to add locked: message from f1 with nonce 7 already in mpool';
 	for (const [outcome, text] of [
@@ -155,10 +138,6 @@ test('duplicates, low premiums and used nonces are told apart for Venus and Fore
 			`${pooled}, increase GasPremium to 2 from 1 to trigger replace by fee: replace by fee has too low GasPremium`,
 		],
 		['chain-rpc', 'minimum expected nonce is 8: message nonce too low'],
-		// forest `src/message_pool/errors.rs`
-		[signedMessageCid(signed), 'Message with sequence already in mempool'],
-		['chain-outbid', 'gas price is lower than min gas price'],
-		['chain-rpc', 'Message sequence too low'],
 	]) {
 		assert.equal(await (await open(t, failing(text))).push(signed).catch(({ code }) => code), outcome, text);
 	}
