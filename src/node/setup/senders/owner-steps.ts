@@ -77,7 +77,9 @@ export async function ownerSteps(
 	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
 	// The miner software is unknown, so call the miner actor directly.
 	if (key !== undefined) {
-		const command = `lotus send --from ${key} --method ${CHANGE_WORKER_ADDRESS} --params-hex ${params} ${address} 0`;
+		// Forest has no such command. Lotus's works on it only without the checks, because it lacks MpoolCheckMessages.
+		const checked = `lotus send --from ${key} --method ${CHANGE_WORKER_ADDRESS} --params-hex ${params} ${address} 0`;
+		const command = program === 'forest' ? checked.replace(' ', ' --force-send ') : checked;
 		return { owner, fund, control: command, warning: warning ?? UNKNOWN_PROGRAM_NOTE };
 	}
 	// The three tools send from the owner, which a multisig cannot do.

@@ -10,7 +10,7 @@ import { DISK, LEAN, MINER, watching, withoutChain } from '../layouts.ts';
 import { command } from '../operator.ts';
 import { dismissedSender, emptySender } from './chain.ts';
 
-/** The answers that differ from those of Lotus. Venus's are recorded, and Forest's follow `src/rpc/methods/common.rs`. */
+/** The answers that differ from those of Lotus, as in `test/vectors`. */
 const ANSWERS = {
 	venus: ({ layout }: World) => ({
 		Version: { result: { Version: '1.20.0', APIVersion: 131840 } },

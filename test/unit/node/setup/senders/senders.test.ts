@@ -99,14 +99,14 @@ test("only Curio's miners get the steps that keep it quiet, and those come befor
 });
 
 test("a contract gets GLIF's command, and Forest's answers are read", async () => {
-	const onForest = (ownerKey) => {
+	const onForest = (ownerKey, tool) => {
 		const answers = { StateGetActor: () => null, StateAccountKey: ownerKey };
 		const call = async (method, params, read) =>
 			method in answers ? read(await answers[method]()) : fullNode(['f0102'])(method, params, read);
-		return ownerSteps(call, entry, 'sptool', 'forest');
+		return ownerSteps(call, entry, tool, 'forest');
 	};
 	assert.partialDeepStrictEqual(
-		await onForest(() => addressText({ protocol: 4, payload: new Uint8Array(21).fill(10) })),
+		await onForest(() => addressText({ protocol: 4, payload: new Uint8Array(21).fill(10) }), 'sptool'),
 		{
 			fund: `forest-wallet --remote-wallet send ${SENDER} 6`,
 			control: `glif agent miners change-worker f01000 f0101 f0102 ${SENDER}`,
@@ -114,4 +114,5 @@ test("a contract gets GLIF's command, and Forest's answers are read", async () =
 	);
 	const multisig = await onForest(() => Promise.reject(new PosterError('chain-rpc', 'Unknown actor code bafk2bzace')));
 	assert.match(multisig.control, /msig propose/);
+	assert.match((await onForest(() => SENDER)).control, /^lotus --force-send send /);
 });
