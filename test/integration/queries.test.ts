@@ -168,7 +168,8 @@ const ODD = [
 		[2 ** 53 - 2, 2 ** 53 - 1],
 	].map((bounds) => encodeMeshBitfield(Bitfield.ofBounds(bounds))),
 ];
-const seeded = (count, seed) => fc.sample(fc.iterator(fc.noBias(fc.nat())), { seed, numRuns: count });
+const endless = fc.iterator(fc.noBias(fc.nat()), { minLength: Infinity });
+const seeded = (count, seed) => fc.sample(endless, { seed, numRuns: count });
 
 /** Replaces one part of the value, at any depth. */
 function mutate(value, random) {
