@@ -108,6 +108,9 @@ test('a path that is mounted again works, although the old calls never return', 
 	await bench.confirmed('main', 1, 1);
 
 	await bench.waitFor('the end of the alarms', async () => !(await isDown()));
+	// `doctor` reads the incidents, which follow the alarms with the next monitoring pass.
+	const hasIncident = async () => (await node.status()).meshAlarms.some(({ subject }) => subject.endsWith(dead.path));
+	await bench.waitFor('the end of their incidents', async () => !(await hasIncident()));
 	const { code, stdout } = await cli('doctor', '--home', node.home.paths.root);
 	assert.equal(code, 0, stdout);
 	assert.match(stdout, /share is readable/);
