@@ -17,10 +17,12 @@ const NEW_TOKEN = `Save a new token in the token_file of that full node under [c
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
+/** The full node has run the message of an estimate, and the message failed. */
+const EXECUTION_FAILED = /message execution failed|out of gas/;
 /** Errors that a healthy full node returns too: for an unknown actor, a failed estimate, or a message that its mpool refuses. */
 const ANSWERS = [
 	/actor (\w+ )?not found|actor code is not|unknown actor code|failed to lookup the id address/i,
-	/message execution failed|out of gas/,
+	EXECUTION_FAILED,
 	/already (exists|in mempool)|too low|gas price is lower|enough funds/,
 ];
 
@@ -62,8 +64,12 @@ export function isRpcError(error: unknown, text: RegExp): error is PosterError {
 /**
  * Prefers an RPC error to a refused token, and a refused token to a transport error. A missing method comes last, because
  * it would hide why the full node that has the method failed.
+ *
+ * A failed execution comes first. If a sick full node's error hid it, we would pay for a message that we know will fail.
  */
 export function mostInformative(all: readonly unknown[]): unknown {
+	const execution = all.find((error) => isRpcError(error, EXECUTION_FAILED));
+	if (execution !== undefined) return execution;
 	const errors = all.every(isMissingMethod) ? all : all.filter((error) => !isMissingMethod(error));
 	const of = (...codes: string[]): unknown => errors.find((error) => isPosterError(error, ...codes));
 	return of('chain-rpc', 'chain-outbid') ?? of('chain-permission') ?? errors.find(isRateLimited) ?? errors.at(-1);

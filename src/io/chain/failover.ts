@@ -67,8 +67,9 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 			if (isBackingOff || signal.aborted) throw error;
 			// Our own repeats have used up the rate limit, which must not hide the error that caused them.
 			if (failure !== undefined && isRateLimited(error)) break;
-			if (isPosterError(error, 'chain-timeout') && !isNeeded(method))
-				backoffUntil.set(method, clock.now() + HUNG_BACKOFF_MS);
+			// A call with a short timeout of its own does not show that the method hangs.
+			const hasHung = isPosterError(error, 'chain-timeout') && request.timeoutMs === undefined;
+			if (hasHung && !isNeeded(method)) backoffUntil.set(method, clock.now() + HUNG_BACKOFF_MS);
 			if (!mayBeRandom(error) || isAnswer?.(error)) throw error;
 			failure = error;
 		}

@@ -12,7 +12,7 @@ import { actorId, attoFil, type CidText, cidText, hex32 } from '../../../../src/
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../src/io/chain/bulk-decoder.ts';
-import { ATTEMPTS } from '../../../../src/io/chain/failover.ts';
+import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../src/io/chain/failover.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -225,6 +225,27 @@ test('gas estimates, mpool reads and pushes fail over on RPC errors', async (t) 
 	assert.deepEqual(await chain.pending([]), []);
 	assert.equal(await chain.nextNonce('f1'), 7);
 	assert.equal(await chain.push(signed), signedMessageCid(signed));
+});
+
+test("a sick full node does not hide the actor's refusal that another one returns", async (t) => {
+	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
+	const refusal = 'message execution failed (exit=[ErrIllegalArgument(16)], vm error=[partition already proven])';
+	const scripts = [{ call: failing('ipld: could not find a block') }, { call: failing(refusal) }];
+	for (const order of [scripts, scripts.toReversed()]) {
+		const { chain } = await open(t, ...order);
+		await assert.rejects(chain.estimateGas(message, attoFil(1n), at), { message: refusal });
+	}
+});
+
+test('only a full timeout shortens the later calls of an optional method', async (t) => {
+	const { nodes } = await open(t, { call: () => hung });
+	const after: Clock['after'] = (_ms, run) => systemClock.after(20, run);
+	const chain = chainOf(t, urlsOf(nodes), limits.chainCallMs, { ...systemClock, after });
+	const timeoutOf = (call: Promise<unknown>) => call.catch(({ meta }) => meta.timeoutMs);
+	// Both reads use ChainGetMessagesInTipset.
+	assert.equal(await timeoutOf(chain.includedGas(at)), BRIEF_CALL_MS);
+	assert.equal(await timeoutOf(chain.includedProofs(miner, at)), limits.chainCallMs);
+	assert.equal(await timeoutOf(chain.includedProofs(miner, at)), BRIEF_CALL_MS);
 });
 
 test('a push succeeds if any full node has the message, and otherwise reports the first error', async (t) => {
