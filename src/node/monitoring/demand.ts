@@ -23,8 +23,8 @@ import type { OpenIncident } from './verdict/judge.ts';
 /** A member stays awake for this long after a read. Prometheus calls a target stale after the same time. */
 const AWAKE_MS = 300_000;
 /**
- * Every route wakes the member, except these. They show no result of monitoring. Programs call them all day, or cannot
- * wait until the member has caught up.
+ * Every route wakes the member, except these. They show no result of monitoring, so they need not wait until the member
+ * has caught up. Our own commands still wake it, because they first read `/status`.
  */
 const ROUTES_AT_REST = new Set(['/healthz', '/ext-prover', '/window-post', '/winning-post', '/drain', '/stop']);
 
