@@ -3,7 +3,7 @@
  * beside its use. Every queue, map, frame, timeout and retry needs a limit with a reason.
  */
 
-import { compatLimits } from './limits/compat.ts';
+import { adapterLimits } from './limits/adapters.ts';
 import { coreLimits } from './limits/core.ts';
 import { devnetLimits } from './limits/devnet.ts';
 import { fullNodeLimits } from './limits/full-node.ts';
@@ -33,6 +33,6 @@ export const limits = {
 	...nodeLimits,
 	...monitoringLimits,
 	...operationLimits,
-	...compatLimits,
+	...adapterLimits,
 	...devnetLimits,
 } as const;

@@ -5,17 +5,17 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { clusterToken, minerVerifier, secretVerifier } from '../../src/compat/auth.ts';
-import { serveHttp } from '../../src/compat/http.ts';
-import { UNCHECKED_REQUEST_BYTES } from '../../src/compat/input.ts';
-import { RpcClient } from '../../src/compat/rpc-client.ts';
-import { vanillaCheck } from '../../src/compat/storage/check-vanilla.ts';
-import { PROXY_PATIENCE_MS } from '../../src/compat/storage/first-proof.ts';
-import { PROXY_LIST_MS, ProxySource } from '../../src/compat/storage/proxy-source.ts';
-import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { NativeChecker } from '../../src/io/native/proving/checker.ts';
 import { NativeVanillaSource } from '../../src/io/native/storage/vanilla-source.ts';
+import { clusterToken, minerVerifier, secretVerifier } from '../../src/miner-protocols/auth.ts';
+import { serveHttp } from '../../src/miner-protocols/http.ts';
+import { UNCHECKED_REQUEST_BYTES } from '../../src/miner-protocols/input.ts';
+import { RpcClient } from '../../src/miner-protocols/rpc-client.ts';
+import { vanillaCheck } from '../../src/miner-protocols/storage/check-vanilla.ts';
+import { PROXY_PATIENCE_MS } from '../../src/miner-protocols/storage/first-proof.ts';
+import { PROXY_LIST_MS, ProxySource } from '../../src/miner-protocols/storage/proxy-source.ts';
+import { vanillaRoute } from '../../src/miner-protocols/storage/vanilla-route.ts';
 import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
@@ -148,7 +148,7 @@ test('a copy that hangs, here or on another machine, does not hold up the next c
 			clock.advance(PROXY_PATIENCE_MS);
 			return outcomes.length > 0;
 		},
-		limits.compatCallMs - 1000,
+		limits.adapterCallMs - 1000,
 	);
 	assert.deepEqual(outcomes, ['proof']);
 });

@@ -1,7 +1,7 @@
 /** `dashboard` prints the URL of the running node's page. */
 
 import { hostname } from 'node:os';
-import { isLoopback } from '../../compat/listen.ts';
+import { isLoopback } from '../../miner-protocols/listen.ts';
 import { connectControl } from '../client/control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText } from '../terminal/output.ts';
 

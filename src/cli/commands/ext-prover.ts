@@ -5,12 +5,12 @@
 
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
-import { sectorField } from '../../compat/input.ts';
-import { errorText } from '../../compat/ports.ts';
-import { postJson } from '../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { createClock } from '../../io/observe/clock.ts';
+import { sectorField } from '../../miner-protocols/input.ts';
+import { errorText } from '../../miner-protocols/ports.ts';
+import { postJson } from '../../miner-protocols/rpc-client.ts';
 import { loadConfig } from '../../node/entry/config.ts';
 import { retryUntilLate, type Stage, serveExtProver, type WindowBatch } from '../../node/entry/ext-prover.ts';
 import { ControlErrorBody, openHome } from '../../node/entry/home.ts';
@@ -41,7 +41,7 @@ export async function extProver(stage: Stage, { home }: { readonly home: string 
 	const { signal } = parentExited;
 	// The end of stdin does not cancel anything, so that a request can be piped in. The end of the parent does.
 	const parent = process.ppid;
-	const parentCheck = setInterval(() => process.ppid === parent || parentExited.abort(), limits.compatPollMs);
+	const parentCheck = setInterval(() => process.ppid === parent || parentExited.abort(), limits.adapterPollMs);
 	try {
 		await serveExtProver({
 			stage,

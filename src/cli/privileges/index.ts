@@ -82,7 +82,7 @@ async function monitor(grant: Grant & { readonly owner: Account }): Promise<void
 	// An ext-prover ends with the program that has started it, which the child cannot see.
 	const parent = process.ppid;
 	if (grant.words === 'ext-prover')
-		setInterval(() => process.ppid === parent || child.kill(), limits.compatPollMs).unref();
+		setInterval(() => process.ppid === parent || child.kill(), limits.adapterPollMs).unref();
 	const viewer = namespace.length > 0 ? child.pid : undefined;
 	await serve(child, (request) => answer({ ...grant, viewer }, request));
 }

@@ -5,8 +5,9 @@
  * The node says for which full nodes it wants a token. It never chooses where an admin token is sent, because it could
  * name a server of its own.
  */
-import { isLoopback } from '../../compat/listen.ts';
+
 import { isSameServer } from '../../io/chain/same-server.ts';
+import { isLoopback } from '../../miner-protocols/listen.ts';
 import {
 	claimedPermissions,
 	type FoundToken,

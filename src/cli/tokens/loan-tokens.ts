@@ -5,7 +5,7 @@
  * full node of one member, and its `label` is that full node's URL without secrets.
  */
 
-import { isLoopback } from '../../compat/listen.ts';
+import { isLoopback } from '../../miner-protocols/listen.ts';
 import { fullNodesFor, type WalletRow, weakenAt } from '../../node/entry/tokens.ts';
 import type { Flags } from '../privileges/grant.ts';
 import { askRoot } from '../privileges/index.ts';

@@ -4,18 +4,18 @@
  */
 
 import { join } from 'node:path';
-import type { AdapterList } from '../../compat/adapter-list.ts';
-import { minerVerifier, secretVerifier, type VerifyToken } from '../../compat/auth.ts';
-import { serveHttp } from '../../compat/http.ts';
-import type { CompatPorts } from '../../compat/ports.ts';
-import { RpcClient } from '../../compat/rpc-client.ts';
-import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
-import type { CheckVanilla } from '../../compat/storage/remote-reader.ts';
-import { vanillaRoute } from '../../compat/storage/vanilla-route.ts';
 import { assert } from '../../domain/errors.ts';
+import type { AdapterList } from '../../miner-protocols/adapter-list.ts';
+import { minerVerifier, secretVerifier, type VerifyToken } from '../../miner-protocols/auth.ts';
+import { serveHttp } from '../../miner-protocols/http.ts';
+import type { AdapterPorts } from '../../miner-protocols/ports.ts';
+import { RpcClient } from '../../miner-protocols/rpc-client.ts';
+import { vanillaCheck } from '../../miner-protocols/storage/check-vanilla.ts';
+import type { CheckVanilla } from '../../miner-protocols/storage/remote-reader.ts';
+import { vanillaRoute } from '../../miner-protocols/storage/vanilla-route.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { followClusterSecret, liveTargets } from '../base/config/reload/live-targets.ts';
-import { minerTargets } from '../base/config/resolve/compat-targets.ts';
+import { minerTargets } from '../base/config/resolve/software-targets.ts';
 import { PROGRAMS } from '../programs/index.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
@@ -30,7 +30,7 @@ export async function openAdapters(
 	const { home, clock, log, http, core, tasks, stack, workers, settings } = node;
 	const { remoteVanilla } = node.config;
 	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
-	const ports: CompatPorts = {
+	const ports: AdapterPorts = {
 		service,
 		clock,
 		log,

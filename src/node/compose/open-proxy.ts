@@ -3,10 +3,10 @@
  * a source that wraps the previous one. The local storage is innermost, and is read first.
  */
 import { join } from 'node:path';
-import { clusterToken } from '../../compat/auth.ts';
-import type { RpcTarget } from '../../compat/rpc-client.ts';
-import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
-import { ProxySource } from '../../compat/storage/proxy-source.ts';
+import { clusterToken } from '../../miner-protocols/auth.ts';
+import type { RpcTarget } from '../../miner-protocols/rpc-client.ts';
+import { vanillaCheck } from '../../miner-protocols/storage/check-vanilla.ts';
+import { ProxySource } from '../../miner-protocols/storage/proxy-source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
@@ -14,7 +14,7 @@ import type { Config } from '../base/config/config.ts';
 import type { LiveConfig } from '../base/config/reload/live-config.ts';
 import { followTokens } from '../base/config/reload/live-targets.ts';
 import type { StartOptions } from '../base/config/reload/start-options.ts';
-import { minerTargets, readClusterSecret } from '../base/config/resolve/compat-targets.ts';
+import { minerTargets, readClusterSecret } from '../base/config/resolve/software-targets.ts';
 import type { Workers } from '../proving/workers/workers.ts';
 
 export async function openProxy(

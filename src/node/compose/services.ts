@@ -1,7 +1,6 @@
 /** Opens and checks a node's external resources: store, workers, full node and network. */
 import { join } from 'node:path';
 import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
-import { listen } from '../../compat/listener.ts';
 import type { PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import { SOCKETS } from '../../io/chain/lotus-chain.ts';
@@ -14,6 +13,7 @@ import { monitorLoop } from '../../io/observe/loop-delay.ts';
 import { createMetrics, type NodeMetrics } from '../../io/observe/metrics.ts';
 import { systemRandom } from '../../io/observe/random.ts';
 import { fetchReceiver } from '../../io/params/proxy.ts';
+import { listen } from '../../miner-protocols/listener.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { Machine } from '../../ports/machine.ts';

@@ -1,11 +1,11 @@
 /** What the Lotus and Damocles adapters cost at full size. The proofs are instant, and the times include the caller. */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { RemoteIndex } from '../../../src/compat/storage/remote-index.ts';
+import { RemoteIndex } from '../../../src/miner-protocols/storage/remote-index.ts';
 import { serveExtProver } from '../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import { proveBatch } from '../../../src/node/programs/damocles/adapter/partitions.ts';
 import { startLotusWorker } from '../../../src/node/programs/lotus-miner/adapter/worker.ts';
-import { compatPorts } from '../../support/compat-ports.ts';
+import { adapterPorts } from '../../support/adapter-ports.ts';
 import { MINER } from '../../support/lotus-recordings.ts';
 import { extProverTask } from '../../support/programs/damocles/manager.ts';
 import { callWorker, fakeLotusMiner } from '../../support/programs/lotus/api.ts';
@@ -23,7 +23,7 @@ async function measure(name: string, run: () => Promise<unknown>) {
 	process.stdout.write(`${name}: ${times.join(', ')} CPU ms\n`);
 }
 
-const ports = compatPorts();
+const ports = adapterPorts();
 ports.service.proveWindow = async () => ({ proof: Buffer.alloc(192), skipped: [] });
 const { signal } = new AbortController();
 const sectors = Array.from({ length: 3 * 2349 }, (_, number) => ({ number, commR: randomBytes(32).toString('hex') }));

@@ -4,7 +4,7 @@ import { sources } from './sources.ts';
 
 const TIME =
 	/\b(setTimeout|setInterval|setImmediate)\(|node:timers|AbortSignal\.timeout|Date\.now|new Date\(\)|performance\.|hrtime/;
-const NETWORK = /(?<![.#\w]|async )fetch\(|from '(node:(https?|http2|dgram)|ws|undici)'|compat\/listener\.ts/;
+const NETWORK = /(?<![.#\w]|async )fetch\(|from '(node:(https?|http2|dgram)|ws|undici)'|miner-protocols\/listener\.ts/;
 const CHANCE = /Math\.random|\brandom(Bytes|Int|UUID|Fill)|getRandomValues/;
 
 /** The files of a node that may bypass its ports, and why. */

@@ -6,7 +6,7 @@ import { importsOf, sources } from './sources.ts';
 const LAYERS = [
 	['cli'],
 	['node', 'devnet'],
-	['compat'],
+	['miner-protocols'],
 	['io'],
 	['mounts'],
 	['ports'],

@@ -3,11 +3,12 @@ import { test } from 'node:test';
 import { sources } from './sources.ts';
 
 /** The parts of a running node that get paths from the config. */
-const WATCHED = /^(node\/(proving|programs(?!.*\/discovery\/)|monitoring|base\/config)|compat|io\/(chain|params))\//;
+const WATCHED =
+	/^(node\/(proving|programs(?!.*\/discovery\/)|monitoring|base\/config)|miner-protocols|io\/(chain|params))\//;
 
 /** The files that may use Node's shared I/O threads, and why. */
 const DIRECT: Readonly<Record<string, string>> = {
-	'compat/storage/check-vanilla.ts': 'the home',
+	'miner-protocols/storage/check-vanilla.ts': 'the home',
 	'io/params/part-file.ts': 'downloads, before the node starts',
 	'io/params/source.ts': 'downloads, before the node starts',
 	'node/monitoring/observations/members/rescue-means.ts': 'the home',

@@ -22,7 +22,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
 	'cli/program': 'the help and its examples',
 	'cli/commands/devnet.ts': 'its released JSON key `attach`',
 	'domain/limits/': 'the limits of the adapters, from which the manual is generated',
-	'compat/miner-api.ts': 'a protocol that two programs serve',
+	'miner-protocols/miner-api.ts': 'a protocol that two programs serve',
 	'cli/commands/ext-prover.ts': EXT_PROVER,
 	'cli/commands/winning-prover.ts': EXT_PROVER,
 	'node/entry/ext-prover.ts': EXT_PROVER,

@@ -1,15 +1,16 @@
 /** How a node runs the adapter through which a program requests its proofs. */
-import type { AdapterList } from '../../../compat/adapter-list.ts';
-import type { CompatPorts } from '../../../compat/ports.ts';
-import type { CheckVanilla } from '../../../compat/storage/remote-reader.ts';
+
 import type { CallerTimes } from '../../../domain/limits/requests.ts';
+import type { AdapterList } from '../../../miner-protocols/adapter-list.ts';
+import type { AdapterPorts } from '../../../miner-protocols/ports.ts';
+import type { CheckVanilla } from '../../../miner-protocols/storage/remote-reader.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Needs } from '../../base/node-base.ts';
 
 export interface ProgramAdapter {
 	isEnabled(config: Config): boolean;
 	/** Starts what the config enables. `node.stack` stops it. */
-	open(node: AdapterNode, ports: CompatPorts): Promise<void> | void;
+	open(node: AdapterNode, ports: AdapterPorts): Promise<void> | void;
 	/** Adds the control routes of an adapter that runs as a child process of the program. */
 	addRoutes?(node: Needs<'clock' | 'tasks' | 'control'>, adapters: AdapterList): void;
 	readonly times: CallerTimes;
@@ -17,7 +18,7 @@ export interface ProgramAdapter {
 
 /** The `http` port cannot provide a gRPC server. */
 export type ServeGrpc = (
-	ports: CompatPorts & { readonly onRequest: () => void },
+	ports: AdapterPorts & { readonly onRequest: () => void },
 	options: { readonly listen: string },
 ) => Promise<AsyncDisposable>;
 

@@ -4,8 +4,8 @@
  * In the comments below, "it" is the program.
  */
 
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Table } from '../../base/config/load/normalize.ts';
 import type { Endpoint, Findings, Software, Source } from './findings.ts';
 import type { ForeignFile } from './foreign-file.ts';

@@ -7,12 +7,12 @@
  * the full node of the first, and the miner of the second.
  */
 
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import { parseFil } from '../../../input/values.ts';
+import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Table } from '../../base/config/load/normalize.ts';
 import { parsed } from '../../base/config/schema/fields.ts';
 import type { WorkerList } from './workers.ts';

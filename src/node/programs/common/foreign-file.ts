@@ -1,9 +1,9 @@
 /** Reads the files of Lotus, Curio and Damocles. */
 import type { z } from 'zod';
-import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { lowerKeys } from '../../../miner-protocols/storage/store-paths.ts';
 import { parseToml } from '../../base/config/load/layers.ts';
 import { isTable, type Table } from '../../base/config/load/normalize.ts';
 import { readSmallFile } from '../../base/home/files.ts';

@@ -1,6 +1,6 @@
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
 
 /** Why one server cannot work. `title` says what follows if no other server replaces it. */

@@ -6,12 +6,12 @@
  * path, known by the id in its sectorstore.json.
  */
 
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { PathList, SoftwareTexts } from '../../../domain/setup.ts';
 import type { Challenge } from '../../../domain/work.ts';
+import type { RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { ProgramAdapter } from './adapter.ts';

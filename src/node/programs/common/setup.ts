@@ -13,8 +13,6 @@
 
 import { basename } from 'node:path';
 import { z } from 'zod';
-import type { AdapterList } from '../../../compat/adapter-list.ts';
-import { problemOf } from '../../../compat/storage/store-paths.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
@@ -22,6 +20,8 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import type { AdapterList } from '../../../miner-protocols/adapter-list.ts';
+import { problemOf } from '../../../miner-protocols/storage/store-paths.ts';
 import { type MinerSoftware, minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { bitfield } from '../../base/messaging/fields.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { RpcClient } from '../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseMiner } from '../../../input/values.ts';
+import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { ProbeApi } from '../common/probe-api.ts';
 import { CurioInfo } from './info.ts';
 import { withLogin } from './login.ts';

@@ -5,7 +5,7 @@
  * Curio shows its index only to an admin token. But each machine reports the size of its own stores every 10 s
  * (lib/paths/local.go:697, db_index.go:365), and serves that metric without a token (cmd/curio/rpc/rpc.go:100).
  */
-import { postJson, type RpcTarget } from '../../../compat/rpc-client.ts';
+import { postJson, type RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
 
 const CAPACITY = /^curio_stor_capacity_bytes\{(.*)\}/gm;

@@ -1,5 +1,5 @@
 /** The JSON-RPC API of a damocles-manager. */
-import { MINER_API, type RpcApi } from '../../../compat/miner-api.ts';
+import { MINER_API, type RpcApi } from '../../../miner-protocols/miner-api.ts';
 
 export const MANAGER_API: RpcApi = {
 	...MINER_API,

@@ -1,7 +1,7 @@
 /** Asks a damocles-manager whether it runs. */
 
 import { z } from 'zod';
-import { RpcClient } from '../../../compat/rpc-client.ts';
+import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { ProbeApi } from '../common/probe-api.ts';
 import { MANAGER_API } from './manager-api.ts';
 

@@ -10,9 +10,9 @@
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
-import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText, parseFil } from '../../../input/values.ts';
+import { lowerKeys } from '../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../mounts/index.ts';
 import {
 	type ProgramSetup,

@@ -1,8 +1,8 @@
 /** Asks a lotus-miner whether it can work. */
 import { z } from 'zod';
-import { RpcClient } from '../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseMiner } from '../../../input/values.ts';
+import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { ProbeApi } from '../common/probe-api.ts';
 
 /**

@@ -9,12 +9,12 @@
  * does the second, two epochs later. `found` then has sector 17 as `unindexed`, and B as `undeclared`.
  */
 
-import type { RpcClient } from '../../../compat/rpc-client.ts';
-import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { sectorsToProve } from '../../../domain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { RpcClient } from '../../../miner-protocols/rpc-client.ts';
+import { isOnlyForSealing, RemoteIndex } from '../../../miner-protocols/storage/remote-index.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { ownTurn } from '../../base/runtime/own-turn.ts';
 import type { MeshPath, ProgramSetup, SetupPorts } from '../common/setup.ts';

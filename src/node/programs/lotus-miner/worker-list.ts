@@ -7,8 +7,8 @@
  * Invariant: the admin token goes only to lotus-miner. Every call to a worker is made without a token.
  */
 import { z } from 'zod';
-import { postJson, type RpcClient } from '../../../compat/rpc-client.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { postJson, type RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../ports/http.ts';
 import { ProofKind, type Worker, type WorkerList, type WorkerSupport } from '../common/workers.ts';
 import { enabledWorkers } from './workers.ts';

@@ -8,8 +8,8 @@
  */
 
 import { z } from 'zod';
-import type { RpcClient } from '../../../compat/rpc-client.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import type { Problem } from '../common/probe-api.ts';
 import { lacksFallback, type ProgramSetup } from '../common/setup.ts';
 import { READ_WORKERS, REPLACED_WORKER_ADVICE, type WorkerList } from '../common/workers.ts';

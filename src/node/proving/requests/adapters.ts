@@ -1,4 +1,4 @@
-import { AdapterList } from '../../../compat/adapter-list.ts';
+import { AdapterList } from '../../../miner-protocols/adapter-list.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 

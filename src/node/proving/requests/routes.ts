@@ -1,9 +1,9 @@
 /** The control API's routes for requested proofs. The mesh submits none of them. A client disconnect cancels one. */
 import { z } from 'zod';
-import { minerField, sectorField } from '../../../compat/input.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { minerField, sectorField } from '../../../miner-protocols/input.ts';
 import { badRequest, serve, withBody } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import { proveBatch } from '../../programs/damocles/adapter/partitions.ts';
@@ -49,7 +49,7 @@ export function requestRoutes(control: ControlServer, service: RequestService, h
 				});
 				return { proof: proof && Buffer.from(proof).toString('base64'), skipped };
 			},
-			limits.compatMessageBytes,
+			limits.adapterMessageBytes,
 		),
 		'POST /winning-post': withBody(WinningBody, async ({ sector, commR, ...challenge }, context) => {
 			if (!hasWinning) {

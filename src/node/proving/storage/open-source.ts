@@ -8,7 +8,7 @@ import { type Config, checkReadable, storagePaths } from '../../base/config/conf
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { LiveConfig } from '../../base/config/reload/live-config.ts';
 import { PATH_KEYS } from '../../base/config/reload/reloadable.ts';
-import { localMinerPaths } from '../../base/config/resolve/compat-targets.ts';
+import { localMinerPaths } from '../../base/config/resolve/software-targets.ts';
 import { LocalSource, type LocalSourceParts } from './local-source.ts';
 import type { ListPaths } from './wanted-paths.ts';
 

@@ -13,7 +13,7 @@ import { canonicalNetwork } from '../../../domain/network.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
-import { rpcTargets } from '../../base/config/resolve/compat-targets.ts';
+import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import { endpointsFromEnv } from '../../base/config/values/environment.ts';
 import { Findings } from '../../programs/common/findings.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';

@@ -1,8 +1,8 @@
 /** The low-priority profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
 
 import { existsSync } from 'node:fs';
-import { isLoopback } from '../../../compat/listen.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { isLoopback } from '../../../miner-protocols/listen.ts';
 import type { Table } from '../../base/config/load/normalize.ts';
 import { toml } from '../../base/config/show/template.ts';
 import { repoPath } from '../../programs/common/repos.ts';

@@ -3,11 +3,11 @@
  * reads those through that program, with storage.proxy. A program's index lists which store has which sector.
  */
 
-import { RpcClient } from '../../../compat/rpc-client.ts';
-import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { existingPaths, probeStorage } from '../../../io/native/storage/probe-storage.ts';
+import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
+import { isOnlyForSealing, RemoteIndex } from '../../../miner-protocols/storage/remote-index.ts';
 import { INDEX_SEARCH } from '../../programs/common/discovery.ts';
 import type { Findings } from '../../programs/common/findings.ts';
 import { PROGRAMS } from '../../programs/index.ts';

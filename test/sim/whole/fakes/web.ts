@@ -2,7 +2,7 @@
 import { EventEmitter, setMaxListeners } from 'node:events';
 import { Readable } from 'node:stream';
 import { raceSignal } from 'race-signal';
-import { listenError, parseListen } from '../../../../src/compat/listen.ts';
+import { listenError, parseListen } from '../../../../src/miner-protocols/listen.ts';
 import { type Http, type Listener, ResponseTooLarge, ResponseTooLate } from '../../../../src/ports/http.ts';
 import type { ProcessClock } from './time.ts';
 

@@ -5,8 +5,8 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { leafChallenges } from '../../../../src/compat/storage/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { leafChallenges } from '../../../../src/miner-protocols/storage/wire.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';

@@ -3,8 +3,8 @@
  * tests with real sockets share these rules.
  */
 import assert from 'node:assert/strict';
-import { encodeSector } from '../../../../src/compat/storage/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { encodeSector } from '../../../../src/miner-protocols/storage/wire.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 
 /** `HeartbeatInterval` in storage/paths/index.go. A check of a worker may take half of it. */

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../../src/cli/process/exit.ts';
-import { listenError } from '../../../../src/compat/listen.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
+import { listenError } from '../../../../src/miner-protocols/listen.ts';
 import { fileError } from '../../../../src/node/base/home/files.ts';
 
 const CODES: Readonly<Record<keyof typeof EXIT, readonly string[]>> = {

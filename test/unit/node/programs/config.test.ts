@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { allowList, isLoopback, parseListen } from '../../../../src/compat/listen.ts';
+import { allowList, isLoopback, parseListen } from '../../../../src/miner-protocols/listen.ts';
 import { loadConfig, parseConfig } from '../../../../src/node/base/config/config.ts';
-import { minerTargets } from '../../../../src/node/base/config/resolve/compat-targets.ts';
+import { minerTargets } from '../../../../src/node/base/config/resolve/software-targets.ts';
 import { RECORDINGS } from '../../../support/lotus-recordings.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 

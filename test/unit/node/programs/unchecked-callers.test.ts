@@ -6,13 +6,13 @@ import { connect } from 'node:http2';
 import { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { serveHttp } from '../../../../src/compat/http.ts';
-import { vanillaRoute } from '../../../../src/compat/storage/vanilla-route.ts';
+import { serveHttp } from '../../../../src/miner-protocols/http.ts';
+import { vanillaRoute } from '../../../../src/miner-protocols/storage/vanilla-route.ts';
 import { PROVE_PATH } from '../../../../src/node/programs/curio/adapter/messages.ts';
 import { startCurioServer } from '../../../../src/node/programs/curio/adapter/server.ts';
 import { LOTUS_LATE_MS } from '../../../../src/node/programs/lotus-miner/adapter/registration.ts';
 import { startLotusWorker } from '../../../../src/node/programs/lotus-miner/adapter/worker.ts';
-import { compatPorts } from '../../../support/compat-ports.ts';
+import { adapterPorts } from '../../../support/adapter-ports.ts';
 import { fakeLotusMiner, READ_TOKEN } from '../../../support/programs/lotus/api.ts';
 import { until } from '../../../support/until.ts';
 
@@ -29,7 +29,7 @@ async function answerToStart(port: number, path: string, token?: string): Promis
 
 test('the Lotus worker refuses a large request without an admin token before its end', async (t) => {
 	const miner = await fakeLotusMiner();
-	const ports = compatPorts();
+	const ports = adapterPorts();
 	const options = { miners: [miner.target], kinds: ['window'], listen: '127.0.0.1:0', name: 'a' };
 	const { port, close } = await startLotusWorker(ports, options);
 	t.after(async () => {
@@ -46,13 +46,13 @@ test('the Lotus worker refuses a large request without an admin token before its
 
 test('the vanilla route refuses a large request before its end', async () => {
 	const route = vanillaRoute({ verifiers: [], miners: () => [] });
-	await using listener = await serveHttp(compatPorts().http, 'listen', '127.0.0.1:0', route);
+	await using listener = await serveHttp(adapterPorts().http, 'listen', '127.0.0.1:0', route);
 	assert.match(await answerToStart(listener.port, '/remote/vanilla/single', 'wrong'), /^500 .*exceeds/);
 });
 
 test('the Curio listener invites a large message only from a listed address', async (t) => {
 	const from = t.mock.method(Socket.prototype, '_getpeername', () => ({ address: '198.51.100.9' }));
-	await using server = await startCurioServer(compatPorts(), { listen: '127.0.0.1:0', allow: ['192.0.2.9'] });
+	await using server = await startCurioServer(adapterPorts(), { listen: '127.0.0.1:0', allow: ['192.0.2.9'] });
 	const call = () => {
 		const session = connect(`http://${server.address}`);
 		const stream = session.request({ ':method': 'POST', ':path': PROVE_PATH, 'content-type': 'application/grpc' });

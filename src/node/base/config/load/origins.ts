@@ -5,7 +5,8 @@
  * Example: config.toml sets `network.listen`, and the node runs with another --listen. The key's source is then `flag`,
  * its origin is `--listen`, and it overrides config.toml.
  */
-import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/compat.ts';
+
+import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/adapters.ts';
 import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from '../schema/fields.ts';
 import { endpointsFromEnv, fromEnv } from '../values/environment.ts';
 import type { Layer } from './layers.ts';

@@ -3,10 +3,10 @@
 import { dirname, join, resolve } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
-import { lowerKeys, problemOf, scanStores } from '../../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { parseEditedJson } from '../../../../input/json.ts';
 import { decodeText } from '../../../../input/values.ts';
+import { lowerKeys, problemOf, scanStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../../mounts/index.ts';
 
 /** Go reads null as an empty list. The config template of Damocles has an entry without a path. */

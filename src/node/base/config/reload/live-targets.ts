@@ -7,9 +7,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { RpcTarget } from '../../../../compat/rpc-client.ts';
+import type { RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
 import type { Config } from '../config.ts';
-import { minerTargets, readClusterSecret } from '../resolve/compat-targets.ts';
+import { minerTargets, readClusterSecret } from '../resolve/software-targets.ts';
 import type { LiveConfig } from './live-config.ts';
 import type { ReloadableKey } from './reloadable.ts';
 

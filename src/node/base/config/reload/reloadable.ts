@@ -7,8 +7,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Config } from '../config.ts';
-import { rpcTargets } from '../resolve/compat-targets.ts';
-import type { EndpointEntry } from '../schema/compat.ts';
+import { rpcTargets } from '../resolve/software-targets.ts';
+import type { EndpointEntry } from '../schema/adapters.ts';
 
 interface Condition {
 	/** Follows "Reloadable," in docs/config.md. */

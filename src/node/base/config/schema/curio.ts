@@ -1,6 +1,6 @@
 /** The [curio] section. */
 import { z } from 'zod';
-import { allowList, isLoopback, parseListen } from '../../../../compat/listen.ts';
+import { allowList, isLoopback, parseListen } from '../../../../miner-protocols/listen.ts';
 import { filAmount, miner, optionDocs, parsed, sectionDocs } from './fields.ts';
 
 /** A string that `check` accepts. */

@@ -1,7 +1,7 @@
 /** The [[miner_software]] list: which program proves each miner, and where the node can observe it. */
 import { z } from 'zod';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../../domain/program-kinds.ts';
-import { endpoint } from './compat.ts';
+import { endpoint } from './adapters.ts';
 import { curioSettings } from './curio.ts';
 import { apiInfo, miner, optionDocs, path, sectionDocs } from './fields.ts';
 

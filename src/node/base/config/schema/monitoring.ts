@@ -1,6 +1,6 @@
 /** The `[alerts]`, `[metrics]` and `[dashboard]` sections. */
 import { z } from 'zod';
-import { listenAddress } from './compat.ts';
+import { listenAddress } from './adapters.ts';
 import { duration, optionDocs, sectionDocs } from './fields.ts';
 
 const DAY_MS = 86_400_000;

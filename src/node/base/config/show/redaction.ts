@@ -11,7 +11,7 @@ import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../../text/safe-text.ts';
 import { redact } from '../load/issues.ts';
 import { isTable } from '../load/normalize.ts';
-import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/compat.ts';
+import { ENDPOINT_OPTIONS, ENV_REFERENCE } from '../schema/adapters.ts';
 
 const URLS = /\b[a-z][a-z\d+.-]{0,15}:\/\/[^\s"'`<>]*[^\s"'`<>.,:;)]/gi;
 const STANDARD_PATH = /^(\/rpc\/v\d|\/ipfs)?\/?$/;

@@ -7,7 +7,7 @@
  * resolves that name to 192.0.2.7. Both full nodes are on main.
  */
 import { isIP } from 'node:net';
-import { isLoopback } from '../../../../compat/listen.ts';
+import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import type { Profile } from './profile.ts';
 
 /** What this file needs of a member. */

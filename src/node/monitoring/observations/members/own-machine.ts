@@ -10,9 +10,9 @@
 import { isIP } from 'node:net';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import type { Config } from '../../../base/config/config.ts';
-import { rpcTargets } from '../../../base/config/resolve/compat-targets.ts';
 import { minerSoftwareOf } from '../../../base/config/resolve/miner-software.ts';
-import type { EndpointEntry } from '../../../base/config/schema/compat.ts';
+import { rpcTargets } from '../../../base/config/resolve/software-targets.ts';
+import type { EndpointEntry } from '../../../base/config/schema/adapters.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { fullNodesOf } from '../../../proving/chain/chain-settings.ts';
 import { splitAddress } from './machines.ts';

@@ -12,9 +12,9 @@
  */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { isLoopback } from '../../../../compat/listen.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
+import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import { listText } from '../../../../text/lists.ts';
 import { splitAddress } from '../../observations/members/machines.ts';
 import type { Member } from '../../observations/members/members.ts';

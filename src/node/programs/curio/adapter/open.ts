@@ -1,7 +1,7 @@
 /** Starts the server that [curio] configures. */
 
-import type { CompatPorts } from '../../../../compat/ports.ts';
 import { CHAIN_TIMING, msToClose } from '../../../../domain/chain-timing.ts';
+import type { AdapterPorts } from '../../../../miner-protocols/ports.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 
 /** Curio starts when the deadline opens. */
@@ -14,7 +14,7 @@ export const adapter: ProgramAdapter = {
 	times: { budgetMs: BUDGET_MS, holdMs: BUDGET_MS },
 };
 
-async function open({ config, stack, serveGrpc }: AdapterNode, ports: CompatPorts): Promise<void> {
+async function open({ config, stack, serveGrpc }: AdapterNode, ports: AdapterPorts): Promise<void> {
 	const { curio, winning } = config;
 	if (curio === undefined) return;
 	const listed = ports.adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);

@@ -4,11 +4,11 @@ import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as grpc from '@grpc/grpc-js';
-import { allowList, hostPort, listenError, parseListen } from '../../../../compat/listen.ts';
-import { OpenCalls } from '../../../../compat/open-calls.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { createClock } from '../../../../io/observe/clock.ts';
+import { allowList, hostPort, listenError, parseListen } from '../../../../miner-protocols/listen.ts';
+import { OpenCalls } from '../../../../miner-protocols/open-calls.ts';
 import { encodeProveResponse, PROVE_PATH, type ProveResult } from './messages.ts';
 import { type CurioPorts, curioProver } from './prove.ts';
 

@@ -1,15 +1,15 @@
 /** Finds a running Curio, and through it the machines and storage paths of its cluster (curio `cmd/curio/rpc/rpc.go`). */
 
 import { networkInterfaces } from 'node:os';
-import { clusterToken } from '../../../../compat/auth.ts';
-import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
-import { minerStores } from '../../../../compat/storage/store-paths.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { parseMiner } from '../../../../input/values.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { post } from '../../../../io/chain/json-rpc.ts';
 import { probeStorage } from '../../../../io/native/storage/probe-storage.ts';
+import { clusterToken } from '../../../../miner-protocols/auth.ts';
+import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
+import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { listText } from '../../../../text/lists.ts';
 import { apiInfo } from '../../../base/config/schema/fields.ts';
 import { fromEnv } from '../../../base/config/values/environment.ts';

@@ -7,10 +7,10 @@
  */
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
-import { invalidRequest, minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
-import { errorText } from '../../../../compat/ports.ts';
 import { isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { invalidRequest, minerField, parseRequest, sectorField } from '../../../../miner-protocols/input.ts';
+import { errorText } from '../../../../miner-protocols/ports.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { WindowProof } from '../../../../ports/proof-service.ts';
 import type { WindowBatch } from './partitions.ts';
@@ -88,7 +88,7 @@ export async function retryUntilLate<T>(
 			if (!isPosterError(error, ...TRANSIENT) || leftMs <= 0) throw error;
 			if (error.code !== lastCode) warn(`${errorText(error)} Retrying for ${Math.ceil(leftMs / 1000)} s.`);
 			lastCode = error.code;
-			await clock.sleep(limits.compatPollMs, signal);
+			await clock.sleep(limits.adapterPollMs, signal);
 		}
 	}
 }
@@ -100,7 +100,7 @@ async function answer({ stage, prove }: ExtProverOptions, line: string): Promise
 	const id = request?.id ?? Number(/^\{\s*"id":\s*(\d{1,15})\b/.exec(line)?.[1] ?? 0);
 	try {
 		if (request === undefined) {
-			throw invalidRequest(`expected one JSON object with id and task, of at most ${limits.compatMessageBytes} bytes`);
+			throw invalidRequest(`expected one JSON object with id and task, of at most ${limits.adapterMessageBytes} bytes`);
 		}
 		const { miner_id, proof_type, replicas, seed } = parseRequest(TASKS[stage], request.task);
 		const { proof, skipped } = await prove({
@@ -120,7 +120,7 @@ async function answer({ stage, prove }: ExtProverOptions, line: string): Promise
 /** Truncates a line that is too long. */
 async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
 	const parts: Buffer[] = [];
-	let room: number = limits.compatMessageBytes;
+	let room: number = limits.adapterMessageBytes;
 	for await (const chunk of input) {
 		for (let start = 0; start < chunk.length; ) {
 			const end = chunk.indexOf(NEWLINE, start);
@@ -129,7 +129,7 @@ async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
 			room -= part.length;
 			if (end < 0) break;
 			yield Buffer.concat(parts.splice(0)).toString();
-			room = limits.compatMessageBytes;
+			room = limits.adapterMessageBytes;
 			start = end + 1;
 		}
 	}

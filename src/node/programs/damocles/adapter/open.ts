@@ -1,7 +1,7 @@
 /** Starts a worker for each manager in [damocles_worker]. An ext-prover needs no section. */
-import type { CompatPorts } from '../../../../compat/ports.ts';
+import type { AdapterPorts } from '../../../../miner-protocols/ports.ts';
 import { liveTargets } from '../../../base/config/reload/live-targets.ts';
-import { rpcTargets } from '../../../base/config/resolve/compat-targets.ts';
+import { rpcTargets } from '../../../base/config/resolve/software-targets.ts';
 import type { AdapterNode, ProgramAdapter } from '../../common/adapter.ts';
 import { watchExtProvers } from './routes.ts';
 import { BUDGET_MS } from './task.ts';
@@ -15,7 +15,7 @@ export const adapter: ProgramAdapter = {
 	times: { budgetMs: BUDGET_MS, holdMs: BUDGET_MS },
 };
 
-function open({ settings, stack, name }: AdapterNode, ports: CompatPorts): void {
+function open({ settings, stack, name }: AdapterNode, ports: AdapterPorts): void {
 	const managers = liveTargets(settings, 'damocles_worker.managers', ({ damoclesWorker }) =>
 		rpcTargets('damocles_worker.managers', damoclesWorker?.managers ?? []),
 	);

@@ -1,7 +1,7 @@
 /** Lists the ext-provers that use this node's control API among its adapters. */
 import { z } from 'zod';
-import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { AdapterList } from '../../../../miner-protocols/adapter-list.ts';
 import { serve, withBody } from '../../../base/control/routes.ts';
 import type { ControlServer } from '../../../base/control/server.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -28,7 +28,7 @@ export function watchExtProvers(
 			return next();
 		});
 	}
-	tasks.onChange('ext-provers', limits.compatPollMs, () => extProvers.check(), hasAdapters);
+	tasks.onChange('ext-provers', limits.adapterPollMs, () => extProvers.check(), hasAdapters);
 }
 
 export function extProverRoutes(control: ControlServer, announced: (kind: 'window' | 'winning') => void) {

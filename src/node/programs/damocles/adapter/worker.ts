@@ -6,14 +6,14 @@
  */
 
 import { z } from 'zod';
-import type { Adapter } from '../../../../compat/adapter-list.ts';
-import { minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
-import { OpenCalls } from '../../../../compat/open-calls.ts';
-import { type CompatPorts, errorText, poll } from '../../../../compat/ports.ts';
-import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { Adapter } from '../../../../miner-protocols/adapter-list.ts';
+import { minerField, parseRequest, sectorField } from '../../../../miner-protocols/input.ts';
+import { OpenCalls } from '../../../../miner-protocols/open-calls.ts';
+import { type AdapterPorts, errorText, poll } from '../../../../miner-protocols/ports.ts';
+import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
 import { LastingError } from '../../../../ports/lasting-error.ts';
 import { MANAGER_API } from '../manager-api.ts';
 import { proveBatch, splitPartitions } from './partitions.ts';
@@ -39,7 +39,7 @@ const INPUT = z
 type Outcome = readonly [output: object | null, errorReason: string];
 
 export class DamoclesWorker {
-	readonly #ports: CompatPorts;
+	readonly #ports: AdapterPorts;
 	readonly #rpc: RpcClient;
 	readonly #callError: LastingError;
 	readonly #name: string;
@@ -54,7 +54,7 @@ export class DamoclesWorker {
 	/** Aborts once `close` has given the running jobs time to finish, and cancels the rest. */
 	readonly #closed = new AbortController();
 
-	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
+	constructor(ports: AdapterPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
 		this.#callError = new LastingError(ports.log, 'a call to the Damocles manager failed');
 		this.#rpc = new RpcClient(manager, ports.http, MANAGER_API);
@@ -132,7 +132,7 @@ export class DamoclesWorker {
 		try {
 			const [output, reason] = await this.#prove(job, input, signal);
 			while (!(await this.#report('WdPoStFinishJob', [job, output, reason], signal))) {
-				await clock.sleep(limits.compatRetryMs, signal);
+				await clock.sleep(limits.adapterRetryMs, signal);
 			}
 			if (output === null) log.warn({ job, reason }, 'a Damocles job failed');
 			else log.info({ job }, 'finished a Damocles job');

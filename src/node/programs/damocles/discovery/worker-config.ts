@@ -2,8 +2,8 @@
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { scanStores } from '../../../../compat/storage/store-paths.ts';
 import { parseSectorSize } from '../../../../input/values.ts';
+import { scanStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { compact } from '../../../base/config/load/normalize.ts';
 import { findGpus } from '../../../base/config/resolve/gpus.ts';
 import { miner, parsed } from '../../../base/config/schema/fields.ts';

@@ -11,21 +11,21 @@ import { setMaxListeners } from 'node:events';
 import { z } from 'zod';
 import type { ManifestSector } from '../../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../../codec/mesh/vanilla.ts';
-import { invalidRequest, minerField, parseRequest } from '../../../../compat/input.ts';
-import type { CompatPorts } from '../../../../compat/ports.ts';
-import type { RemoteReader } from '../../../../compat/storage/remote-reader.ts';
-import { challengedSector } from '../../../../compat/storage/wire.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { proofShape } from '../../../../domain/proof.ts';
+import { invalidRequest, minerField, parseRequest } from '../../../../miner-protocols/input.ts';
+import type { AdapterPorts } from '../../../../miner-protocols/ports.ts';
+import type { RemoteReader } from '../../../../miner-protocols/storage/remote-reader.ts';
+import { challengedSector } from '../../../../miner-protocols/storage/wire.ts';
 import type { WindowProof } from '../../../../ports/proof-service.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { VanillaResult } from '../../../../ports/vanilla.ts';
 import type { Registration } from './registration.ts';
 import { Stall } from './stall.ts';
 
-export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
+export interface ProveContext extends Pick<AdapterPorts, 'service' | 'log'> {
 	/** The miner that issued the caller's token. */
 	readonly miner: ActorId | undefined;
 	readonly reader: RemoteReader;

@@ -3,11 +3,11 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
-import type { Reply } from '../../../../compat/http.ts';
-import { readAll, UNCHECKED_REQUEST_BYTES } from '../../../../compat/input.ts';
-import { errorText } from '../../../../compat/ports.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { METHOD_NOT_FOUND } from '../../../../io/chain/json-rpc.ts';
+import type { Reply } from '../../../../miner-protocols/http.ts';
+import { readAll, UNCHECKED_REQUEST_BYTES } from '../../../../miner-protocols/input.ts';
+import { errorText } from '../../../../miner-protocols/ports.ts';
 import { safeText } from '../../../../text/safe-text.ts';
 
 /** Keyed by name, without `Filecoin.`. */
@@ -27,7 +27,7 @@ export async function answerRpc(
 	permissions: readonly string[],
 	methods: Methods,
 	signal: AbortSignal,
-	maxBytes: number = permissions.includes('admin') ? limits.compatMessageBytes : UNCHECKED_REQUEST_BYTES,
+	maxBytes: number = permissions.includes('admin') ? limits.adapterMessageBytes : UNCHECKED_REQUEST_BYTES,
 ): Promise<Reply> {
 	const body = await readAll(request, maxBytes);
 	if (body === undefined) {

@@ -5,13 +5,13 @@
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { minerVerifier, permissionsOf } from '../../../../compat/auth.ts';
-import { type Handler, NOT_FOUND, serveHttp } from '../../../../compat/http.ts';
-import { parseRequest, UNCHECKED_REQUEST_BYTES } from '../../../../compat/input.ts';
-import { hostPort } from '../../../../compat/listen.ts';
-import { type CompatPorts, errorText, poll } from '../../../../compat/ports.ts';
-import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
-import { type CheckVanilla, RemoteReader } from '../../../../compat/storage/remote-reader.ts';
+import { minerVerifier, permissionsOf } from '../../../../miner-protocols/auth.ts';
+import { type Handler, NOT_FOUND, serveHttp } from '../../../../miner-protocols/http.ts';
+import { parseRequest, UNCHECKED_REQUEST_BYTES } from '../../../../miner-protocols/input.ts';
+import { hostPort } from '../../../../miner-protocols/listen.ts';
+import { type AdapterPorts, errorText, poll } from '../../../../miner-protocols/ports.ts';
+import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
+import { type CheckVanilla, RemoteReader } from '../../../../miner-protocols/storage/remote-reader.ts';
 import type { Listener } from '../../../../ports/http.ts';
 import { generateWindow, generateWinning } from './prove.ts';
 import { CLOSED_SESSION, Registration } from './registration.ts';
@@ -40,7 +40,7 @@ const API_VERSION = 0x01_07_00;
 const RPC_PATH = /^(?:(\/\d+\/\w+)\/([\da-f-]{36}))?\/rpc\/v0$/;
 
 /** Rejects `port-in-use`, `config-invalid`. A miner that is down only raises an alarm. */
-export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerOptions): Promise<Listener> {
+export async function startLotusWorker(ports: AdapterPorts, options: LotusWorkerOptions): Promise<Listener> {
 	const workers = options.miners.flatMap((target, index) => {
 		const rpc = new RpcClient(target, ports.http);
 		const reader = new RemoteReader(rpc, options.check, ports.clock);
@@ -91,7 +91,7 @@ function handlerOf(workers: readonly Worker[]): Handler {
 	};
 }
 
-function methodsOf(ports: CompatPorts, registration: Registration, reader: RemoteReader, name: string): Methods {
+function methodsOf(ports: AdapterPorts, registration: Registration, reader: RemoteReader, name: string): Methods {
 	const { kind } = registration;
 	const processSession = randomUUID();
 	const proofMethod =

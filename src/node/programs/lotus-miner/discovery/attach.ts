@@ -1,8 +1,8 @@
 /** What `init --attach lotus` configures and prints. */
 
-import { isLoopback } from '../../../../compat/listen.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import { readToken } from '../../../base/config/load/token-file.ts';
 import type { Attachment } from '../../common/discovery.ts';
 import type { Endpoint, Findings } from '../../common/findings.ts';

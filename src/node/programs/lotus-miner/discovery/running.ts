@@ -4,11 +4,11 @@
  */
 
 import { z } from 'zod';
-import { RpcClient } from '../../../../compat/rpc-client.ts';
-import { minerStores } from '../../../../compat/storage/store-paths.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { parseMiner } from '../../../../input/values.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { RpcClient } from '../../../../miner-protocols/rpc-client.ts';
+import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { readToken } from '../../../base/config/load/token-file.ts';
 import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import { INDEX_SEARCH, type Search, type SectorIndex } from '../../common/discovery.ts';

@@ -14,13 +14,13 @@
  */
 
 import { z } from 'zod';
-import { RpcClient } from '../../../../compat/rpc-client.ts';
-import { minerStores } from '../../../../compat/storage/store-paths.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { parseMiner } from '../../../../input/values.ts';
 import { parseApiInfo, parseToken } from '../../../../io/chain/endpoint-url.ts';
 import { createClock } from '../../../../io/observe/clock.ts';
+import { RpcClient } from '../../../../miner-protocols/rpc-client.ts';
+import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { readToken } from '../../../base/config/load/token-file.ts';
 import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import type { WorkerSearch } from '../../common/discovery.ts';

@@ -6,12 +6,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { ProxySource } from '../../../../../src/compat/storage/proxy-source.ts';
 import { createClock } from '../../../../../src/io/observe/clock.ts';
+import { ProxySource } from '../../../../../src/miner-protocols/storage/proxy-source.ts';
 import { loadConfig, loadWithOrigins } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/reload/live-config.ts';
 import { lotusWorkerMiners } from '../../../../../src/node/base/config/reload/live-targets.ts';
-import { minerTargets } from '../../../../../src/node/base/config/resolve/compat-targets.ts';
+import { minerTargets } from '../../../../../src/node/base/config/resolve/software-targets.ts';
 import { listSettings } from '../../../../../src/node/base/config/show/settings.ts';
 import { hasRoomForReserve, withIdleGpus } from '../../../../../src/node/proving/workers/reserve-memory.ts';
 import { chooseMemoryMode } from '../../../../../src/node/proving/workers/resources.ts';

@@ -13,7 +13,7 @@ import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { readToken } from '../../../../../src/node/base/config/load/token-file.ts';
 import { lotusWorkerMiners } from '../../../../../src/node/base/config/reload/live-targets.ts';
-import { localMinerPaths } from '../../../../../src/node/base/config/resolve/compat-targets.ts';
+import { localMinerPaths } from '../../../../../src/node/base/config/resolve/software-targets.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
 import { surveyChain, surveyMachine, surveyMiner } from '../../../../../src/node/setup/discovery/survey.ts';

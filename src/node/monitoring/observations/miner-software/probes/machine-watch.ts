@@ -12,9 +12,9 @@
  * 100`, and still lists A. When it returns at 110, `failedEpoch` becomes 110.
  */
 
-import type { RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
+import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
 import { pagesOf } from '../../../../base/messaging/pages.ts';
 import type { Needs } from '../../../../base/node-base.ts';

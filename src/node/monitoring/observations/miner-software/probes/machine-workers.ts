@@ -13,8 +13,8 @@
  * becomes one of the node's machines, so `status` says that it is not watched.
  */
 
-import { isLoopback } from '../../../../../compat/listen.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
+import { isLoopback } from '../../../../../miner-protocols/listen.ts';
 import type { Http } from '../../../../../ports/http.ts';
 import { listText } from '../../../../../text/lists.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';

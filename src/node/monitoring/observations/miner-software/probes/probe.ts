@@ -9,14 +9,14 @@
  * first machine's miners, the problem "Curio does not answer" for the second, and the full node's height.
  */
 import { readInteger, readObject } from '../../../../../codec/json-read.ts';
-import type { RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError, type PosterError } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { decodeResponse } from '../../../../../io/chain/responses.ts';
 import { postToFullNode } from '../../../../../io/chain/rpc-request.ts';
+import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../../../ports/http.ts';
-import { rpcTargets } from '../../../../base/config/resolve/compat-targets.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';
+import { rpcTargets } from '../../../../base/config/resolve/software-targets.ts';
 import type { ApiAnswer, Problem } from '../../../../programs/common/probe-api.ts';
 import { PROGRAMS } from '../../../../programs/index.ts';
 
@@ -79,7 +79,7 @@ export async function probeProgram(
 
 async function askHeight(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<number> {
 	const method = 'ChainHead';
-	const bounds = { maxBytes: limits.chainAnswerBytes, timeoutMs: limits.compatCallMs };
+	const bounds = { maxBytes: limits.chainAnswerBytes, timeoutMs: limits.adapterCallMs };
 	const body = await postToFullNode(http, { ...target, method, params: [], ...bounds }, signal);
 	return decodeResponse(body, method, (head) => readInteger(readObject(head, 'head')['Height'], 'head.Height'));
 }

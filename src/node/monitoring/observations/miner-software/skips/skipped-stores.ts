@@ -13,8 +13,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { isLoopback } from '../../../../../compat/listen.ts';
 import { type ActorId, actorId } from '../../../../../domain/ids.ts';
+import { isLoopback } from '../../../../../miner-protocols/listen.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';

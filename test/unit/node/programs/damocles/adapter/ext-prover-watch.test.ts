@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ADAPTER_REQUEST_MS } from '../../../../../../src/compat/adapter-list.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
+import { ADAPTER_REQUEST_MS } from '../../../../../../src/miner-protocols/adapter-list.ts';
 import {
 	EXT_PROVER_FORGET_MS,
 	ExtProverWatch,
 } from '../../../../../../src/node/programs/damocles/adapter/ext-prover-watch.ts';
-import { compatPorts } from '../../../../../support/compat-ports.ts';
+import { adapterPorts } from '../../../../../support/adapter-ports.ts';
 
 test('an ext-prover that stops announcing itself stays listed, with a critical alarm until it returns', () => {
-	const ports = compatPorts();
+	const ports = adapterPorts();
 	const watch = new ExtProverWatch(ports);
 	const after = (ms) => {
 		ports.clock.advance(ms);
@@ -31,7 +31,7 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 });
 
 test('a burst of requests changes the list once', () => {
-	const ports = compatPorts();
+	const ports = adapterPorts();
 	const watch = new ExtProverWatch(ports);
 	const times = [5, ADAPTER_REQUEST_MS - 1, 1].map((ms) => {
 		ports.clock.advance(ms);

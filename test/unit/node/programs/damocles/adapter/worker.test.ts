@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { COMPAT_CLOSE_MS } from '../../../../../../src/compat/open-calls.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
+import { ADAPTER_CLOSE_MS } from '../../../../../../src/miner-protocols/open-calls.ts';
 import { retryUntilLate, serveExtProver } from '../../../../../../src/node/programs/damocles/adapter/ext-prover.ts';
 import { DamoclesWorker } from '../../../../../../src/node/programs/damocles/adapter/worker.ts';
-import { compatPorts } from '../../../../../support/compat-ports.ts';
+import { adapterPorts } from '../../../../../support/adapter-ports.ts';
 import { MINER, sectorsOf } from '../../../../../support/lotus-recordings.ts';
 import { extProverTask, fakeDamoclesManager } from '../../../../../support/programs/damocles/manager.ts';
 
@@ -19,7 +19,7 @@ const batch = (...numbers) => ({
 
 async function setUp(t, slots = 2) {
 	const manager = await fakeDamoclesManager();
-	const ports = compatPorts();
+	const ports = adapterPorts();
 	ports.slots.window = slots;
 	const reset = t.mock.fn((id) => void Object.assign(manager.jobs.get(id), { state: 'ready' }));
 	manager.methods.WdPoStResetJob = (id) => reset(id);
@@ -30,7 +30,7 @@ async function setUp(t, slots = 2) {
 	const worker = new DamoclesWorker(ports, manager.target, 'a');
 	t.after(() => {
 		const closed = worker.close();
-		ports.clock.advance(COMPAT_CLOSE_MS);
+		ports.clock.advance(ADAPTER_CLOSE_MS);
 		return closed;
 	});
 	t.after(manager.close);
@@ -167,7 +167,7 @@ test('the ext-prover retries over any number of restarts until the proof would b
 test('the ext-prover answers bad lines with errors and carries on', async () => {
 	const task = extProverTask(batch(1));
 	const requests = [
-		{ id: 1, task, padding: 'x'.repeat(limits.compatMessageBytes) },
+		{ id: 1, task, padding: 'x'.repeat(limits.adapterMessageBytes) },
 		{ id: 2, task: { ...task, proof_type: 'StackedDrgWindow2KiBV1' } },
 		{ id: 3, task },
 	];

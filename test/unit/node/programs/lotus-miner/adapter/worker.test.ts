@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMPAT_START_MS } from '../../../../../../src/compat/ports.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
+import { ADAPTER_START_MS } from '../../../../../../src/miner-protocols/ports.ts';
 import {
 	CLOSED_SESSION,
 	LOTUS_LATE_MS,
 	LOTUS_SILENCE_MS,
 } from '../../../../../../src/node/programs/lotus-miner/adapter/registration.ts';
 import { startLotusWorker } from '../../../../../../src/node/programs/lotus-miner/adapter/worker.ts';
-import { compatPorts } from '../../../../../support/compat-ports.ts';
+import { adapterPorts } from '../../../../../support/adapter-ports.ts';
 import { post } from '../../../../../support/fakes/json-server.ts';
 import { MINER, recordedCall, recording, statementOf } from '../../../../../support/lotus-recordings.ts';
 import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../../../../support/programs/lotus/api.ts';
@@ -22,7 +22,7 @@ const BLOCK_PROOF = Buffer.from(WINNING.response.json.result[0].ProofBytes, 'bas
 
 async function setUp(t, changes = (_miner) => ({})) {
 	const miner = await fakeLotusMiner();
-	const ports = compatPorts();
+	const ports = adapterPorts();
 	const options = {
 		miners: [miner.target],
 		kinds: ['window', 'winning'],
@@ -37,7 +37,7 @@ async function setUp(t, changes = (_miner) => ({})) {
 		ports.clock.advance(LOTUS_LATE_MS);
 		await closed.then(miner.close);
 	});
-	const tick = async (ms = limits.compatPollMs) => {
+	const tick = async (ms = limits.adapterPollMs) => {
 		ports.clock.advance(ms);
 		await until('both registrations are idle', () => ports.clock.timers === 2);
 	};
@@ -242,7 +242,7 @@ test('a deadline that was handed back is refused at once until Lotus has seen th
 
 test('a worker that cannot wait for slots takes no new call, finishes the open ones, leaves, and returns with a slot', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
-	await tick(COMPAT_START_MS);
+	await tick(ADAPTER_START_MS);
 	const proving = prove();
 	const call = await ports.nextCall();
 	ports.slots.window = 0;
@@ -343,7 +343,7 @@ test('bad callers and bad requests get JSON-RPC errors and start no proof', asyn
 		[json, /missing permission to invoke 'GenerateWindowPoSt'/, READ_TOKEN],
 		['{', /Parse error/],
 		['[]', /Invalid request/],
-		[' '.repeat(limits.compatMessageBytes + 1), /bigger than maximum/],
+		[' '.repeat(limits.adapterMessageBytes + 1), /bigger than maximum/],
 		[{ ...json, method: 'Filecoin.constructor' }, /not found/],
 		[{ ...json, params: [] }, /request-invalid/],
 		[changed(0, 0), /not a window PoSt type/],
@@ -368,7 +368,7 @@ test('each setup mistake raises an alarm that names its fix', async (t) => {
 		[(miner) => miner.close(), /is running/],
 	]) {
 		const { miner, ports, tick } = await setUp(t, mistake);
-		await tick(COMPAT_START_MS);
+		await tick(ADAPTER_START_MS);
 		assert.equal(miner.workers.size, 0);
 		assert.match([...ports.alarms.values()][0].advice, advice);
 	}
@@ -386,7 +386,7 @@ test('each worker is listed with its miner and last request, and its alarm is a 
 		[ports.clock.wallMs(), null],
 	);
 	ports.slots.winning = 0;
-	await tick(COMPAT_START_MS);
+	await tick(ADAPTER_START_MS);
 	const { severity, miner } = ports.alarms.get(winning.name);
 	assert.deepEqual([severity, miner], ['warning', `f0${MINER}`]);
 });

@@ -85,7 +85,7 @@ export async function postJson(
 	signal: AbortSignal,
 	http: Poster = { post },
 ): Promise<Posted> {
-	const { maxBytes = limits.compatMessageBytes, timeoutMs = limits.compatCallMs } = options;
+	const { maxBytes = limits.adapterMessageBytes, timeoutMs = limits.adapterCallMs } = options;
 	try {
 		return await http.post({ ...options, maxBytes, timeoutMs }, signal);
 	} catch (error) {

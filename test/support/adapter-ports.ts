@@ -1,8 +1,8 @@
 /** A node as the adapters see it. The test settles each requested proof. */
 
 import { raceSignal } from 'race-signal';
-import { AdapterList } from '../../src/compat/adapter-list.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { AdapterList } from '../../src/miner-protocols/adapter-list.ts';
 import { PROGRAMS } from '../../src/node/programs/index.ts';
 import { MINER } from './lotus-recordings.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -11,7 +11,7 @@ import { host } from './system-host.ts';
 import { strictTasks } from './tasks.ts';
 import { until } from './until.ts';
 
-export function compatPorts() {
+export function adapterPorts() {
 	const calls = [];
 	const slots = { window: 2, winning: 1 };
 	const alarms = new Map();
@@ -51,7 +51,7 @@ export function compatPorts() {
 		/** Advances the clock until the condition holds. */
 		runUntil: (what: string, holds: () => boolean) =>
 			until(what, () => {
-				clock.advance(limits.compatPollMs);
+				clock.advance(limits.adapterPollMs);
 				return holds();
 			}),
 	};

@@ -10,9 +10,9 @@ import { safeText } from '../text/safe-text.ts';
 import type { Adapter, AdapterList } from './adapter-list.ts';
 
 /** A starting node has this long to find provers before their absence raises an alarm. */
-export const COMPAT_START_MS = 30_000;
+export const ADAPTER_START_MS = 30_000;
 
-export interface CompatPorts {
+export interface AdapterPorts {
 	readonly service: ProofService;
 	readonly clock: Clock;
 	readonly log: Log;
@@ -34,14 +34,14 @@ export function errorText(error: unknown): string {
  * adapter's alarm raised while the step fails. `effect` gives a last sentence for the alarm, about the consequences.
  */
 export function poll(
-	{ clock, tasks, adapters }: CompatPorts,
+	{ clock, tasks, adapters }: AdapterPorts,
 	adapter: Adapter,
 	step: () => Promise<void>,
 	signal: AbortSignal,
 	effect: () => string = () => '',
 ): void {
 	const startedMs = clock.now();
-	let pauseMs: number = limits.compatPollMs;
+	let pauseMs: number = limits.adapterPollMs;
 	adapter.connecting = true;
 	const succeeded = (): void => {
 		adapter.connecting = false;
@@ -51,14 +51,14 @@ export function poll(
 		if (signal.aborted) return;
 		adapter.connecting = true;
 		const lacksProver = isPosterError(error, 'request-no-prover');
-		if (!lacksProver) pauseMs = limits.compatRetryMs;
+		if (!lacksProver) pauseMs = limits.adapterRetryMs;
 		// The slots have yet to make their first proof, which takes minutes. The miner software proves by itself meanwhile,
 		// so this raises no alarm.
 		if (lacksProver && error.meta['isUntested'] === true) {
 			adapters.report(adapter);
 			return;
 		}
-		if (lacksProver && clock.now() - startedMs < COMPAT_START_MS) return;
+		if (lacksProver && clock.now() - startedMs < ADAPTER_START_MS) return;
 
 		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		// A program that does not answer may only be restarting, so its alarm gets a grace period. With `isAnswering`, the
@@ -73,7 +73,7 @@ export function poll(
 		});
 	};
 	const attempt = (): Promise<void> => {
-		pauseMs = limits.compatPollMs;
+		pauseMs = limits.adapterPollMs;
 		return step().then(succeeded, failed);
 	};
 	tasks.every(adapter.name, () => pauseMs, attempt, signal);

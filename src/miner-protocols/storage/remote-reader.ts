@@ -91,7 +91,7 @@ export class RemoteReader {
 		// failed in a row, further reads fail at once for a while.
 		const down = this.#down.get(url);
 		const keepsFailing = down !== undefined && down.failures >= limits.remoteReads;
-		if (keepsFailing && this.#clock.now() - down.atMs < limits.compatCallMs) return failed('unavailable', down.reason);
+		if (keepsFailing && this.#clock.now() - down.atMs < limits.adapterCallMs) return failed('unavailable', down.reason);
 		try {
 			const { miner, proofType } = challenge;
 			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };

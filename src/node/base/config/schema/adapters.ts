@@ -1,7 +1,7 @@
 /** The config of the adapters for lotus-miner and Damocles, and of storage that another system manages. */
 import { z } from 'zod';
-import { parseListen } from '../../../../compat/listen.ts';
 import { isPosterError } from '../../../../domain/errors.ts';
+import { parseListen } from '../../../../miner-protocols/listen.ts';
 import { apiInfo, optionDocs, path, sectionDocs } from './fields.ts';
 
 /** `$NAME` keeps a token out of the config file. Only `start` needs the variable. */
@@ -146,7 +146,7 @@ const remoteVanilla = z
 		what: "Lets lotus-miner or Curio fetch vanilla proofs from this node's storage paths, at /remote/vanilla/single.",
 	});
 
-export const compatSections = {
+export const adapterSections = {
 	lotus_worker: lotusWorker.optional(),
 	damocles_worker: damoclesWorker.optional(),
 	remote_vanilla: remoteVanilla.optional(),

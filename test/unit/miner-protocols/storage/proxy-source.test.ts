@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROXY_LIST_MS, ProxySource } from '../../../../src/compat/storage/proxy-source.ts';
+import { PROXY_LIST_MS, ProxySource } from '../../../../src/miner-protocols/storage/proxy-source.ts';
 import { pathAlarms } from '../../../../src/node/proving/storage/path-alarms.ts';
 import { ResponseTooLarge } from '../../../../src/ports/http.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

@@ -1,15 +1,15 @@
 /** Limits of the adapters for lotus-miner, Curio and Damocles. */
 import { KIB } from './units.ts';
 
-export const compatLimits = {
+export const adapterLimits = {
 	/** Maximum size of a request, response or ext-prover line. A full partition takes 0.6 MB from Lotus and 0.7 MB from Damocles. */
-	compatMessageBytes: 16 * KIB * KIB,
+	adapterMessageBytes: 16 * KIB * KIB,
 	/** Timeout of a call to the other system, and the time that a caller has to send its request. */
-	compatCallMs: 30_000,
+	adapterCallMs: 30_000,
 	/** Interval between polls of a lotus-miner's session or a Damocles manager's jobs. */
-	compatPollMs: 1_000,
+	adapterPollMs: 1_000,
 	/** Pause after a failed poll. */
-	compatRetryMs: 3_000,
+	adapterRetryMs: 3_000,
 	/** Concurrent sector reads for one partition that the Lotus worker fetches itself, and for `/remote/vanilla/single`. */
 	remoteReads: 32,
 	/** A Damocles job is dropped after this long, which exceeds a deadline and its challenge lookback. */

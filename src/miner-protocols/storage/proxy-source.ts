@@ -89,7 +89,7 @@ export class ProxySource implements VanillaSource {
 			this.#problems = [];
 		} catch (error) {
 			// A server that starts is soon back. An answer that we cannot use, such as a huge one, would only repeat.
-			const pauseMs = isPosterError(error, 'adapter-protocol') ? PROXY_LIST_MS : limits.compatRetryMs;
+			const pauseMs = isPosterError(error, 'adapter-protocol') ? PROXY_LIST_MS : limits.adapterRetryMs;
 			this.#freshUntilMs = this.#clock.now() + pauseMs;
 			const advice = isPosterError(error) ? error.advice : undefined;
 			this.#problems = [{ path: this.#rpc.label, kind: 'unavailable', reason: errorText(error), advice }];

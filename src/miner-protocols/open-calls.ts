@@ -2,7 +2,7 @@
 import type { Clock } from '../ports/clock.ts';
 
 /** A closing listener or worker has this long to deliver its last answers. */
-export const COMPAT_CLOSE_MS = 3_000;
+export const ADAPTER_CLOSE_MS = 3_000;
 
 export class OpenCalls {
 	readonly #calls = new Set<Promise<unknown>>();
@@ -13,10 +13,10 @@ export class OpenCalls {
 		call.then(remove, remove);
 	}
 
-	/** Waits for the calls, at most for `COMPAT_CLOSE_MS`. */
+	/** Waits for the calls, at most for `ADAPTER_CLOSE_MS`. */
 	async finish(clock: Clock): Promise<void> {
 		const late = Promise.withResolvers<void>();
-		const cancel = clock.after(COMPAT_CLOSE_MS, late.resolve);
+		const cancel = clock.after(ADAPTER_CLOSE_MS, late.resolve);
 		await Promise.race([Promise.allSettled(this.#calls), late.promise]);
 		cancel();
 	}

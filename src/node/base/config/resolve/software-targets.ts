@@ -4,19 +4,19 @@
  * also reads the secret from which the tokens for Curio are made.
  */
 
-import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
-import { minerPaths } from '../../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { decodeText } from '../../../../input/values.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';
+import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
+import { minerPaths } from '../../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import { registerSecret } from '../../../../text/safe-text.ts';
 import { readSecretFile } from '../../home/files.ts';
 import { isSeparated } from '../../home/location.ts';
 import { readToken } from '../load/token-file.ts';
-import { ENV_REFERENCE, type EndpointEntry } from '../schema/compat.ts';
+import { ENV_REFERENCE, type EndpointEntry } from '../schema/adapters.ts';
 
 /** Throws `config-invalid`. An address that is listed twice counts once. A full node needs `v1`. */
 export function rpcTargets(

@@ -8,9 +8,9 @@ import type { Http, Listener, ListenerLimits } from '../ports/http.ts';
 import { errorText } from './ports.ts';
 
 /** Connections per listener. A Lotus worker reads 32 sectors at once by default. */
-const COMPAT_CONNECTIONS = 1024;
+const ADAPTER_CONNECTIONS = 1024;
 /** Go closes idle connections after 90 s. Closing one earlier could race with a request, which Go does not repeat. */
-const COMPAT_IDLE_MS = 120_000;
+const ADAPTER_IDLE_MS = 120_000;
 
 export type Reply = { readonly status: number } & (
 	| { readonly json: unknown }
@@ -23,12 +23,12 @@ export type Handler = (request: IncomingMessage, signal: AbortSignal) => Promise
 export const NOT_FOUND: Reply = { status: 404, text: '404 page not found' };
 
 const ADAPTER_LIMITS: ListenerLimits = {
-	requestTimeout: limits.compatCallMs,
-	keepAliveTimeout: COMPAT_IDLE_MS,
+	requestTimeout: limits.adapterCallMs,
+	keepAliveTimeout: ADAPTER_IDLE_MS,
 	// TCP keep-alive detects a caller whose machine went down during a proof.
 	keepAlive: true,
-	keepAliveInitialDelay: limits.compatCallMs,
-	maxConnections: COMPAT_CONNECTIONS,
+	keepAliveInitialDelay: limits.adapterCallMs,
+	maxConnections: ADAPTER_CONNECTIONS,
 };
 
 /** `option` is the config key of the address. Rejects `port-in-use`, `config-invalid`. */
