@@ -102,11 +102,10 @@ function startStages(
 	const updateAlarms = (): MeshStatus => {
 		let snapshot: Situation | undefined;
 		return meshAlarms.update({
-			...observe(),
+			...observe(notifies()),
 			// A node that the members refuse cannot tell which of them are down.
 			...(!isInRoster() && { peers: [] }),
 			relayed: relay.list(),
-			notifies: notifies(),
 			clockOffsetsMs: observers.members.clockOffsetsMs,
 			isRetested: (incident, open) => {
 				snapshot ??= situation(open);

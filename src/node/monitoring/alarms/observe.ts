@@ -21,6 +21,7 @@ import type { Health } from '../observations/sectors/api.ts';
 import { crashLoop } from './absence.ts';
 import { delaysFor } from './delays.ts';
 import { type OwnStatus, overdueFilter, withDerivedAlarms } from './derived.ts';
+import { EndedEvents } from './ended-events.ts';
 import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { MissCost } from './miss-cost.ts';
@@ -39,8 +40,9 @@ export function observations(
 	{ settings, core, alarms, roster, values }: Needs<'settings' | 'core' | 'alarms' | 'roster' | 'values'>,
 	{ health, members }: { readonly health: Pick<Health, 'summaries'>; readonly members: Pick<MemberDirectory, 'list'> },
 	state: () => OwnState,
-): () => Omit<Observation, 'notifies' | 'relayed'> {
-	const past = new PastAlarms(core, () => health.summaries());
+): (notifies: boolean) => Observation {
+	const ended = new EndedEvents(values, core.self);
+	const past = new PastAlarms(core, () => health.summaries(), ended);
 	const sendTimes = new SendTimes(core);
 	const costs = new MissCost(core, () => health.summaries());
 	/** The time since the fault really began, or 0 if that is unknown. */
@@ -57,7 +59,8 @@ export function observations(
 		const ageMs = ageMsOf(alarm);
 		return ageMs > 0 ? alarmOf(alarm.code, alarm.subject, { ...alarm.facts, ageMs }) : alarm;
 	};
-	return () => {
+	return (notifies) => {
+		ended.notifies = notifies;
 		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
 		const isLate = overdueFilter(state().explainLate);
@@ -76,6 +79,7 @@ export function observations(
 			alarms: [...lowerRepairedSkips(current, core, health), ...members.list().flatMap(crashLoop)],
 			peers: core.members(),
 			roster: roster(),
+			notifies,
 			synced: view.synced,
 			delays,
 			isStoreStalled,

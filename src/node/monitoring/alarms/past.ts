@@ -6,7 +6,7 @@
  * those that other members report.
  *
  * Invariant: an event stays current for `limits.pastEventEpochs` after this node has learned of it, however late that
- * is. So a miss during an outage is still notified.
+ * is. So a miss during an outage is still notified. Once it has ended, no restart brings it back (ended-events.ts).
  *
  * Example: a deadline closes at epoch 100. Its `many-skips` is over at 100. Its `deadline-missed` is over at 166 if
  * this node found it at 105, and at 961 if it found it at 900.
@@ -19,6 +19,7 @@ import { setBounded } from '../../../domain/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
+import type { EndedEvents } from './ended-events.ts';
 import { endingOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
@@ -27,10 +28,12 @@ type Core = Pick<CoreReader, 'epoch' | 'partition' | 'partitions' | 'outcomeOf'>
 export class PastAlarms {
 	readonly #core: Core;
 	readonly #summaries: () => readonly MinerSummary[];
+	readonly #ended: EndedEvents;
 	/** The epoch in which this node learned of each event. That can be long after the close. */
 	readonly #learnedEpochs = new Map<string, number>();
 
-	constructor(core: Core, summaries: () => readonly MinerSummary[]) {
+	constructor(core: Core, summaries: () => readonly MinerSummary[], ended: EndedEvents) {
+		this.#ended = ended;
 		this.#summaries = summaries;
 		this.#core = core;
 	}
@@ -38,7 +41,7 @@ export class PastAlarms {
 	isAlarmOver(alarm: Alarm): boolean {
 		if (alarm.code === 'infeasible') return this.#countsLandedPartitions(alarm.facts.close);
 		const partition = this.#core.partition(alarm.subject as WorkId);
-		if (partition !== undefined) return this.#isOverFor(alarm, partition);
+		if (partition !== undefined) return this.#isOverFor(alarm, partition, true);
 		// The alarm of a held proof is about a whole deadline.
 		return alarm.code === 'proof-held' && this.#isDeadlineOver(alarm, [alarm.facts.miner], alarm.facts.deadline);
 	}
@@ -93,13 +96,18 @@ export class PastAlarms {
 	 * The catalogue of alarms says how each one ends. With `close`, it matters only until the partition is proven or its
 	 * deadline closes. An `event`, such as a miss, stays for a while after the close. No other kind ends here.
 	 */
-	#isOverFor(alarm: Pick<Incident, 'code'>, partition: PartitionView): boolean {
+	#isOverFor(alarm: Pick<Incident, 'code'>, partition: PartitionView, isOwn = false): boolean {
 		const now = this.#core.epoch();
 		const { miner, close } = partition.item;
 		if (endingOf(alarm) === 'close') return now >= close || this.#hasLanded(partition);
 		if (endingOf(alarm) !== 'event' || now < close) return false;
-		const key = `${alarm.code}/${miner}/${close}`;
+		const kind = `${alarm.code}/${miner}`;
+		if (this.#ended.has(kind, close)) return true;
+		const key = `${kind}/${close}`;
 		if (!this.#learnedEpochs.has(key)) setBounded(this.#learnedEpochs, key, now, limits.works);
-		return now - (this.#learnedEpochs.get(key) as number) > limits.pastEventEpochs;
+		const isOver = now - (this.#learnedEpochs.get(key) as number) > limits.pastEventEpochs;
+		// Every member sees the same end. In a large mesh, it is enough that those who raise or announce it say so.
+		if (isOver && (isOwn || this.#ended.notifies)) this.#ended.add(kind, close);
+		return isOver;
 	}
 }

@@ -264,7 +264,7 @@ test("a proof's alarm ends at the close, and a missed deadline a while after it 
 	const partition = { item: { miner: 1000, deadline: 7, close: 100 }, posted: false };
 	const isPast = (code, epochs) => {
 		const core = { partition: () => partition, partitions: () => [partition], outcomeOf: () => ({}) };
-		const past = new PastAlarms(core, () => []);
+		const past = new PastAlarms(core, () => [], { has: () => false, add() {} });
 		return epochs.map((epoch) => {
 			core.epoch = () => epoch;
 			assert.equal(past.isIncidentOver({ code, miners: ['f01000'], deadline: 7 }), past.isAlarmOver(ofDeadline(code)));
