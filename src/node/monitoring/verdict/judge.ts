@@ -115,7 +115,7 @@ export class Judge {
 		// Mark the incidents that may be only a restart, so that their notification waits.
 		const graced = rated.map((one) => withGrace(one, situation.wallMs, delays));
 		const incidents = explain(graced, delays);
-		const verdicts = decisions.map(({ verdict }) => withOpenAlarms(verdict, incidents));
+		const verdicts = decisions.map((decision) => withOpenAlarms(decision, incidents));
 		const stakesOf: Judgment['stakesOf'] = (miner, some) =>
 			decisions.find(({ verdict }) => verdict.miner === miner)?.stakesOf(some.map(({ id }) => id));
 		this.#last = { verdicts, incidents, stakesOf };

@@ -63,8 +63,9 @@ function worstSeverity(id: string, concerned: readonly Decision[], previous: Sev
  * Adds what is known only after the rating. A safe miner can have a critical incident, such as a lost block, and
  * `despite` names it. The miner's `verdict-unknown` and its paused incidents join its warnings.
  */
-export function withOpenAlarms(verdict: Verdict, incidents: readonly Incident[]): Verdict {
-	const critical = incidents.find(({ id, severity }) => severity === 'critical' && verdict.warnings.includes(id));
+export function withOpenAlarms({ verdict, severities }: Decision, incidents: readonly Incident[]): Verdict {
+	// A member that several miners share may be critical for only one of them.
+	const critical = incidents.find(({ id }) => severities.get(id) === 'critical');
 	const addedWarnings = incidents.filter(
 		(one) => (one.code === 'verdict-unknown' || one.isPaused) && overlap(minersOf(one), [verdict.miner]),
 	);

@@ -533,6 +533,15 @@ test('a safe verdict names a critical alarm that is open for its miner', () => {
 	assert.match(mesh.verdict().despite, /block.*f01000/i);
 });
 
+test('a safe verdict does not name a fault that is critical only for another miner', () => {
+	const provers = [prover('a', 10), prover('b', 10, { miners: [1000] })];
+	const mesh = meshOf(provers, [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 1 })]);
+	mesh.member('a').state = 'down';
+	mesh.raise('chain', 'member-down', 'a');
+	const shown = mesh.verdicts().map(({ state, despite }) => despite ?? state);
+	assert.deepEqual(shown, ['safe', 'at-risk']);
+});
+
 test("a fault of the mesh's sender is only a warning for a miner in watch mode", () => {
 	const mesh = meshOf();
 	mesh.state.modeOf = () => 'watch';
