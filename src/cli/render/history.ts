@@ -1,6 +1,6 @@
 /** The table and the CSV of `poster-node history`. */
 
-import { gatherMs, type HistoryReport, type HistoryRow, type PastEvent } from '../../node/entry/reports.ts';
+import { gatherMs, type HistoryReport, type HistoryRow, type PastEvent, shownSkips } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
@@ -93,14 +93,6 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 
 export function historyCsv({ rows }: HistoryReport): string {
 	return renderCsv(csvColumns, rows);
-}
-
-/** The skips of the proof that landed, or else of the mesh's proof. */
-function shownSkips({ kind, outcome, skipped, postedSkips }: HistoryRow): number | null | undefined {
-	if (outcome === 'posted') return postedSkips;
-	// The miner software leaves the sectors that it skips out of its request. So 0 would mislead, and is shown as
-	// unknown.
-	return kind === 'request' ? skipped || null : skipped;
 }
 
 function leadText({ leadMs }: HistoryRow): string {

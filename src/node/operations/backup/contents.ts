@@ -26,8 +26,8 @@ export async function* storeItems(store: Store): AsyncGenerator<Item> {
 /** Caches, and files that belong to one run. Old invitation records would reopen used and revoked invitations. */
 function isTransient(paths: HomePaths, path: string): boolean {
 	const { store, spool, decoded, recorder, testParameters, invitations, control, lock } = paths;
-	const others = ['workers', 'sector-index', 'dashboard.json', 'quarantine.json', 'gpus.json'].map((name) =>
-		join(paths.root, name),
+	const others = ['workers', 'sector-index', 'dashboard.json', 'dashboard.port', 'quarantine.json', 'gpus.json'].map(
+		(name) => join(paths.root, name),
 	);
 	const all = [store, spool, decoded, recorder, testParameters, invitations, control, lock, ...others];
 	return all.includes(path) || path.startsWith(`${store}.`) || basename(path).endsWith('.tmp');

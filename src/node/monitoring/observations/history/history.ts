@@ -8,6 +8,7 @@
  */
 import type { Clock } from '../../../../ports/clock.ts';
 import type { Store } from '../../../../ports/store.ts';
+import { EventLog } from './events.ts';
 import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey } from './row.ts';
 import { Table, type TableKind } from './table.ts';
 
@@ -20,8 +21,14 @@ const PARTITIONS: TableKind<HistoryRow> = {
 };
 
 export class History extends Table<HistoryRow> {
+	/** What has happened besides proofs. */
+	readonly events: EventLog;
+	/** Call this before a report to the operator. It loads the rows, and fetches the newest. start.ts sets it. */
+	catchUp = async (): Promise<void> => undefined;
+
 	constructor(store: Store, clock: Clock, maxRows?: number) {
 		super(PARTITIONS, store, clock, maxRows);
+		this.events = new EventLog(store, clock);
 	}
 
 	report({ miner, sinceWallMs = 0, limit = Infinity }: HistoryFilter = {}): HistoryReport {

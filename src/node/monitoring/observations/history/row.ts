@@ -113,3 +113,11 @@ export function gatherMs({ stepMs }: HistoryRow): number | null {
 	const { find = 0, open = 0, transfer = 0, check = 0 } = stepMs ?? {};
 	return stepMs && find + open + transfer + check;
 }
+
+/** The skips of the proof that landed, or else of the mesh's proof. */
+export function shownSkips({ kind, outcome, skipped, postedSkips }: HistoryRow): number | null | undefined {
+	if (outcome === 'posted') return postedSkips;
+	// The miner software leaves the sectors that it skips out of its request. So 0 would mislead, and is shown as
+	// unknown.
+	return kind === 'request' ? skipped || null : skipped;
+}

@@ -18,7 +18,6 @@ import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts
 import type { Task } from '../../../base/runtime/tasks.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
 import { EventSources } from './event-sources.ts';
-import { EventLog } from './events.ts';
 import { History } from './history.ts';
 import { type AuditedChain, MissAudit } from './miss-audit.ts';
 import { OutcomeObserver } from './observer.ts';
@@ -59,7 +58,7 @@ export function startHistory(
 ): History {
 	const { clock, log, roster, core, tasks, queries, stack } = node;
 	const history = new History(node.store, clock);
-	const events = new EventLog(node.store, clock);
+	const { events } = history;
 	const eventFeed = new EventSources(node, events);
 	const eventCursors = new Map<NodeId, number>();
 	const observer = new OutcomeObserver(core, clock, history, (id) => eventFeed.nameOf(id));
@@ -129,24 +128,20 @@ export function startHistory(
 	);
 	queries.handle(HISTORY_CHANGES, (cursor) => load().then(() => history.changesAfter(cursor)));
 	queries.handle(EVENT_CHANGES, (cursor) => load().then(() => events.changesAfter(cursor)));
-	historyRoutes(node, history, events, () => load().then(() => replicator.catchUp()));
+	history.catchUp = () => load().then(() => replicator.catchUp());
+	historyRoutes(node, history);
 	return history;
 }
 
-export function historyRoutes(
-	node: Needs<'control' | 'clock' | 'roster'>,
-	history: History,
-	events: EventLog,
-	catchUp: () => Promise<unknown>,
-) {
+export function historyRoutes(node: Needs<'control' | 'clock' | 'roster'>, history: History) {
 	return serve(node.control, {
 		'GET /history': withQuery(HistoryQuery, async (filter, context) => {
-			await catchUp();
+			await history.catchUp();
 			const { miner } = filter;
 			const isListed = miner === undefined || minerIds(node.roster()).map(minerAddress).includes(miner);
 			// A removed miner keeps its history.
 			if (!isListed && history.report({ miner, limit: 1 }).rows.length === 0) throw unknownMiner(node.roster(), miner);
-			return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
+			return jsonBody(context, node.clock, { ...history.report(filter), events: history.events.list(filter) });
 		}),
 	});
 }
