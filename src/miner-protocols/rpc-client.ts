@@ -2,11 +2,11 @@
 import type { z } from 'zod';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
+import { failureOf } from '../internet/connections.ts';
 import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/json-rpc.ts';
 import { type Http, type Post, type Posted, ResponseTooLarge } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
 import { MINER_API, type RpcApi } from './miner-api.ts';
-import { errorText } from './ports.ts';
 
 export interface RpcTarget {
 	readonly href: string;
@@ -96,7 +96,7 @@ export async function postJson(
 				cause: error,
 				advice: 'Check that this is the address of your miner software.',
 			});
-		throw new PosterError('adapter-unreachable', `cannot reach ${origin}: ${errorText(error)}`, {
+		throw new PosterError('adapter-unreachable', `cannot reach ${origin}: ${safeText(failureOf(error as Error))}`, {
 			advice: 'Check that your miner software is running and listens on this address.',
 		});
 	}

@@ -12,11 +12,15 @@ export interface Post {
 	readonly maxBytes: number;
 	/** Without it, the request waits for as long as its signal allows. */
 	readonly timeoutMs?: number;
+	/** An `https` request then follows the proxy variables. The miner software is on the LAN, and never needs them. */
+	readonly mayUseProxy?: boolean;
 }
 
 export interface Posted {
 	readonly status: number;
 	readonly type: string;
+	/** The target of a redirect. */
+	readonly location?: string | undefined;
 	readonly body: Buffer<ArrayBuffer>;
 	/** This machine's address on the route to the server. */
 	readonly localAddress: string | undefined;

@@ -4,7 +4,6 @@ import { createClock } from '../../io/observe/clock.ts';
 import { folderSource, gatewaySource, httpSource, type ParameterSource } from '../../io/params/source.ts';
 import { isUrl } from '../../node/entry/config.ts';
 import { fetchParameters, type ParamsOptions } from '../../node/entry/files.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../process/end-signals.ts';
 import { openLine } from '../terminal/progress-line.ts';
 import { watchTransfer } from '../terminal/transfer-watch.ts';
@@ -23,16 +22,14 @@ export interface Download extends Pick<ParamsOptions, 'folder' | 'files'> {
 export type Fetched = Awaited<ReturnType<typeof fetchParameters>>;
 
 export function downloadParameters({ sources, ...what }: Download): Promise<Fetched> {
-	const clock = createClock();
-	const opened = sources.map((source) => openSource(source, clock));
-	return withProgress(what, (all) => fetchParameters(clock, opened, all));
+	return withProgress(what, (all) => fetchParameters(createClock(), sources.map(openSource), all));
 }
 
-function openSource(source: Source, clock: Clock): ParameterSource {
-	if (typeof source === 'string') return isUrl(source) ? gatewaySource(clock, source) : folderSource(source);
+function openSource(source: Source): ParameterSource {
+	if (typeof source === 'string') return isUrl(source) ? gatewaySource(source) : folderSource(source);
 	const { name } = source;
 	if ('folder' in source) return { ...folderSource(source.folder), name };
-	if ('url' in source) return httpSource(clock, { ...source, urlOf: (file) => `${source.url}${file.name}` });
+	if ('url' in source) return httpSource({ ...source, urlOf: (file) => `${source.url}${file.name}` });
 	return { name, open: () => Promise.reject(new PosterError('params-source-lacks', source.failure)) };
 }
 

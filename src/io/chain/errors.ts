@@ -4,6 +4,9 @@
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { Step } from '../../domain/setup.ts';
+import { failureOf } from '../../internet/connections.ts';
+import { ProxyError } from '../../internet/proxy-rules.ts';
+import { type Answer, answerText, isWebPage } from '../../internet/server-text.ts';
 import { INVALID_PARAMS, METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
@@ -14,6 +17,8 @@ const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const TOKEN_SOURCES =
 	'Lotus has `lotus auth create-token --perm PERMISSION`, Forest has `forest-cli auth create-token --perm PERMISSION`, and Venus writes ~/.venus/token at every start.';
 const NEW_TOKEN = `Save a new token in the token_file of that full node under [chain]. It needs read permission, or write for a submitter with a key file, or sign for wallet = "node". ${TOKEN_SOURCES} Forest's tokens expire after two months unless you set --expire-in.`;
+/** JSON-RPC's own code, and Ankr's for a method that it has disabled. */
+const MISSING_METHOD_CODES: readonly unknown[] = [METHOD_NOT_FOUND, -32075];
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
@@ -48,7 +53,7 @@ export function mayBeRandom(error: unknown): error is PosterError {
 }
 
 export function isMissingMethod(error: unknown): boolean {
-	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === METHOD_NOT_FOUND;
+	return isPosterError(error, 'chain-rpc') && MISSING_METHOD_CODES.includes(error.meta['rpcCode']);
 }
 
 /** The error's advice in machine-readable form, if it has one. For example, `import` with a sender as its target. */
@@ -83,11 +88,13 @@ export function wrongNetwork(url: string, found: string, network: string): Poste
 }
 
 export function unreachable(url: string, cause: Error): PosterError {
-	// A host with several addresses fails with one error for each.
-	const { message } = (cause instanceof AggregateError ? cause.errors[0] : cause) as Error;
-	return new PosterError('chain-unreachable', `the full node at ${url} cannot be reached: ${message}`, {
+	const advice =
+		cause instanceof ProxyError
+			? `Check ${cause.variable}. To reach this full node directly, add its host to NO_PROXY.`
+			: 'Check that the full node is running and listening on this address, and that the URL ends in /rpc/v1.';
+	return new PosterError('chain-unreachable', `the full node at ${url} cannot be reached: ${failureOf(cause)}`, {
 		cause,
-		advice: 'Check that the full node is running and listening on this address, and that the URL ends in /rpc/v1.',
+		advice,
 		meta: { url },
 	});
 }
@@ -169,16 +176,23 @@ function tokenAdvice(needed: string): string {
 	return `Save a token with ${needed} permission (--perm ${needed}) in the token_file of that full node under [chain]. ${TOKEN_SOURCES}`;
 }
 
-function unauthorized(url: string): PosterError {
-	return new PosterError('chain-permission', `the full node at ${url} refused the token`, {
-		advice: NEW_TOKEN,
-		meta: { url },
-	});
+/** Lotus refuses a token with a bare 401, and a proxy may use 403. But a 403 with a web page comes from a firewall. */
+export function refusesToken(answer: Answer): boolean {
+	return answer.status === 401 || (answer.status === 403 && !isWebPage(answer));
 }
 
-/** An HTTP error without a JSON-RPC body. Unless it refuses the token, it comes from a proxy whose backend is down. */
-export function badStatus(url: string, status: number): PosterError {
-	return status === 401 || status === 403 ? unauthorized(url) : unreachable(url, new Error(`HTTP ${status}`));
+/** An HTTP response without a JSON-RPC message. Unless it refuses the token, it comes from a proxy or another server. */
+export function badStatus(url: string, answer: Answer, href = url): PosterError {
+	const text = answerText(answer, href);
+	if (refusesToken(answer)) {
+		const message = `the full node at ${url} refused the token (${text})`;
+		return new PosterError('chain-permission', message, { advice: NEW_TOKEN, meta: { url } });
+	}
+	return new PosterError('chain-unreachable', `the full node at ${url} answered with ${text}`, {
+		advice:
+			'Check that the full node is running, that the URL ends in /rpc/v1, and that no proxy or firewall before it refuses this machine.',
+		meta: { url },
+	});
 }
 
 /** Converts a JSON-RPC error and keeps its code and text. */
@@ -201,5 +215,5 @@ export function rpcError(method: string, error: { readonly code: number; readonl
 		return new PosterError('chain-rpc', text, { advice, meta: { ...meta, isLocked: true } });
 	}
 	const advice = 'Check that the URL points to a full node, and not to a miner or a Lotus gateway.';
-	return new PosterError('chain-rpc', text, { meta, ...(error.code === METHOD_NOT_FOUND && { advice }) });
+	return new PosterError('chain-rpc', text, { meta, ...(MISSING_METHOD_CODES.includes(error.code) && { advice }) });
 }

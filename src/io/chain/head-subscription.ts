@@ -11,7 +11,7 @@ import { headChangesFromJson } from '../../codec/chain/lotus-json-state.ts';
 import type { HeadChange } from '../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
+import { badResponse, badStatus, refusesToken, rpcError, timedOut, unreachable } from './errors.ts';
 import { CALL_ID, parseRpcMessage, rpcCall } from './json-rpc.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
@@ -97,7 +97,7 @@ class Subscription {
 		this.#resetStallTimer();
 		this.#socket.on('open', () => this.#socket.send(JSON.stringify(rpcCall(`Filecoin.${METHOD}`, []))));
 		this.#socket.on('unexpected-response', (_request, response) =>
-			this.end(upgradeError(url, response.statusCode ?? 0)),
+			this.end(upgradeError(url, response.statusCode ?? 0, response.headers['content-type'] ?? '')),
 		);
 		this.#socket.on('error', (error) => this.end(unreachable(url, error)));
 		this.#socket.on('close', () => this.end(unreachable(url, new Error('the ChainNotify connection closed'))));
@@ -162,13 +162,11 @@ class Subscription {
 	}
 }
 
-/**
- * Statuses for a refused token, rate limiting or a backend that is down. Any other status means no WebSocket support.
- */
-const UNAVAILABLE_STATUSES: readonly number[] = [401, 403, 429, 502, 503, 504];
+/** Statuses for rate limiting or a backend that is down. Any other means a refused token, or no WebSocket support. */
+const UNAVAILABLE_STATUSES: readonly number[] = [429, 502, 503, 504];
 
-function upgradeError(url: string, status: number): PosterError {
-	if (UNAVAILABLE_STATUSES.includes(status)) return badStatus(url, status);
+function upgradeError(url: string, status: number, type: string): PosterError {
+	if (refusesToken({ status, type }) || UNAVAILABLE_STATUSES.includes(status)) return badStatus(url, { status, type });
 	return new PosterError('chain-no-websocket', `${url} does not support WebSocket (HTTP ${status})`, {
 		meta: { url, status },
 	});

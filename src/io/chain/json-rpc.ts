@@ -1,8 +1,11 @@
 /** The JSON-RPC transport to full nodes, lotus-miner, Curio, Damocles and the devnet. Each client maps its own errors. */
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
+import { raceSignal } from 'race-signal';
+import { type ClientOptions, WebSocket } from 'ws';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
+import { routeTo, withProxy } from '../../internet/connections.ts';
 import { type Post, type Posted, ResponseTooLarge, ResponseTooLate } from '../../ports/http.ts';
 
 /** Each HTTP request and each WebSocket carries one call. */
@@ -49,7 +52,8 @@ export async function post(options: Post, signal: AbortSignal): Promise<Posted> 
 }
 
 async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
-	const response = await send(options, signal);
+	// Node's agent ignores the signal while it waits for a proxy's tunnel.
+	const response = await raceSignal(send(options, signal), signal);
 	const { localAddress } = response.socket;
 	const chunks: Buffer[] = [];
 	let length = 0;
@@ -59,15 +63,22 @@ async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
 		chunks.push(chunk);
 	}
 	const { statusCode: status = 0, headers } = response;
-	return { status, type: headers['content-type'] ?? '', body: Buffer.concat(chunks), localAddress };
+	return {
+		status,
+		type: headers['content-type'] ?? '',
+		location: headers.location,
+		body: Buffer.concat(chunks),
+		localAddress,
+	};
 }
 
 function send(options: Post, signal: AbortSignal): Promise<IncomingMessage> {
 	const headers = { ...options.headers, 'content-type': 'application/json', 'user-agent': 'poster-node' };
 	const open = /^https:/i.test(options.url) ? secureRequest : plainRequest;
 	return new Promise((resolve, reject) => {
+		const { agent, proxy } = routeTo(options.url, options.mayUseProxy === true);
 		let isAnswered = false;
-		const request = open(options.url, { method: options.method ?? 'POST', headers, signal }, (response) => {
+		const request = open(options.url, { method: options.method ?? 'POST', headers, agent, signal }, (response) => {
 			isAnswered = true;
 			resolve(response);
 		});
@@ -75,8 +86,12 @@ function send(options: Post, signal: AbortSignal): Promise<IncomingMessage> {
 			// A server may close an idle connection just as the request is sent.
 			const wasIdle = request.reusedSocket && !isAnswered && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '');
 			if (wasIdle) resolve(send(options, signal));
-			else reject(error instanceof AggregateError ? error.errors[0] : error);
+			else reject(withProxy(error, proxy));
 		});
 		request.end(JSON.stringify(options.json));
 	});
+}
+
+export function openSocket(url: string, options: ClientOptions): WebSocket {
+	return new WebSocket(url, { ...options, agent: routeTo(url).agent });
 }

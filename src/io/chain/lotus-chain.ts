@@ -6,7 +6,6 @@
  * failover.ts, or by key-holders.ts for a borrowed key.
  */
 import { randomUUID } from 'node:crypto';
-import { WebSocket } from 'ws';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
 import { addressBytes, minerAddress, parseAddress } from '../../codec/chain/address.ts';
 import * as lotus from '../../codec/chain/lotus-json.ts';
@@ -45,7 +44,7 @@ import { ask, BRIEF_CALL_MS, type ChainRequest, Failover, retryRateLimited } fro
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
 import { HealthCheck } from './health-check.ts';
-import { post } from './json-rpc.ts';
+import { openSocket, post } from './json-rpc.ts';
 import { KeyHolders, type LendersOf, walletHas } from './key-holders.ts';
 import { searchMessage } from './message-search.ts';
 import { WINDOWED_POST_CHALLENGE_SEED } from './method-check.ts';
@@ -69,7 +68,7 @@ export interface LotusChainComponents {
 }
 
 /** The machine's own network. */
-export const SOCKETS: ChainHttp = { post, openSocket: (url, options) => new WebSocket(url, options) };
+export const SOCKETS: ChainHttp = { post, openSocket };
 
 export interface LotusChainOptions {
 	/** In order of preference. */

@@ -7,6 +7,8 @@ import { readList, readObject } from '../../codec/json-read.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { SignedMessage } from '../../domain/message.ts';
+import { QUOTED_CHARS } from '../../internet/server-text.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { badResponse, rpcError } from './errors.ts';
 import { CALL_ID, parseRpcMessage } from './json-rpc.ts';
 
@@ -40,9 +42,11 @@ export function decodeBulk(body: Uint8Array, { method, reader, senders }: BulkRe
 
 /** Throws the error in the response (`chain-rpc`, `chain-permission`) or `chain-bad-answer`. */
 export function decodeResponse<T>(body: Uint8Array, method: string, read: (result: unknown) => T): T {
-	const response = parseRpcMessage(new TextDecoder().decode(body));
+	const text = new TextDecoder().decode(body);
+	const response = parseRpcMessage(text);
 	if (response?.error) throw rpcError(method, response.error);
-	if (response?.id !== CALL_ID || response.result === undefined) throw badResponse(method, 'not a JSON-RPC response');
+	if (response?.id !== CALL_ID || response.result === undefined)
+		throw badResponse(method, `not a JSON-RPC response: ${safeText(text.slice(0, QUOTED_CHARS))}`);
 	try {
 		return read(response.result);
 	} catch (cause) {

@@ -1,6 +1,7 @@
 /** One HTTP request to a full node. Every call goes through here, so that a probe meets what the chain client would. */
+import { answerText, isWebPage } from '../../internet/server-text.ts';
 import { type Http, type Post, type Posted, ResponseTooLarge } from '../../ports/http.ts';
-import { badResponse, badStatus, rateLimited, rpcError, unreachable } from './errors.ts';
+import { badResponse, badStatus, isMissingMethod, rateLimited, refusesToken, rpcError, unreachable } from './errors.ts';
 import { bearer, parseRpcMessage, rpcCall } from './json-rpc.ts';
 
 interface FullNodeRequest extends Pick<Post, 'maxBytes' | 'timeoutMs'> {
@@ -28,19 +29,19 @@ export async function postToFullNode(
 		url: href,
 		headers: fullNodeHeaders(token),
 		json: rpcCall(`Filecoin.${method}`, params),
+		mayUseProxy: true,
 		...bounds,
 	};
-	const { status, type, body } = await http.post(request, signal).catch((error: Error) => {
+	const response = await http.post(request, signal).catch((error: Error) => {
 		signal.throwIfAborted();
 		throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(label, error);
 	});
-	if (status === 401 || status === 403) throw badStatus(label, status);
-	if (status === 429) throw rateLimited(method, `HTTP 429 from ${label}`);
-	// A proxy's error page can have any status.
-	if (type.startsWith('text/html')) throw unreachable(label, new Error('the server returned a web page'));
-	if (status !== 200) {
-		const error = parseRpcMessage(body.toString())?.error;
-		throw error ? rpcError(method, error) : badStatus(label, status);
-	}
-	return body;
+	const { status, body } = response;
+	if (status === 200 && !isWebPage(response)) return body;
+	if (status === 429) throw rateLimited(method, `${label} answered with ${answerText(response, href)}`);
+	const error = parseRpcMessage(body.toString())?.error;
+	const refusal = error ? rpcError(method, error) : undefined;
+	// A hosted endpoint may send 403 for a method that it has disabled, and then no token would help.
+	if (refusal !== undefined && (isMissingMethod(refusal) || !refusesToken(response))) throw refusal;
+	throw badStatus(label, response, href);
 }

@@ -68,9 +68,10 @@ export async function fetchParameterFile(clock: Clock, file: ParameterFile, opti
 	} finally {
 		await part.close();
 	}
-	const failures = transfers.map(({ name, dropReason }) => `${name}: ${dropReason}`);
+	const failures = transfers.map(({ label, dropReason }) => `${label}: ${dropReason}`);
 	throw new PosterError('params-unavailable', `could not fetch ${file.name}\n  ${failures.join('\n  ')}`, {
-		advice: 'Try another --source (a gateway URL or a folder). The download resumes where it stopped.',
+		advice:
+			'Try another --source: a folder, or the URL of an IPFS gateway, which serves files by CID and not by name. The download resumes where it stopped.',
 		meta: { file: file.name },
 	});
 }
@@ -104,6 +105,12 @@ class Transfer {
 
 	get name(): string {
 		return this.#source.name;
+	}
+
+	/** Also says where the name came from, because a variable in a shell's profile is easily forgotten. */
+	get label(): string {
+		const { name, variable } = this.#source;
+		return variable === undefined ? name : `${name} (from ${variable})`;
 	}
 
 	/** Returns true if the file is now complete, and false if the source has failed. */
@@ -175,7 +182,10 @@ class Transfer {
 
 	async #download(signal: AbortSignal): Promise<void> {
 		const { onStep } = this.#options;
-		const { total, offset, chunks } = await this.#source.open(this.#file, this.#part.bytes, signal);
+		const { total: reported, offset, chunks } = await this.#source.open(this.#file, this.#part.bytes, signal);
+		// Our own size is an estimate. So if the source reports none, the digest shows where the file ends.
+		const total = reported ?? this.#file.bytes;
+		const maxBytes = reported ?? Math.ceil(total / PLAUSIBLE_SHARE);
 		if (total < Math.min(this.#part.bytes, this.#file.bytes * PLAUSIBLE_SHARE)) {
 			throw new PosterError(
 				'params-source-lacks',
@@ -183,20 +193,20 @@ class Transfer {
 			);
 		}
 		// We have more than the source's whole file. Unless ours is the published one, this throws, and it is discarded.
-		if (this.#part.bytes > total) this.#part.check();
+		if (this.#part.bytes > maxBytes) this.#part.check();
 		/** A source that ignores the requested range resends bytes that we already have. */
 		let skip = this.#part.bytes - offset;
 		for await (const chunk of chunks) {
 			signal.throwIfAborted();
 			const fresh = chunk.subarray(Math.min(skip, chunk.length));
 			skip -= chunk.length - fresh.length;
-			if (this.#part.bytes + fresh.length > total) {
-				throw new PosterError('params-source-lacks', `the source sent more than the ${total} bytes it announced`);
+			if (this.#part.bytes + fresh.length > maxBytes) {
+				throw new PosterError('params-source-lacks', `the source sent more than ${maxBytes} bytes`);
 			}
 			await this.#part.append(fresh);
 			onStep({ what: 'fetching', source: this.#source.name, reason: '', done: this.#part.bytes, total });
 		}
-		if (this.#part.bytes < total) {
+		if (this.#part.bytes < total && !this.#part.isComplete) {
 			throw new PosterError('params-source-failed', `the download ended ${total - this.#part.bytes} bytes early`);
 		}
 	}

@@ -20,6 +20,11 @@ export class FileDigest {
 		return this.#bytes;
 	}
 
+	/** True if the bytes so far have the published digest. */
+	get isPublished(): boolean {
+		return this.#digest() === this.#file.digest;
+	}
+
 	/** Throws `params-circuit` if the chunk completes a verifying key that is not the published one. */
 	update(chunk: Uint8Array): void {
 		const { head } = this.#file;

@@ -61,6 +61,10 @@ export class PartFile {
 		return this.#digest.bytes;
 	}
 
+	get isComplete(): boolean {
+		return this.#digest.isPublished;
+	}
+
 	/** Rejects with `params-io` or `params-circuit`. After `params-circuit`, the caller must call `clear`. */
 	async append(chunk: Uint8Array): Promise<void> {
 		await this.#beforeWrite();

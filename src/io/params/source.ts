@@ -3,15 +3,17 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unescape as percentDecode } from 'node:querystring';
-import { PosterError } from '../../domain/errors.ts';
+import { hasCode, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
-import type { Clock } from '../../ports/clock.ts';
-import { fetchThroughProxy } from './proxy.ts';
+import { unquote } from '../../input/values.ts';
+import { failureOf, fetchThroughProxy } from '../../internet/connections.ts';
+import { ProxyError } from '../../internet/proxy-rules.ts';
+import { answerText, isWebPage } from '../../internet/server-text.ts';
 
 export interface OpenedFile {
-	/** The file size that the source reported. */
-	readonly total: number;
+	/** The file size, if the source reported it. */
+	readonly total: number | undefined;
 	/** Where `chunks` starts: the requested offset, or 0 if the source does not support ranges. */
 	readonly offset: number;
 	readonly chunks: AsyncIterable<Uint8Array>;
@@ -20,6 +22,8 @@ export interface OpenedFile {
 export interface ParameterSource {
 	/** Shown to the operator. */
 	readonly name: string;
+	/** The environment variable that named this source. */
+	readonly variable?: string | undefined;
 	/**
 	 * Reads the file from `offset`. Both opening and reading reject with `params-source-lacks` (permanent),
 	 * `params-source-failed` (worth a retry) or the signal's reason.
@@ -37,6 +41,8 @@ const HTTP = {
 } as const;
 /** Statuses worth a retry. A node returns 409 while it is disconnected from the member that has the file. */
 const TRANSIENT: readonly number[] = [HTTP.partial, HTTP.conflict, HTTP.tooManyRequests];
+/** A gateway may read a file from its start to find the offset, so a resumed download waits this many times as long. */
+const RESUME_PATIENCE = 10;
 
 export interface HttpSourceOptions {
 	readonly name: string;
@@ -47,37 +53,48 @@ export interface HttpSourceOptions {
 }
 
 /** An IPFS gateway. CIDs are appended to the path of `base`, such as `https://mirror.example.net/ipfs/`. */
-export function gatewaySource(clock: Clock, base: string, silenceMs?: number): ParameterSource {
+export function gatewaySource(base: string, silenceMs?: number): ParameterSource {
 	// Credentials and the query may be secret. They must stay out of the name, and `fetch` would quote credentials in its error.
 	const url = URL.parse(base);
+	const variable = variableOf(base);
 	if (url === null) {
 		const invalid = new PosterError('params-source-lacks', 'the URL is invalid');
-		return { name: 'gateway', open: () => Promise.reject(invalid) };
+		return { name: 'gateway', variable, open: () => Promise.reject(invalid) };
 	}
 	const name = `${url.origin}${url.pathname}`;
 	const root = name.endsWith('/') ? name : `${name}/`;
 	const login = percentDecode(`${url.username}:${url.password}`);
 	const headers = login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
-	return httpSource(clock, { name, urlOf: ({ cid }) => `${root}${cid}${url.search}`, headers, silenceMs });
+	return { ...httpSource({ name, urlOf: ({ cid }) => `${root}${cid}${url.search}`, headers, silenceMs }), variable };
 }
 
-export function httpSource(clock: Clock, options: HttpSourceOptions): ParameterSource {
+function variableOf(source: string): string | undefined {
+	return unquote(process.env['IPFS_GATEWAY'] ?? '') === source ? 'IPFS_GATEWAY' : undefined;
+}
+
+export function httpSource(options: HttpSourceOptions): ParameterSource {
 	const { name, urlOf, headers = {}, silenceMs = limits.paramsSilenceMs } = options;
 	const open = async (file: ParameterFile, offset: number, signal: AbortSignal): Promise<OpenedFile> => {
-		const idle = new IdleTimeout(clock, silenceMs, signal);
-		try {
-			const response = await fetchThroughProxy(urlOf(file), {
-				// With compression, the reported lengths would not match the file.
-				headers: { ...headers, 'accept-encoding': 'identity', ...(offset > 0 && { range: `bytes=${offset}-` }) },
-				signal: idle.signal,
-			});
-			const range = await rangeOrCancel(response, offset);
-			// The body of a 416 response is an error message.
-			return { ...range, chunks: idle.watch(response.status === HTTP.notSatisfiable ? [] : (response.body ?? [])) };
-		} catch (error) {
-			idle.end();
-			throw idle.reasonOf(error);
+		const idleMs = offset > 0 ? silenceMs * RESUME_PATIENCE : silenceMs;
+		const fail = (error: unknown): never => {
+			signal.throwIfAborted();
+			throw sourceError(error as Error, idleMs);
+		};
+		// With compression, the reported lengths would not match the file.
+		const wanted = { ...headers, 'accept-encoding': 'identity', ...(offset > 0 && { range: `bytes=${offset}-` }) };
+		const timeouts = { connectTimeout: silenceMs, headersTimeout: idleMs, bodyTimeout: idleMs };
+		const response = await fetchThroughProxy(urlOf(file), { headers: wanted, signal }, timeouts).catch(fail);
+		const range = rangeOf(response, file, offset);
+		if (range === undefined) throw await refusalOf(response).catch(fail);
+		async function* chunks(): AsyncGenerator<Uint8Array> {
+			try {
+				// The body of a 416 response is an error message.
+				if (response.status !== HTTP.notSatisfiable) yield* response.body ?? [];
+			} catch (error) {
+				fail(error);
+			}
 		}
+		return { ...range, chunks: chunks() };
 	};
 	return { name, open };
 }
@@ -91,7 +108,7 @@ export function folderSource(folder: string): ParameterSource {
 		const start = Math.min(offset, info.size);
 		return { total: info.size, offset: start, chunks: readAll(path, start) };
 	};
-	return { name: folder, open };
+	return { name: folder, variable: variableOf(folder), open };
 }
 
 async function* readAll(path: string, start: number): AsyncGenerator<Uint8Array> {
@@ -107,85 +124,46 @@ function unreadable(path: string, cause: unknown): PosterError {
 	return new PosterError('params-source-lacks', `${path} cannot be read${why}`, { cause });
 }
 
-/** Aborts a request that stops delivering bytes. An idle connection could otherwise stay open for hours. */
-class IdleTimeout {
-	readonly signal: AbortSignal;
-	readonly #clock: Clock;
-	readonly #silenceMs: number;
-	readonly #caller: AbortSignal;
-	readonly #stalled = new AbortController();
-	#cancel: () => void = () => undefined;
-
-	constructor(clock: Clock, silenceMs: number, caller: AbortSignal) {
-		this.#clock = clock;
-		this.#silenceMs = silenceMs;
-		this.#caller = caller;
-		this.signal = AbortSignal.any([caller, this.#stalled.signal]);
-		caller.addEventListener('abort', () => this.end(), { once: true });
-		this.#restart();
-	}
-
-	async *watch(body: AsyncIterable<Uint8Array> | readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-		try {
-			for await (const chunk of body) {
-				// Time spent writing to disk does not count against the source.
-				this.end();
-				yield chunk;
-				this.#restart();
-			}
-		} catch (error) {
-			throw this.reasonOf(error);
-		} finally {
-			this.end();
-		}
-	}
-
-	end(): void {
-		this.#cancel();
-	}
-
-	reasonOf(error: unknown): unknown {
-		if (this.#caller.aborted) return this.#caller.reason;
-		if (error instanceof PosterError) return error;
-		const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-		return new PosterError('params-source-failed', cause instanceof Error ? cause.message : String(cause), { cause });
-	}
-
-	#restart(): void {
-		this.#cancel();
-		this.#cancel = this.#clock.after(this.#silenceMs, () =>
-			this.#stalled.abort(
-				new PosterError('params-source-failed', `no data received for ${Math.round(this.#silenceMs / 1000)} s`),
-			),
-		);
-	}
+function sourceError(error: Error, idleMs: number): PosterError {
+	const isSilent = hasCode(error.cause, 'UND_ERR_HEADERS_TIMEOUT') || hasCode(error.cause, 'UND_ERR_BODY_TIMEOUT');
+	const isMalformed = error instanceof ProxyError && error.cause === undefined;
+	const message = isSilent ? `no data received for ${Math.round(idleMs / 1000)} s` : failureOf(error);
+	return new PosterError(isMalformed ? 'params-source-lacks' : 'params-source-failed', message, { cause: error });
 }
 
-async function rangeOrCancel(response: Response, requested: number): Promise<{ total: number; offset: number }> {
-	try {
-		return readRange(response, requested);
-	} catch (error) {
-		await response.body?.cancel();
-		throw error;
-	}
-}
-
-function readRange({ status, headers }: Response, requested: number): { total: number; offset: number } {
+/** Undefined if the response does not have the file. */
+function rangeOf(response: Response, file: ParameterFile, requested: number): Omit<OpenedFile, 'chunks'> | undefined {
+	const { status, headers } = response;
 	if (status === HTTP.ok) {
-		return { total: parseLength(headers.get('content-length') ?? ''), offset: 0 };
+		const total = parseLength(headers.get('content-length') ?? '*');
+		// A server may give the type of a web page to any file, so the type alone shows nothing.
+		const isErrorPage = isWebPage({ status, type: headers.get('content-type') ?? '' }) && (total ?? 0) < file.bytes / 2;
+		return isErrorPage ? undefined : { total, offset: 0 };
 	}
-	// Content-Range is `bytes 100-999/1000`, or `bytes */1000` with status 416.
-	const [, start, total] = /^bytes (?:(\d+)-\d+|\*)\/(\d+)$/.exec(headers.get('content-range') ?? '') ?? [];
+	// Content-Range is `bytes 100-999/1000` or `bytes 100-999/*`, or `bytes */1000` with status 416.
+	const [, start, total] = /^bytes (?:(\d+)-\d+|\*)\/(\d+|\*)$/.exec(headers.get('content-range') ?? '') ?? [];
 	const isRequestedRange = status === HTTP.partial && Number(start) === requested;
 	// The local file is already at least as long as the remote one.
 	const isPastEnd = status === HTTP.notSatisfiable;
-	if (total !== undefined && (isRequestedRange || isPastEnd)) return { total: parseLength(total), offset: requested };
-	const isTransient = TRANSIENT.includes(status) || status >= HTTP.serverError;
-	const code = isTransient ? 'params-source-failed' : 'params-source-lacks';
-	throw new PosterError(code, `the source returned HTTP ${status}`, { meta: { status } });
+	if (total === undefined || !(isRequestedRange || isPastEnd)) return undefined;
+	return { total: parseLength(total), offset: requested };
 }
 
-function parseLength(text: string): number {
+/** Quotes the first chunk of the body, and closes the response. */
+async function refusalOf({ status, headers, body, url }: Response): Promise<PosterError> {
+	const reader = body?.getReader();
+	// The body of a wrong range is a part of the file.
+	const first = status === HTTP.partial ? undefined : await reader?.read();
+	await reader?.cancel();
+	const text = answerText({ status, type: headers.get('content-type') ?? '', body: first?.value }, url);
+	const isTransient = TRANSIENT.includes(status) || status >= HTTP.serverError;
+	const code = isTransient ? 'params-source-failed' : 'params-source-lacks';
+	return new PosterError(code, `the source returned ${text}`, { meta: { status } });
+}
+
+/** `*` stands for an unknown length. */
+function parseLength(text: string): number | undefined {
+	if (text === '*') return undefined;
 	const value = Number(text);
 	if (/^\d+$/.test(text) && value > 0 && value <= limits.paramsFileBytes) return value;
 	throw new PosterError('params-source-lacks', `the source reported an invalid length ("${text.slice(0, 32)}")`);

@@ -42,7 +42,7 @@ export async function fetchOnStart(
 			: { sources: [], listed: [] };
 		const all = sourceNames.flatMap((source) => {
 			if (source === MESH_SOURCE) return members.sources;
-			return [isUrl(source) ? gatewaySource(clock, source) : folderSource(source)];
+			return [isUrl(source) ? gatewaySource(source) : folderSource(source)];
 		});
 		const files = testParameters === undefined ? missing : missing.map((file) => testFile(file, members.listed));
 		return await fetchParameters(clock, all, {

@@ -1,6 +1,7 @@
 /** An HTTP server for one file, with scripted faults. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
 
 export interface Answer {
 	/** Bytes served instead of the file's. */
@@ -13,6 +14,10 @@ export interface Answer {
 	readonly contentRange?: string;
 	/** Stalls after sending the headers. */
 	readonly silent?: boolean;
+	/** The wait before the headers. */
+	readonly delayMs?: number;
+	/** Replace the Content-Length. */
+	readonly headers?: Readonly<Record<string, string>>;
 }
 
 export class FileServer {
@@ -27,7 +32,7 @@ export class FileServer {
 	constructor(bytes: Buffer, answers: readonly Answer[] = [{}]) {
 		this.#bytes = bytes;
 		this.#answers = [...answers];
-		this.#server = createServer((request, response) => this.#serve(request, response));
+		this.#server = createServer((request, response) => void this.#serve(request, response));
 	}
 
 	async start(): Promise<string> {
@@ -42,10 +47,11 @@ export class FileServer {
 		this.#server.close();
 	}
 
-	#serve({ headers, url = '' }: IncomingMessage, response: ServerResponse): void {
+	async #serve({ headers, url = '' }: IncomingMessage, response: ServerResponse): Promise<void> {
 		const answer = (this.#answers.length > 1 ? this.#answers.shift() : this.#answers[0]) ?? {};
 		this.ranges.push(headers.range ?? '');
 		this.paths.push(url);
+		if (answer.delayMs !== undefined) await setTimeout(answer.delayMs);
 		const whole = answer.bytes ?? this.#bytes;
 		const asked = Number(/^bytes=(\d+)-$/.exec(headers.range ?? '')?.[1] ?? 0);
 		const start = answer.ignoresRange === true ? 0 : asked;
@@ -59,7 +65,7 @@ export class FileServer {
 		}
 		const body = whole.subarray(start);
 		response.writeHead(start > 0 ? 206 : 200, {
-			'content-length': body.length,
+			...(answer.headers ?? { 'content-length': body.length }),
 			...(start > 0 && {
 				'content-range': answer.contentRange ?? `bytes ${start}-${whole.length - 1}/${whole.length}`,
 			}),

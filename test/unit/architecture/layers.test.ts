@@ -8,7 +8,7 @@ const LAYERS = [
 	['node', 'devnet'],
 	['miner-protocols'],
 	['io'],
-	['mounts'],
+	['mounts', 'internet'],
 	['ports'],
 	['core'],
 	['codec', 'input'],

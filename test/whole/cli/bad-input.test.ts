@@ -49,7 +49,7 @@ test('operator mistakes are reported with advice', async (t) => {
 
 	for (const [what, ...refusal] of [
 		['a token without the permission to sign', readToken, EXIT.refused, /no sign permission.*\n {2}Save a token/],
-		['a token that is none', noToken, EXIT.refused, /refused the token\n {2}Save a new token/],
+		['a token that is none', noToken, EXIT.refused, /refused the token \(HTTP 401\)\n {2}Save a new token/],
 		['a missing key file', wallet(join(world.folder, 'no-such-key')), EXIT.failed, /no-such-key cannot be read/],
 		['a key file that others can read', wallet(openKey), EXIT.refused, /chmod 600/],
 	] as const)

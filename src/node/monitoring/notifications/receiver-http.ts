@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { ProxyError } from '../../../internet/proxy-rules.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Http } from '../../../ports/http.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
@@ -64,7 +65,7 @@ export async function request(
 		if (isPosterError(error, 'alert-timeout'))
 			return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
 		const code = (error as { cause?: { code?: string } }).cause?.code;
-		const proxy = isPosterError(error) && error.meta['proxy'] ? `, also with ${error.meta['proxy']}` : '';
+		const proxy = error instanceof ProxyError ? `, also with ${error.variable}` : '';
 		return `the connection failed${code === undefined ? '' : ` (${code})`}${proxy}`;
 	}
 }

@@ -36,7 +36,7 @@ export async function provideKeys(
 	const silenceMs = DOWNLOAD_MS / proofs.sources.filter(isUrl).length;
 	const sources = proofs.sources
 		.filter((source) => source !== MESH_SOURCE)
-		.map((source) => (isUrl(source) ? gatewaySource(clock, source, silenceMs) : folderSource(source)));
+		.map((source) => (isUrl(source) ? gatewaySource(source, silenceMs) : folderSource(source)));
 	const late = new AbortController();
 	const cancel = clock.after(DOWNLOAD_MS, () =>
 		late.abort(new PosterError('params-source-slow', `no source sent the key within ${duration(DOWNLOAD_MS)}`)),

@@ -13,7 +13,10 @@ import { limits } from '../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../src/io/chain/bulk-decoder.ts';
 import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../src/io/chain/failover.ts';
+import { post } from '../../../../src/io/chain/json-rpc.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
+import { decodeResponse } from '../../../../src/io/chain/responses.ts';
+import { postToFullNode } from '../../../../src/io/chain/rpc-request.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../support/memory-metrics.ts';
@@ -270,17 +273,27 @@ test('a push succeeds if any full node has the message, and otherwise reports th
 	}
 });
 
-for (const [what, answer] of Object.entries({
-	'a web page': { body: '<html>', type: 'text/html; charset=utf-8' },
-	'HTTP 404': { status: 404, body: 'no such service' },
-	'HTTP 500': { status: 500, body: '' },
-	'HTTP 522': { status: 522, body: '<html>' },
-	'an error of its own': { status: 429, body: { id: null, error: { code: -32005, message: 'rate limit exceeded' } } },
-	nonsense: { body: 'Service Unavailable' },
-})) {
-	test(`a proxy that returns ${what} causes a failover`, async (t) => {
-		const { chain } = await open(t, { call: () => answer }, { call: (request) => result(request, true) });
+const page = { type: 'text/html; charset=utf-8', body: '<html><title>Attention Required!</title>' };
+const disabled = { id: 1, error: { code: -32075, message: 'Method disabled' } };
+for (const [what, answer, errorCode, message] of [
+	['a web page', page, 'chain-unreachable', /HTTP 200: the web page "Attention Required!"$/],
+	["a firewall's page", { ...page, status: 403 }, 'chain-unreachable', /HTTP 403: the web page/],
+	['a redirect', { status: 301, location: 'https://new.invalid/rpc', body: '' }, 'chain-unreachable', /to https:..new/],
+	['HTTP 404', { status: 404, body: 'no /KEY0123456789abcdef' }, 'chain-unreachable', /HTTP 404: no \/\[hidden\]$/],
+	['HTTP 500', { status: 500, body: { error: 'no provider' } }, 'chain-unreachable', /HTTP 500: .*no provider/],
+	['HTTP 522', { status: 522, body: '' }, 'chain-unreachable', /HTTP 522$/],
+	['a refusal', { status: 403, body: 'key expired' }, 'chain-permission', /HTTP 403: key expired/],
+	['a disabled method', { status: 403, body: disabled }, 'chain-rpc', /^Method disabled$/],
+	['a rate limit', { status: 429, body: { error: { code: -32005, message: 'quota' } } }, 'chain-unreachable', /quota/],
+	['nonsense', { body: 'Service Unavailable' }, 'chain-bad-answer', /Service Unavailable$/],
+]) {
+	test(`a proxy that returns ${what} is quoted, and causes a failover`, async (t) => {
+		const { chain, nodes } = await open(t, { call: () => answer }, { call: (request) => result(request, true) });
 		assert.equal(await chain.walletHas('f1'), true);
+		if (answer.body === disabled) assert.equal(nodes[0].requests.length, 1);
+		const request = { href: `${nodes[0].url}/KEY0123456789abcdef`, method: 'Version', params: [], maxBytes: 999 };
+		const call = postToFullNode({ post }, request, t.signal).then((body) => decodeResponse(body, 'Version', String));
+		await assert.rejects(call, { code: errorCode, message });
 	});
 }
 

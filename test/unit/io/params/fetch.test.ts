@@ -30,7 +30,7 @@ const lateLie: Buffer = Buffer.concat([made.bytes.subarray(0, 200_000), lie.byte
 
 async function server(t: TestContext, ...answers: Answer[]): Promise<{ server: FileServer; source: ParameterSource }> {
 	const serving = new FileServer(made.bytes, answers.length === 0 ? [{}] : answers);
-	const source = gatewaySource(hasty, await serving.start());
+	const source = gatewaySource(await serving.start());
 	t.after(() => serving.stop());
 	return { server: serving, source };
 }
@@ -93,6 +93,25 @@ test('downloaded bytes are kept when a server ignores ranges', async (t) => {
 	const { source } = await server(t, { dropAfter: 300_000 }, { ignoresRange: true });
 	const fetching = await run();
 	await fetching.fetch(source);
+	await arrived(fetching);
+});
+
+test('a download needs no Content-Length, although our own size is an estimate', async (t) => {
+	for (const share of [0.95, 1.05]) {
+		const cut = { headers: {}, ignoresRange: true, bytes: made.bytes.subarray(0, 300_000) };
+		const { server: serving, source } = await server(t, cut, { headers: {}, ignoresRange: true });
+		const fetching = await run({ ...made.entry, bytes: Math.round(made.bytes.length * share) });
+		await fetching.fetch(source);
+		await arrived(fetching);
+		assert.deepEqual(serving.ranges, ['', 'bytes=300000-']);
+	}
+});
+
+test('a mirror may be silent for longer when it resumes', async (t) => {
+	const { source } = await server(t, { delayMs: 2_000 });
+	const fetching = await run();
+	await writeFile(`${fetching.path}.part`, made.bytes.subarray(0, 500_000));
+	await fetching.fetch(gatewaySource(source.name, 1_000));
 	await arrived(fetching);
 });
 
@@ -219,10 +238,8 @@ test('a source keeps its turn while its broken downloads make progress', async (
 test('a stalled source gives way to the next one', { timeout: 120_000 }, async (t) => {
 	const silent = await server(t, { silent: true });
 	const honest = await server(t);
-	const impatient: Clock = { ...hasty, after: (_, call) => systemClock.after(20, call) };
-	const address = silent.source.name;
 	const fetching = await run();
-	assert.equal(await fetching.fetch(gatewaySource(impatient, address), honest.source), honest.source.name);
+	assert.equal(await fetching.fetch(gatewaySource(silent.source.name, 20), honest.source), honest.source.name);
 	await arrived(fetching);
 	assert.match(fetching.steps.find(({ what }) => what === 'retrying')?.reason ?? '', /no data received/);
 });
@@ -230,10 +247,16 @@ test('a stalled source gives way to the next one', { timeout: 120_000 }, async (
 test('when all sources fail, each reason is reported and the partial file is kept', async (t) => {
 	const dead = await server(t, { dropAfter: 300_000 }, { dropAfter: 0 });
 	const fetching = await run();
-	const missing = folderSource(join(root, 'nowhere'));
-	await assert.rejects(fetching.fetch(missing, dead.source), (error) => {
+	process.env.IPFS_GATEWAY = join(root, 'nowhere');
+	const missing = folderSource(process.env.IPFS_GATEWAY);
+	delete process.env.IPFS_GATEWAY;
+	const page = await server(t, {
+		bytes: Buffer.from('<title>Log in</title>'),
+		headers: { 'content-type': 'text/html' },
+	});
+	await assert.rejects(fetching.fetch(missing, page.source, dead.source), (error) => {
 		assert.ok(isPosterError(error, 'params-unavailable'));
-		assert.match(error.message, /nowhere.*cannot be read/);
+		assert.match(error.message, /nowhere \(from IPFS_GATEWAY\): .*cannot be read.*\n.*HTTP 200: the web page "Log in"/);
 		assert.ok(error.message.includes(dead.source.name));
 		return true;
 	});
@@ -257,7 +280,7 @@ test('verifying keys are fetched like parameters', async (t) => {
 	const serving = new FileServer(key.bytes);
 	t.after(() => serving.stop());
 	const fetching = await run(key.entry);
-	await fetching.fetch(gatewaySource(hasty, await serving.start()));
+	await fetching.fetch(gatewaySource(await serving.start()));
 	await arrived(fetching, key);
 });
 
@@ -282,17 +305,15 @@ test('gateway credentials are sent to the gateway and never reported', async (t)
 	const requests: unknown[] = [];
 	const gateway = createServer(({ url, headers }, response) => {
 		requests.push([url, headers.authorization]);
-		response.writeHead(403).end();
+		response.writeHead(403).end(`denied ${url}`);
 	});
 	await once(gateway.listen(0, '127.0.0.1'), 'listening');
 	t.after(() => gateway.close());
 	const { port } = gateway.address() as AddressInfo;
-	const sources = [port, 'invalid'].map((at) =>
-		gatewaySource(hasty, `http://me:secret%40@127.0.0.1:${at}/ipfs?key=secret`),
-	);
+	const sources = [port, 'invalid'].map((at) => gatewaySource(`http://me:secret%40@127.0.0.1:${at}/ipfs?key=secret`));
 	const fetching = await run();
 	const message = await fetching.fetch(...sources).catch(String);
-	assert.match(message, /HTTP 403.*URL is invalid/s);
+	assert.match(message, /HTTP 403: denied.*URL is invalid/s);
 	assert.doesNotMatch(message + JSON.stringify(fetching.steps), /secret/);
 	assert.deepEqual(requests, [['/ipfs/Qmright?key=secret', `Basic ${btoa('me:secret@')}`]]);
 });

@@ -101,7 +101,7 @@ test('a fetch through a running node resumes after a failure and falls back to a
 	const control = await serveFakeControl(source, file);
 	t.after(() => control.close());
 	const { url, token } = JSON.parse(await readFile(file, 'utf8')) as { url: string; token: string };
-	const member = httpSource(systemClock, {
+	const member = httpSource({
 		name: 'member',
 		urlOf: ({ name }) => `${url}/params/${them}/${name}`,
 		headers: { authorization: `Bearer ${token}` },

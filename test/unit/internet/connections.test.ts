@@ -5,12 +5,15 @@ import { createServer } from 'node:http';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
-import { fetchReceiver, fetchThroughProxy, proxyFor } from '../../../../src/io/params/proxy.ts';
-import { gatewaySource } from '../../../../src/io/params/source.ts';
-import { parseConfig } from '../../../../src/node/base/config/config.ts';
-import { httpReceiver } from '../../../../src/node/monitoring/notifications/receivers.ts';
-import { FileServer } from '../../../support/fakes/file-server.ts';
-import { systemClock } from '../../../support/system-clock.ts';
+import { fetchReceiver, fetchThroughProxy } from '../../../src/internet/connections.ts';
+import { proxyFor } from '../../../src/internet/proxy-rules.ts';
+import { openSocket, post } from '../../../src/io/chain/json-rpc.ts';
+import { postToFullNode } from '../../../src/io/chain/rpc-request.ts';
+import { gatewaySource } from '../../../src/io/params/source.ts';
+import { parseConfig } from '../../../src/node/base/config/config.ts';
+import { httpReceiver } from '../../../src/node/monitoring/notifications/receivers.ts';
+import { FileServer } from '../../support/fakes/file-server.ts';
+import { systemClock } from '../../support/system-clock.ts';
 
 function setEnv(t, variables) {
 	const { env } = process;
@@ -45,9 +48,57 @@ async function proxied(t) {
 }
 
 async function download(gateway) {
-	const { chunks } = await gatewaySource(systemClock, gateway).open({ cid: 'Qm' }, 0, new AbortController().signal);
+	const { chunks } = await gatewaySource(gateway).open({ cid: 'Qm' }, 0, new AbortController().signal);
 	return String(Buffer.concat(await Array.fromAsync(chunks)));
 }
+
+function callFullNode(href, signal = new AbortController().signal) {
+	return postToFullNode({ post }, { href, label: href, method: 'Version', params: [], maxBytes: 100 }, signal);
+}
+
+function resolveLocally(t) {
+	t.mock.method(dns, 'lookup', (host, _options, done) => {
+		if (host === 'lan.invalid') done(null, [{ address: '127.0.0.1', family: 4 }]);
+		else if (host !== 'dropped.invalid') done(Object.assign(new Error('no such host'), { code: 'ENOTFOUND' }));
+	});
+}
+
+test('an https full node and its WebSocket use the proxy; a plain one and the miner software do not', async (t) => {
+	const { hosts, local, address } = await proxied(t);
+	resolveLocally(t);
+	setEnv(t, { http_proxy: address, https_proxy: `HTTP://${address}` });
+	// The file server speaks no TLS.
+	await assert.rejects(callFullNode('https://calls.invalid/'), { message: /https_proxy is set/, advice: /NO_PROXY/ });
+	await once(openSocket('wss://heads.invalid/', {}), 'error');
+	const lan = `lan.invalid:${new URL(local).port}`;
+	assert.equal(String(await callFullNode(`http://${lan}/`)), 'parameters');
+	await once(openSocket(`ws://${lan}/`, {}), 'error');
+	await assert.rejects(post({ url: 'https://miner.invalid/', headers: {} }, t.signal), { code: 'ENOTFOUND' });
+	assert.deepEqual(hosts, ['calls.invalid:443', 'heads.invalid:443']);
+});
+
+test('a call ends with its signal while the proxy is silent', async (t) => {
+	const stop = new AbortController();
+	const proxy = createTcpServer((socket) => {
+		t.after(() => socket.destroy());
+		stop.abort(new Error('enough'));
+	});
+	await once(proxy.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => proxy.close());
+	setEnv(t, { https_proxy: `127.0.0.1:${proxy.address().port}` });
+	await assert.rejects(callFullNode('https://calls.invalid/', stop.signal), { message: 'enough' });
+});
+
+test('a host with several addresses fails with the reason for each', async (t) => {
+	const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+	t.mock.method(dns, 'lookup', (_host, _options, done) => done(null, addresses));
+	setEnv(t, {});
+	const closed = new FileServer(Buffer.alloc(0));
+	const url = (await closed.start()).replace('127.0.0.1', 'two.invalid');
+	closed.stop();
+	for (const request of [download, callFullNode])
+		await assert.rejects(request(url), { message: /ECONNREFUSED 127.0.0.1.*ECONNREFUSED 127.0.0.2/ });
+});
 
 test('a download uses the proxy of its scheme, except on loopback', async (t) => {
 	const { hosts, local, address } = await proxied(t);
@@ -79,7 +130,9 @@ test('with socks5 and socks5h, the proxy resolves the name', async (t) => {
 		process.env.http_proxy = `${scheme}://127.0.0.1:${socks.address().port}`;
 		assert.equal(await download('http://gateway.invalid/ipfs/'), 'parameters');
 	}
-	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid']);
+	process.env.https_proxy = process.env.http_proxy;
+	await assert.rejects(callFullNode('https://calls.invalid/'), { message: /https_proxy is set/ });
+	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid', 'calls.invalid']);
 });
 
 // The expected results are those of http.ProxyFromEnvironment in Go 1.26.
@@ -102,21 +155,25 @@ test('a redirect gets its own proxy, and a malformed variable matters only to it
 	await once(server.listen(0, '127.0.0.1'), 'listening');
 	t.after(() => server.close());
 	setEnv(t, { http_proxy: address, https_proxy: 'socks4://[' });
-	assert.equal(await (await fetchThroughProxy(`http://127.0.0.1:${server.address().port}`, {})).text(), 'parameters');
+	assert.equal(
+		await (await fetchThroughProxy(`http://127.0.0.1:${server.address().port}`, {}, {})).text(),
+		'parameters',
+	);
 	assert.deepEqual(hosts, ['cdn.invalid']);
 });
 
 test('a proxy that is malformed or fails is named as it was set, without its value', async (t) => {
 	const { address } = await proxied(t);
 	for (const [name, value, message] of [
-		['HTTPS_PROXY', 'http://user:s3cret@[', /^HTTPS_PROXY is not a URL(?!.*s3cret)/],
-		['https_proxy', `socks4://user:s3cret@${address}`, /^https_proxy is not a URL(?!.*s3cret)/],
-		['https_proxy', `http://user:s3cret%@${address}`, /^https_proxy is not a URL(?!.*s3cret)/],
+		['HTTPS_PROXY', 'http://user:s3cret@[', /^(?!.*s3cret).*HTTPS_PROXY is not a URL/],
+		['https_proxy', `socks4://user:s3cret@${address}`, /^(?!.*s3cret).*https_proxy is not a URL/],
+		['https_proxy', `http://user:s3cret%@${address}`, /^(?!.*s3cret).*https_proxy is not a URL/],
 		['https_proxy', `https://user:s3cret@${address}`, /^(?!.*s3cret).* \(https_proxy is set\)$/s],
 	]) {
 		await t.test(value, async (t) => {
 			setEnv(t, { [name]: value });
-			await assert.rejects(download('https://gateway.invalid/'), { message });
+			for (const request of [download, callFullNode])
+				await assert.rejects(request('https://gateway.invalid/'), { message });
 		});
 	}
 });
@@ -145,10 +202,7 @@ test('a home that joined under an earlier release uses the current gateways, or 
 
 test('a receiver is reached through the proxy, unless it can be reached directly', async (t) => {
 	const { hosts, local, address } = await proxied(t);
-	t.mock.method(dns, 'lookup', (host, _options, done) => {
-		if (host === 'lan.invalid') done(null, [{ address: '127.0.0.1', family: 4 }]);
-		else if (host !== 'dropped.invalid') done(Object.assign(new Error('no such host'), { code: 'ENOTFOUND' }));
-	});
+	resolveLocally(t);
 	// This clock has no timeouts.
 	const clock = { ...systemClock, after: () => () => undefined };
 	const options = { network: 'test', clock, http: { fetch: fetchReceiver }, signal: t.signal };
