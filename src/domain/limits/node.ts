@@ -17,8 +17,8 @@ export const nodeLimits = {
 	inviteBytes: 2 * 1024 * KIB,
 	/** Maximum addresses in an invitation. One reachable address is enough. */
 	inviteAddresses: 64,
-	/** Maximum body size of a control request other than a roster. */
-	controlBodyBytes: 16 * KIB,
+	/** Maximum body size of a control request. The longest list, `sectorsListed` ranges, takes 360 KB. */
+	controlBodyBytes: 1024 * KIB,
 	/** Refresh interval of `claims --watch` and `compute`. */
 	watchMs: 500,
 
