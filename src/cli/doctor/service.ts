@@ -96,7 +96,7 @@ export async function* checkService(
 	// Only root can read an environment file, so we assume that it sets every required variable.
 	const hasEnvironmentFile = unit.words('EnvironmentFile').some((path) => existsSync(path.replace(/^-/, '')));
 	for (const name of hasEnvironmentFile ? [] : await requiredVariables(file)) {
-		if (name in unit.variables()) continue;
+		if (Object.hasOwn(unit.variables(), name)) continue;
 		add(fail, `does not set ${name}, which the config needs`, `Run \`${installCommand(root, [name])}\`.`);
 	}
 	if (!unit.isEnabled) add(warn, 'does not start at boot', `Run \`sudo systemctl enable ${unit.name}\`.`);

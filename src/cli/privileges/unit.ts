@@ -9,9 +9,11 @@
  * The command calls `prepareUnit` to learn the service's user and variables, reads the config with them, and passes it
  * to `setUpUnit`. `start --service` then calls `enableUnit`.
  */
+
 import { join, resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
+import { ownValue } from '../../domain/own-value.ts';
 import type { Config } from '../../node/entry/config.ts';
 import { accessProblems, planView } from '../service/access.ts';
 import type { Account } from '../service/account.ts';
@@ -96,7 +98,7 @@ export async function prepareUnit(grant: Grant, required: readonly string[]) {
 		...parseEnv(saved),
 		...carriedVariables(mayCopyFromShell || !install ? required : [], process.env),
 	};
-	const unset = required.filter((variable) => !variables[variable]);
+	const unset = required.filter((variable) => !ownValue(variables, variable));
 	if (install && unset.length > 0) {
 		throw new PosterError('config-invalid', `the config needs ${unset.join(' and ')}, and the service has no value`, {
 			advice: `If the service should have it, export it, and repeat the command with \`sudo --preserve-env=${unset.join()}\`. It is saved in ${environmentFile(name)}.`,

@@ -1,7 +1,9 @@
 /** The service's environment file. It keeps secrets out of the unit, which every user can read. */
+
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
+import { ownValue } from '../../domain/own-value.ts';
 import { isWithin } from '../../node/entry/home.ts';
 import { INSTALLATION } from './installed.ts';
 
@@ -17,7 +19,7 @@ const NEVER_SAVED = /^(LD_|NODE_|BASH_|GCONV_|(PATH|ENV|IFS)$)/;
 /** The variables of this shell that the service needs too. */
 export function carriedVariables(required: readonly string[], env: NodeJS.ProcessEnv): Record<string, string> {
 	const entries = [...required, ...OPTIONAL].flatMap((name) => {
-		const value = env[name];
+		const value = ownValue(env, name);
 		// The launcher names the workers of its own archive. A saved path would outlive an upgrade.
 		const isBundled = name.startsWith('POSTER_NATIVE') && isWithin(value ?? '/', join(INSTALLATION, 'bin'));
 		return value && !isBundled && !NEVER_SAVED.test(name) ? [[name, value] as const] : [];

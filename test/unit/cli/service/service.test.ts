@@ -127,7 +127,7 @@ test('the config names the variables that it needs', async (t) => {
 
 test("the environment file keeps the operator's lines, and does not pin an archive's worker", () => {
 	const env = { A: 'new', OTHER: 'x', https_proxy: 'proxy:1', POSTER_NATIVE: join(dirname(PROGRAM), 'poster-native') };
-	const text = withVariables('# Mine\nA=old\nB=kept\n', carriedVariables(['A', 'B'], env));
+	const text = withVariables('# Mine\nA=old\nB=kept\n', carriedVariables(['A', 'B', 'constructor'], env));
 	assert.equal(text, "# Mine\nB=kept\nA='new'\nhttps_proxy='proxy:1'\n");
 	assert.throws(() => withVariables('', { A: 'secret\nB=1' }), { message: 'A contains a quote or a line break' });
 });

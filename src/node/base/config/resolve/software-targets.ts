@@ -6,6 +6,7 @@
 
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { ownValue } from '../../../../domain/own-value.ts';
 import { decodeText } from '../../../../input/values.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';
@@ -27,7 +28,7 @@ export function rpcTargets(
 	const targets = entries.map((given) => {
 		const entry = typeof given === 'string' ? given : given.url;
 		const variable = ENV_REFERENCE.exec(entry)?.[1];
-		const text = variable === undefined ? entry : process.env[variable];
+		const text = variable === undefined ? entry : ownValue(process.env, variable);
 		if (text === undefined || text === '') {
 			const sudoHint = `. A command of root passes it on only once the service has it: run the command as ${process.env['USER']}, or \`sudo --preserve-env=${variable} poster-node service --install\` first`;
 			throw invalid(option, `${variable} is not set in the node's environment${isSeparated() ? sudoHint : ''}`);

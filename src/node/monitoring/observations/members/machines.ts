@@ -6,7 +6,9 @@
  * Example: main has the address 192.0.2.7, and uses the full node at 127.0.0.1:1234. spare uses daemon:1234, and
  * resolves that name to 192.0.2.7. Both full nodes are on main.
  */
+
 import { isIP } from 'node:net';
+import { ownValue } from '../../../../domain/own-value.ts';
 import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import type { Profile } from './profile.ts';
 
@@ -40,8 +42,8 @@ export class Machines {
 	/** The address's host, and the IP addresses to which the member `namedBy` resolves it. */
 	aliasesOf(address: string, namedBy: string): readonly string[] {
 		const { host } = splitAddress(address);
-		const resolved = this.#byName.get(namedBy)?.profile?.machine?.resolved ?? {};
-		return [host, ...(Object.hasOwn(resolved, host) ? (resolved[host] ?? []) : [])];
+		const resolved = this.#byName.get(namedBy)?.profile?.machine?.resolved;
+		return [host, ...(ownValue(resolved, host) ?? [])];
 	}
 
 	/** The names of the members on the machine that `namedBy` reaches at this address. */

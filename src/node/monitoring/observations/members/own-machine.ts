@@ -7,7 +7,9 @@
  * Example: the config has the full node ws://daemon:1234/rpc/v1. The profile says that `daemon` is 192.0.2.7 here,
  * because another member may not know that name.
  */
+
 import { isIP } from 'node:net';
+import { ownValue } from '../../../../domain/own-value.ts';
 import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { minerSoftwareOf } from '../../../base/config/resolve/miner-software.ts';
@@ -36,13 +38,13 @@ export function watchOwnMachine({
 		const known = latest?.resolved ?? {};
 		// A lookup can take many seconds, so the rest does not wait for it.
 		latest = { addresses: machine.addresses().slice(0, OWN_ADDRESSES), ...serversIn(config), resolved: known };
-		const resolved: MachineProfile['resolved'] = {};
+		const resolved = new Map<string, string[]>();
 		for (const name of hostNamesIn(config, latest)) {
 			const found = await machine.lookup(name);
 			// An outage of the name server has not moved the host.
-			resolved[name] = found.length > 0 ? found.slice(0, NAME_ADDRESSES) : (known[name] ?? []);
+			resolved.set(name, found.length > 0 ? found.slice(0, NAME_ADDRESSES) : (ownValue(known, name) ?? []));
 		}
-		latest = { ...latest, resolved };
+		latest = { ...latest, resolved: Object.fromEntries(resolved) };
 	});
 	return () => latest;
 }

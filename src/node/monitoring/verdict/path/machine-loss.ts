@@ -9,8 +9,10 @@
  * Example: main runs lotus-miner and the only full node, which spare uses too. Without main's machine, lotus-miner
  * has neither a machine nor a full node, and spare has no full node.
  */
+
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { ownValue } from '../../../../domain/own-value.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import { countOf } from '../../../../text/format.ts';
 import { listText, minersText } from '../../../../text/lists.ts';
@@ -75,7 +77,7 @@ export function lostWithServer(situation: Situation, server: string, viewer?: Me
 	const { host, port } = splitAddress(server);
 	// The operator may have taken the host name from another member's config.
 	const asker = viewer ?? members.find((member) => member.self);
-	const resolver = [asker, ...members].find((member) => member?.profile?.machine?.resolved[host]) ?? asker;
+	const resolver = [asker, ...members].find((member) => ownValue(member?.profile?.machine?.resolved, host)) ?? asker;
 	const lostIdentities = identitiesOf(server, resolver?.name ?? '');
 	const includes: Loss['includes'] = (address, { name }) => {
 		const matchesPort = port === '' || splitAddress(address).port === port;

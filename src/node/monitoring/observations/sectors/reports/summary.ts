@@ -6,8 +6,10 @@
  * Example: a deadline has two partitions of 10 live sectors. One is wholly faulty, with no recovery declared. The
  * deadline has `live` 20, `faulty` 10, `partitions` 2 and `duePartitions` 1.
  */
+
 import { minerAddress } from '../../../../../codec/chain/address.ts';
 import { hasSectorsToProve, SECTOR_SETS } from '../../../../../domain/chain.ts';
+import { ownValue } from '../../../../../domain/own-value.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
 import type { CoverageReport } from '../copies/coverage.ts';
 
@@ -52,7 +54,7 @@ export function summarize(
 
 function totalsByNode(rows: readonly Coverage['lostWith'][]): Coverage['lostWith'] {
 	const nodes = new Set(rows.flatMap((row) => Object.keys(row)));
-	return totals([...nodes], rows, (row, node) => row[node] ?? 0);
+	return totals([...nodes], rows, (row, node) => ownValue(row, node) ?? 0);
 }
 
 function totals<Key extends string, Row>(
