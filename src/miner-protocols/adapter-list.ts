@@ -64,13 +64,8 @@ export class AdapterList {
 		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= ADAPTER_REQUEST_MS) adapter.lastRequestWallMs = now;
 	}
 
-	/**
-	 * Raises the adapter's alarm for the problem that it `found`, or for a fault of the daemon. Without either, it clears
-	 * the alarm.
-	 */
-	report({ caller, name, miners, window }: Adapter, found?: Problem): void {
-		// `graceEpochs` is set if the program itself does not answer. Only that comes before a fault of its daemon.
-		const problem = found;
+	/** Raises the adapter's alarm for the problem, or clears it if there is none. */
+	report({ caller, name, miners, window }: Adapter, problem?: Problem): void {
 		const isUnused = miners?.length === 0;
 		const miner = miners && !isUnused && { miner: miners.map((id) => minerAddress(id)).join() };
 		// The alarm names the broken component. If the mesh has no prover, that is not the adapter. An adapter that serves

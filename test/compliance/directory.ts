@@ -24,8 +24,8 @@ export function directoryCompliance(name: string, open: () => Promise<DirectoryN
 		try {
 			const [a, b, ...others] = network.nodes;
 			assert.ok(a !== undefined && b !== undefined && others.length >= 2);
-			a.directory.provide(miner, [0, 1]);
-			b.directory.provide(miner, [1, 2]);
+			a.directory.provide(miner, true);
+			b.directory.provide(miner, true);
 			for (const { directory } of others) {
 				await until('both holders', async () => (await find(directory)).join() === [a.id, b.id].sort().join());
 				assert.deepEqual(await directory.find(actorId(1001), 30_000), []);

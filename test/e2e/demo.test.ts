@@ -9,7 +9,6 @@ import { test } from 'node:test';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
-import { assertReleasedJson } from '../support/release.ts';
 import { SWEPT, sweep } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
@@ -35,7 +34,6 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 	const summary = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
 	assert.deepEqual(summary.failures, [], stderr);
 	assert.equal(code, 0);
-	assertReleasedJson('demo', summary);
 	const { stageMs, takeovers, takeoverMs, victims, wallMs, holders, ...counted } = summary;
 	assert.deepEqual(counted, {
 		ok: true,

@@ -8,7 +8,6 @@ import { ownCommand } from '../../src/cli/demo/processes.ts';
 import { loadConfig } from '../../src/node/base/config/config.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
-import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
 import { fakeLotusMiner } from '../support/programs/lotus/api.ts';
@@ -279,10 +278,6 @@ test('the stored prover of release 0.8', async (t) => {
 			silentLog,
 		);
 		assert.equal(await numbers.idOf(device), cards[device]);
-	});
-
-	await t.test('keeps the release with which a member joined', async () => {
-		assert.deepEqual([...(await releasesAtJoin(prover.home)).values()], ['0.8.0']);
 	});
 
 	await t.test('keeps its identity and its count of crashes', async () => {

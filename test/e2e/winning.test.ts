@@ -72,9 +72,9 @@ async function startMesh(
 	return nodes;
 }
 
-/** Plays damocles-manager, with `winning-prover` on the node as its ext-prover. */
+/** Plays damocles-manager, with `ext-prover` on the node. */
 async function connectManager(t: TestContext, node: ClusterNode, sector: CommittedSector) {
-	const child = spawn(process.execPath, [CLI_MAIN, 'winning-prover', '--home', node.home.paths.root]);
+	const child = spawn(process.execPath, [CLI_MAIN, 'ext-prover', 'winning_post', '--home', node.home.paths.root]);
 	// The process exits when stdin closes, but a failed assertion leaves stdin open.
 	t.after(() => child.kill('SIGKILL'));
 	const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -101,7 +101,7 @@ async function connectManager(t: TestContext, node: ClusterNode, sector: Committ
 		const verifier = new NativeVerifier(await nativeChild('verify', '--params', params, '--test-params'));
 		t.after(() => verifier.close());
 		const statement = { proofType: WINNING_2KIB, miner: MINER, randomness: RANDOMNESS, sectors: [sector] };
-		assert.deepEqual(await verifier.verifyPost(statement, Buffer.from(good.output.proofs[0], 'base64')), { ok: true });
+		assert.deepEqual(await verifier.verifyPost(statement, Buffer.from(good.output.proofs[0])), { ok: true });
 	};
 	return { child, ask, assertValidBlock };
 }

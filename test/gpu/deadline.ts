@@ -15,7 +15,6 @@ export async function proveDeadline(t: TestContext, gpu: EmulatedGpu) {
 		...bench.chainConfig(),
 		storage: { paths: [await bench.storage('node', { [MINER]: [0, 1] })] },
 		prover: { slots: [{ kind: 'gpu' }] },
-		proofs: { decoded: gpu.folder },
 		native: { gpu_worker: gpu.command },
 	};
 	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;

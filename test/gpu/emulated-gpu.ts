@@ -129,10 +129,7 @@ export class EmulatedGpu {
 	selfTest() {
 		const { command, folder } = this;
 		const keys = ['--params', parameters, '--test-params'];
-		return selfTest(
-			{ command, keys, decoded: folder, proofType: WINDOW_2KIB, gpu: true, env: {}, scratch: folder },
-			never,
-		);
+		return selfTest({ command, keys, proofType: WINDOW_2KIB, gpu: true, env: {}, scratch: folder }, never);
 	}
 
 	/** With `need`, it starts as a node does: even without a GPU, and with epochs of 2 s. */
@@ -146,7 +143,7 @@ export class EmulatedGpu {
 		await checkGpuLocks(config);
 		const workers = startWorkers(
 			{ clock, log: memoryLog() },
-			{ config, command: [native], gpuCommand: this.command, scratch: join(folder, 'scratch'), decoded: folder },
+			{ config, command: [native], gpuCommand: this.command, scratch: join(folder, 'scratch') },
 		);
 		t.after(() => workers.close());
 		await (need ? workers.startProvers(new Map([['gpu-0', need]])) : workers.requireProvers());

@@ -36,7 +36,7 @@ miners = ["f01000"]`;
 	const config = parseConfig(text, join(root, 'config.toml'));
 	const workers = startWorkers(
 		{ clock: systemClock, log: memoryLog() },
-		{ config, command: [native], scratch: join(root, 'workers'), decoded: join(root, 'decoded') },
+		{ config, command: [native], scratch: join(root, 'workers') },
 	);
 	t.after(() => workers.close());
 	assert.deepEqual(await readProofKeys(config, workers.verifier, silentLog).then(({ proofTypes }) => proofTypes), [10]);

@@ -37,18 +37,14 @@ type Framed = 'cbor' | 'plain' | 'prefixed';
 type Form = Framed | 'echo' | 'one-way' | 'closed';
 
 const FORMS: Readonly<Record<string, Form>> = {
-	'/poster/sync/1': 'cbor',
-	'/poster/pull/1': 'cbor',
 	'/poster/sync/2': 'cbor',
 	'/poster/pull/2': 'cbor',
 	'/poster/manifest/1': 'plain',
 	'/poster/probe/1': 'plain',
 	'/poster/times/1': 'cbor',
-	'/poster/dry-run/1': 'cbor',
 	'/poster/query/1': 'cbor',
 	'/poster/vanilla/1': 'cbor',
 	'/poster/params/1': 'cbor',
-	'/poster/winning/1': 'cbor',
 	'/poster/winning/2': 'cbor',
 	// It resets a member's stream unread.
 	'/poster/join/1': 'closed',

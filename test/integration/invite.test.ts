@@ -18,6 +18,7 @@ import { signRoster } from '../../src/node/base/membership/roster-file.ts';
 import { RosterKeeper } from '../../src/node/base/membership/roster-keeper.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
 import { fetchOnStart } from '../../src/node/compose/fetch-on-start.ts';
+import { programVersion } from '../../src/node/entry/home.ts';
 import { serveParams } from '../../src/node/proving/params/exchange.ts';
 import { listParameters, PARAMETER_LIST } from '../../src/node/proving/params/listing.ts';
 import { missingParameters } from '../../src/node/proving/params/required.ts';
@@ -149,11 +150,18 @@ test('a join that fails after admission resumes as the same member', async () =>
 	assert.equal((await joinAs('resumed', ticket)).id, id);
 });
 
-test("a joiner of release 0.2 is admitted, and the spent invitation gets nothing without the member's key", async () => {
+test("a spent invitation gets nothing without the member's key", async () => {
 	const ticket = await invite('spent', 'prover');
 	const { id } = Ed25519Identity.generate();
 	const present = async (fields = {}) => {
-		const request = encodeCbor({ id, digest: ticketDigest(ticket), slots: 1, ...fields });
+		const request = encodeCbor({
+			id,
+			digest: ticketDigest(ticket),
+			slots: 1,
+			release: programVersion(),
+			signature: new Uint8Array(64),
+			...fields,
+		});
 		return decodeCbor(await callAsGuest(ticket, request, signal), 1 << 20, 'response');
 	};
 	assert.ok((await present()).roster);

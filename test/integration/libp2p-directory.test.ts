@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { actorId } from '../../src/domain/ids.ts';
 import { connectAll, createNode, stopAll } from '../support/libp2p-nodes.ts';
-import { releasedSource } from '../support/released-source.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
 import { until } from '../support/until.ts';
 
 /** More than the 20 providers at which kad-dht ends its own lookups. */
@@ -31,12 +28,12 @@ test('one lookup finds more than 20 holders, at a keeper to which no node is con
 	const start = async (node) => {
 		await node.start();
 		node.mesh.setMembers([{ id: keeper.id, addresses: keeper.mesh.addresses(), link: 'on-demand' }]);
-		node.directory.setPeers([{ id: keeper.id, incarnation: 1 }], false);
+		node.directory.setPeers([{ id: keeper.id, incarnation: 1 }]);
 	};
 	// One holder runs at a time, because all of them would overload a slow machine.
 	for (const holder of holders) {
 		await start(holder);
-		holder.directory.provide(miner, [0]);
+		holder.directory.provide(miner, true);
 		await finds(keeper, holder);
 		await holder.stop();
 	}
@@ -52,23 +49,8 @@ test('a holder is found although most members have turned the DHT off', async (t
 	const [holder, seeker] = nodes;
 	// The three closest members of some of these keys all have it off.
 	for (const id of [1000, 1001, 1002, 1003, 1004, 1005].map(actorId)) {
-		holder.directory.provide(id, [0]);
+		holder.directory.provide(id, true);
 		await finds(seeker, holder, id);
 	}
 	assert.equal(holder.metrics.total('poster_directory_failures_total', { operation: 'provide' }), 4, 'one each');
-});
-
-const released = releasedSource('0.10');
-
-test("earlier releases, which use kad-dht's own queries, and current nodes find each other", released, async (t) => {
-	const folder = temporaryFolder('poster-dht-', t);
-	const earlier = await import(join(released.extractSimulator(folder), '../support/libp2p-nodes.ts'));
-	const nodes = await Promise.all([1, 2, 3, 4, 5, 6].map((seed) => (seed % 2 ? createNode : earlier.createNode)(seed)));
-	t.after(() => stopAll(nodes));
-	await connectAll(nodes);
-	const [newHolder, oldHolder, ...seekers] = nodes;
-	for (const holder of [newHolder, oldHolder]) {
-		holder.directory.provide(miner, [0]);
-		for (const seeker of seekers) await finds(seeker, holder);
-	}
 });

@@ -14,7 +14,7 @@ test('a node that joins a mesh after seven hours learns the addresses of all mem
 	t.after(() => stopAll(nodes));
 	const findsHolder = async ({ directory }: typeof hub) => (await directory.find(miner, 2_000)).includes(holder.id);
 	await connectAll(nodes);
-	holder.directory.provide(miner, [0]);
+	holder.directory.provide(miner, true);
 	await until('the record is published', () => findsHolder(hub), 60_000, 200);
 
 	const { now } = Date;
@@ -26,7 +26,7 @@ test('a node that joins a mesh after seven hours learns the addresses of all mem
 	hub.mesh.setMembers(members);
 	await late.start();
 	late.mesh.setMembers(members);
-	late.directory.setPeers([{ id: hub.id, incarnation: 1 }], false);
+	late.directory.setPeers([{ id: hub.id, incarnation: 1 }]);
 	await until('the hub returns the provider record', () => findsHolder(late), 60_000, 200);
 	holder.mesh.setMembers(members);
 	await until('the new member connects to the holder', () => late.mesh.peers().includes(holder.id));

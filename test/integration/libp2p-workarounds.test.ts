@@ -86,7 +86,7 @@ test('the DHT keeps working after the wall clock has stepped back', async (t) =>
 	await withNodes(2, async (holder, other) => {
 		await connectAll([holder, other]);
 		for (const miner of [1000, 1001, 1002].map(actorId)) {
-			holder.directory.provide(miner, [0]);
+			holder.directory.provide(miner, true);
 			await until(
 				'the record is found',
 				async () => (await other.directory.find(miner, 60_000)).includes(holder.id),

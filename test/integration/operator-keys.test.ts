@@ -1,9 +1,8 @@
-/** One mesh of real processes goes through an upgrade, a lost key and concurrent edits. The tests run in order. */
+/** One mesh of real processes goes through a lost key and concurrent edits. The tests run in order. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
@@ -14,13 +13,11 @@ import { createHome, homePaths, openHome } from '../../src/node/base/home/home.t
 import { readSigningKey } from '../../src/node/base/home/operator-key-file.ts';
 import { withPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, saveRoster, signRoster } from '../../src/node/base/membership/roster-file.ts';
-import { CLI_MAIN, residentCli as cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { CLI_MAIN, residentCli as cli } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
-import { releasedSource } from '../support/released-source.ts';
 import { peerOf } from '../support/roster-edits.ts';
 import { until } from '../support/until.ts';
 
-const release = releasedSource('0.4');
 const root = await mkdtemp(join(tmpdir(), 'poster-keys-'));
 const [op, a, b, late, spare, oldKey] = ['op', 'a', 'b', 'late', 'spare.key', 'old.key'].map((name) =>
 	join(root, name),
@@ -39,9 +36,9 @@ const modeOf = async (home: string) => (await get(home, '/modes')).miners[0].mod
 const rosterAlarms = async (home: string) =>
 	(await get(home, '/status')).meshAlarms.filter(({ code }) => code.startsWith('roster-'));
 
-async function start(home: string, main = CLI_MAIN): Promise<void> {
+async function start(home: string): Promise<void> {
 	const peers = await Promise.all([...nodes.keys()].map(async (other) => (await get(other, '/status')).addresses[0]));
-	const args = [main, 'start', '--home', home, '--json', ...peers.flatMap((address) => ['--bootstrap', address])];
+	const args = [CLI_MAIN, 'start', '--home', home, '--json', ...peers.flatMap((address) => ['--bootstrap', address])];
 	const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
 	nodes.set(home, child);
 	assert.equal(JSON.parse(String((await once(child.stdout, 'data'))[0])).event, 'started');
@@ -78,38 +75,20 @@ async function createMesh(): Promise<void> {
 	const others = await Promise.all(
 		[a, b].map((home) => createHome(home, { ...keys, identity: Ed25519Identity.generate() })),
 	);
-	const peers = [...others.map(({ identity: { id } }, i) => ({ ...peerOf('ab'[i]), id })), peerOf('gone')];
+	const peers = others.map(({ identity: { id } }, i) => ({ ...peerOf('ab'[i]), id }));
 	const { roster } = await loadRoster(founder);
 	const signed = signRoster(peers.reduce(withPeer, roster), await readSigningKey(founder, roster));
 	for (const home of [founder, ...others]) await Promise.all([saveRoster(home, signed), configured(home.paths.root)]);
 }
 
-describe('operator keys', { skip: release.skip }, () => {
-	const oldMain = release.skip || join(release.extract(join(root, 'release')), 'cli/main.ts');
+describe('operator keys', () => {
 	const addSpare = ['roster', 'operator', 'add', 'spare', '--out', spare, '--home', op];
 
-	test('a spare key is refused until every member is known to run this release', async () => {
+	test('a spare key is added while a member is down', async () => {
 		await createMesh();
 		assert.match((await doctorSays(op)).fix, /roster operator add/);
-		assert.match((await refused(4, ...addSpare)).message, /only a running node knows the releases/);
 		await start(op);
-		await start(a, oldMain);
-		await start(b);
-		const known = async (name, version) =>
-			(await get(op, '/nodes')).nodes.some((node) => node.name === name && node.version?.startsWith(version));
-		await eventually('the releases are known', async () => (await known('a', '0.4')) && known('b', '0.'));
-		await kill(b);
-		const { code, message, advice } = await refused(5, ...addSpare);
-		assert.deepEqual([code, existsSync(spare)], ['roster-members-older', false]);
-		assert.match(message, /: a \(0\.4\.0\), gone \(release unknown, down\) cannot/);
-		assert.match(advice, /Upgrade.*roster remove/);
-		for (const command of ['mode watch', 'roster miner add f02000 --mode watch'])
-			assert.match((await refused(5, ...command.split(' '), '--home', op)).message, /needs release 0\.6.*: a \(0/);
-
-		await kill(a);
 		await start(a);
-		await succeeds('roster', 'remove', 'gone', '--home', op);
-		await eventually('the upgrade is known', async () => !(await known('a', '0.4')));
 		await succeeds('mode', 'shadow', '--home', op);
 		await succeeds(...addSpare);
 		assert.equal((await stat(spare)).mode & 0o777, 0o600);
@@ -119,7 +98,7 @@ describe('operator keys', { skip: release.skip }, () => {
 			fix: null,
 		});
 		await converged();
-		// This member has just been upgraded, and its only running peer is about to die.
+		// The only running peer of this member is about to die.
 		await eventually('a has learned the settings', async () => (await get(a, '/operator/settings')).settings !== null);
 	});
 
@@ -166,24 +145,9 @@ describe('operator keys', { skip: release.skip }, () => {
 		await eventually('op has the mode', async () => (await modeOf(op)) === 'standby');
 	});
 
-	test('release 0.4 refuses the home and both kinds of invitation, and this release joins with them', async () => {
-		const manual = join(root, 'manual.json');
+	test('a machine joins by an invitation that the spare key has signed', async () => {
 		const ticket = join(root, 'ticket');
-		await succeeds('roster', 'invite', '--out', manual, '--home', a);
 		await succeeds('roster', 'invite', '--name', 'late', '--roles', 'bootstrap', '--out', ticket, '--home', a);
-		await kill(b);
-		const roster = await readFile(homePaths(b).roster);
-		for (const [args, pattern] of [
-			[['start', '--home', b], /unknown roster format/],
-			[['init', '--join', manual, '--home', late], /unknown roster format/],
-			[['init', '--join', ticket, '--home', late], /needs release 0\.5/],
-		]) {
-			const env = { ...process.env, ...NOTHING_TO_DISCOVER };
-			const { status, stderr } = spawnSync(process.execPath, [oldMain, ...args], { env, encoding: 'utf8' });
-			assert.equal(status, 3, stderr);
-			assert.match(stderr, pattern);
-		}
-		assert.deepEqual(await readFile(homePaths(b).roster), roster);
 		await succeeds('init', '--join', ticket, '--home', late);
 		assert.equal((await loadRoster(await openHome(late))).hash, await hashOf(a));
 	});

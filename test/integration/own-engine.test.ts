@@ -81,7 +81,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 test('a self-test that cannot run reports the reason', async (t) => {
 	const folder = temporaryFolder('poster-self-test-', t);
 	const command = [await ensureNative()];
-	const options = { command, keys: ['--params', '/nowhere'], decoded: '/nowhere', proofType: WINDOW_2KIB, env: {} };
+	const options = { command, keys: ['--params', '/nowhere'], proofType: WINDOW_2KIB, env: {} };
 	for (const gpu of [false, true]) {
 		const missing = selfTest({ ...options, gpu, scratch: folder }, never);
 		await assert.rejects(missing, { code: 'self-test-failed' });

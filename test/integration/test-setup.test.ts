@@ -81,7 +81,7 @@ ready_timeout_ms = 60000`;
 	const config = parseConfig(text, join(root, 'config.toml'));
 	const workers = startWorkers(
 		{ clock: systemClock, log: memoryLog() },
-		{ config, command: [native], scratch: join(root, 'workers'), decoded: join(root, 'decoded') },
+		{ config, command: [native], scratch: join(root, 'workers') },
 	);
 	t.after(() => workers.close());
 	const { slots, checker, verifier } = workers;

@@ -130,8 +130,7 @@ export async function connectAll(nodes: readonly TestNode[]): Promise<void> {
 	const members = nodes.map(({ id, mesh }) => ({ id, addresses: mesh.addresses() }));
 	for (const { mesh } of nodes) mesh.setMembers(members);
 	await until('full mesh', () => nodes.every(({ mesh }) => mesh.peers().length === nodes.length - 1));
-	// A node of an earlier release has no such method.
-	for (const node of nodes) node.directory.setPeers?.(runningPeers(nodes, node), false);
+	for (const node of nodes) node.directory.setPeers(runningPeers(nodes, node));
 }
 
 function runningPeers(nodes: readonly TestNode[], self: TestNode) {

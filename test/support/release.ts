@@ -1,12 +1,9 @@
-/** The recorded interfaces of the releases. Later versions may add to them and may not remove from them. */
+/** The recorded homes of the releases, and the interfaces that the manual of 0.15 promises. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The entries of these maps depend on what happened during a run. */
-const OPEN_MAPS = /(^|\.)(counters|ignored|facts)\./;
-
-class Release {
+export class Release {
 	readonly name: string;
 	readonly dir: string;
 
@@ -15,22 +12,10 @@ class Release {
 		this.dir = join(import.meta.dirname, `../vectors/release-${version}`);
 	}
 
-	has(file: string): boolean {
-		return existsSync(join(this.dir, `${file}.json`));
-	}
-
 	read(file: string) {
 		return JSON.parse(readFileSync(join(this.dir, `${file}.json`), 'utf8'));
 	}
-
-	assertKept(what: string, before: readonly string[], now: readonly string[]): void {
-		assert.ok(before.length > 0, `${what}: nothing was recorded`);
-		const lost = before.filter((name) => !now.includes(name));
-		assert.deepEqual(lost, [], `${what}: ${this.name} had ${lost.join(', ')}`);
-	}
 }
-
-export type { Release };
 
 export const RELEASE_0_2 = new Release('0.2');
 export const RELEASE_0_7 = new Release('0.7');
@@ -39,9 +24,9 @@ export const RELEASE_0_9 = new Release('0.9');
 export const RELEASE_0_10 = new Release('0.10');
 export const RELEASE_0_11 = new Release('0.11');
 export const RELEASE_0_12 = new Release('0.12');
-/** These two recorded only what they added. */
 export const RELEASE_0_13 = new Release('0.13');
 export const RELEASE_0_14 = new Release('0.14');
+/** The releases with a recorded home. The others stored no new format. */
 export const RELEASES = [
 	new Release('0.1'),
 	RELEASE_0_2,
@@ -57,18 +42,19 @@ export const RELEASES = [
 	RELEASE_0_14,
 ];
 
-/** Every key that the command printed in a release must appear in at least one of the outputs. */
-export function assertReleasedJson(command: string, ...outputs: readonly unknown[]): void {
-	const releases = RELEASES.filter((release) => command in release.read('json-keys'));
-	assert.ok(releases.length > 0, `no release recorded the output of ${command}`);
-	for (const release of releases) {
-		const before: string[] = release.read('json-keys')[command];
-		release.assertKept(
-			command,
-			before.filter((path) => !OPEN_MAPS.test(path)),
-			outputs.flatMap((output) => keyPaths(output)),
-		);
-	}
+/** Later versions may add to its interfaces, and may not remove from them. */
+export const PROMISED = new Release('0.15');
+
+export function assertKept(what: string, promised: readonly string[], now: readonly string[]): void {
+	assert.ok(promised.length > 0, `${what}: nothing was recorded`);
+	const lost = promised.filter((name) => !now.includes(name));
+	assert.deepEqual(lost, [], `${what}: ${PROMISED.name} had ${lost.join(', ')}`);
+}
+
+/** Every promised key of the command or route must appear in at least one of the outputs. */
+export function assertReleasedJson(name: string, ...outputs: readonly unknown[]): void {
+	const paths = outputs.flatMap((output) => keyPaths(output));
+	assertKept(name, PROMISED.read('json-keys')[name], paths);
 }
 
 function keyPaths(value: unknown, prefix = ''): string[] {

@@ -58,6 +58,7 @@ export function largestDigest(): Uint8Array {
 			submissions: hex32(hash),
 			refusals: hex32(hash),
 		})),
+		extensions: [],
 	});
 }
 
@@ -75,11 +76,9 @@ export function largestPull(): Uint8Array {
 			submissions: [],
 			refusals: [],
 		})),
+		extensions: [],
 	});
 }
-
-let nonce = 1;
-const dryRun = (): Uint8Array => encodeCbor([nonce++, MINER, 0, null]);
 
 /** Message {type = 1, key = 2} of kad-dht. */
 const kad = (type: number, ...more: readonly Uint8Array[]): Buffer =>
@@ -96,19 +95,17 @@ const winning = (): Buffer =>
 				sector: { number: sectorNumber(1), commR: hex32('22'.repeat(32)) },
 			},
 			vanilla: randomBytes(proofShape(4).vanillaBytes),
+			maxAhead: 0,
 		}),
 	);
 
 /** The bytes sent on one stream. Null if the dialer sends nothing. */
 const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>> = {
-	'/poster/sync/1': () => framed(largestDigest()),
 	'/poster/sync/2': () => framed(largestDigest()),
-	'/poster/pull/1': () => framed(largestPull()),
 	'/poster/pull/2': () => framed(largestPull()),
 	'/poster/manifest/1': () => framed(randomBytes(32)),
 	'/poster/probe/1': (other) => framed(Buffer.from(other)),
 	'/poster/times/1': () => framed(encodeCbor(randomBytes(32))),
-	'/poster/dry-run/1': () => framed(dryRun()),
 	'/poster/query/1': () => framed(encodeCbor(['unknown', null])),
 	// Only guests may use it.
 	'/poster/join/1': null,
@@ -122,7 +119,6 @@ const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>>
 			}),
 		),
 	'/poster/params/1': () => framed(encodeCbor([PUBLISHED_PARAMETERS[0]?.name ?? '', 0])),
-	'/poster/winning/1': winning,
 	'/poster/winning/2': winning,
 	'/poster/peers/1': () => framed(randomBytes(16)),
 	'/poster/instance/1': () => framed(randomBytes(16)),

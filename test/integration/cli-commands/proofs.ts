@@ -4,8 +4,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { CLI_MAIN, residentCli as cli } from '../../support/cli.ts';
 import { until } from '../../support/until.ts';
@@ -67,38 +65,4 @@ test('an interrupted compute cancels its run', async (t) => {
 		source.runs.set('run-1', { ...run, state: 'cancelled' });
 		assert.deepEqual(await ended, [1, null], signal);
 	}
-});
-
-test('winning-prover returns an error per failed request, and exits on a line without an id', async (t) => {
-	const home = await madeHome();
-	await fakeNode(t, home);
-	const zeros = Array.from({ length: 32 }, () => 0);
-	const task = (proof_type: string, ...replicas: readonly object[]) => ({
-		miner_id: 1000,
-		proof_type,
-		replicas,
-		seed: zeros,
-	});
-	const replica = { sector_id: 1, comm_r: zeros };
-	const requests = [
-		[{ id: 1 }, /expected object/],
-		[{ id: 2, task: task('StackedDrgWinning2KiBV1') }, /replicas/],
-		[{ id: 3, task: task('StackedDrgWindow2KiBV1_2', replica) }, /expected a WinningPoSt proof type/],
-		[{ id: 4, task: task('StackedDrgWinning2KiBV1', replica, replica) }, /replicas/],
-		[{ id: 5, task: { ...task('StackedDrgWinning2KiBV1', replica), seed: [300] } }, /seed/],
-	] as const;
-	const child = spawn(process.execPath, [CLI_MAIN, 'winning-prover', '--home', home]);
-	t.after(() => child.kill());
-	child.stdin.write(requests.map(([request]) => `${JSON.stringify(request)}\n`).join(''));
-	const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-	assert.equal((await lines.next()).value, 'winning_post processor ready');
-	for (const [{ id }, why] of requests) {
-		const answer = JSON.parse(String((await lines.next()).value));
-		assert.deepEqual([answer.id, answer.output], [id, null]);
-		assert.match(answer.err_msg, why);
-	}
-	child.stdin.write('garbage\n');
-	const [[code], complaint] = await Promise.all([once(child, 'close'), text(child.stderr)]);
-	assert.equal(code, 1);
-	assert.match(complaint, /not a Damocles ext-prover request/);
 });

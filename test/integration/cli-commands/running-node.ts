@@ -8,7 +8,6 @@ import { test } from 'node:test';
 import { nodeId } from '../../../src/domain/ids.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';
 import { CLI_MAIN, residentCli as cli } from '../../support/cli.ts';
-import { assertReleasedJson } from '../../support/release.ts';
 import { until } from '../../support/until.ts';
 import { fakeNode, madeHome } from './homes.ts';
 
@@ -66,7 +65,7 @@ test('bans are shown, and lifted by name; lifting an unknown ban fails', async (
 	assert.match((await cli('bans', '--home', home)).stdout, /op +garbage +59s +1/);
 	const lifted = await cli('bans', 'lift', 'op', '--home', home, '--json');
 	assert.equal(lifted.code, 0);
-	assertReleasedJson('bans lift', JSON.parse(lifted.stdout));
+	assert.ok(JSON.parse(lifted.stdout).lifted);
 	assert.deepEqual(source.banned, []);
 	const again = await cli('bans', 'lift', 'op', '--home', home);
 	assert.equal(again.code, 1);

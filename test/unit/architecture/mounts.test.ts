@@ -8,9 +8,9 @@ const WATCHED =
 
 /** The files that may use Node's shared I/O threads, and why. */
 const DIRECT: Readonly<Record<string, string>> = {
-	'miner-protocols/storage/check-vanilla.ts': 'the home',
 	'io/params/part-file.ts': 'downloads, before the node starts',
 	'io/params/source.ts': 'downloads, before the node starts',
+	'miner-protocols/storage/check-vanilla.ts': 'the home',
 	'node/monitoring/observations/members/rescue-means.ts': 'the home',
 	'node/monitoring/observations/rehearsal/home.ts': 'the home',
 	'node/programs/common/listeners.ts': '/proc',

@@ -24,7 +24,6 @@ const ALLOWED: Readonly<Record<string, string>> = {
 	'domain/limits/': 'the limits of the adapters, from which the manual is generated',
 	'miner-protocols/miner-api.ts': 'a protocol that two programs serve',
 	'cli/commands/ext-prover.ts': EXT_PROVER,
-	'cli/commands/winning-prover.ts': EXT_PROVER,
 	'node/entry/ext-prover.ts': EXT_PROVER,
 	'node/entry/routes.ts': EXT_PROVER,
 	'node/proving/requests/routes.ts': EXT_PROVER,

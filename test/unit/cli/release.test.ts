@@ -1,4 +1,4 @@
-/** The names that each release offered still exist. test/e2e/release.test.ts covers routes and JSON. */
+/** The promised flags, metrics and config keys still exist. test/e2e/release.test.ts covers routes and JSON. */
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -6,14 +6,13 @@ import { program } from '../../../src/cli/program.ts';
 import { unwrap } from '../../../src/node/base/config/load/issues.ts';
 import { configSchema } from '../../../src/node/base/config/schema/schema.ts';
 import { METRICS } from '../../../src/ports/metric-catalogue.ts';
-import { RELEASES } from '../../support/release.ts';
+import { assertKept, PROMISED } from '../../support/release.ts';
 
+/** As in help.json, `<>` marks a flag that needs a value. */
 function flags(command: Command, name: string): string[] {
+	const own = command.options.flatMap(({ short, long, required }) => [short, required ? `${long} <>` : long]);
 	return [
-		...command
-			.createHelp()
-			.visibleOptions(command)
-			.map(({ long }) => `${name} ${long}`),
+		...own.map((flag) => `${name} ${flag}`),
 		...command.commands.flatMap((child) => flags(child, `${name} ${child.name()}`)),
 	];
 }
@@ -30,24 +29,23 @@ function metricNames(name: string, type: string, labels: readonly string[] = [])
 	return [`${name} ${type}`, ...labels.map((label) => `${name}{${label}}`)];
 }
 
-for (const release of RELEASES.filter((one) => one.has('help'))) {
-	test(`every command of ${release.name} has all its flags`, () => {
-		const before = Object.entries<string[]>(release.read('help')).flatMap(([name, list]) =>
-			list.map((flag) => `${name} ${flag}`),
-		);
-		release.assertKept('flags', before, flags(program(), 'poster-node'));
-	});
+test('every promised command has all its flags', () => {
+	const promised = Object.entries<string[]>(PROMISED.read('help')).flatMap(([name, list]) =>
+		list.map((flag) => `${name} ${flag}`),
+	);
+	// The manual teaches `mode --miner`, although `--help` hides it.
+	assertKept('flags', [...promised, 'poster-node mode --miner <>'], flags(program(), 'poster-node'));
+});
 
-	test(`every metric of ${release.name} keeps its name, type and labels`, () => {
-		const before = Object.entries<{ type: string; labels?: string[] }>(release.read('metrics'));
-		release.assertKept(
-			'metrics',
-			before.flatMap(([name, { type, labels }]) => metricNames(name, type, labels)),
-			Object.entries(METRICS).flatMap(([name, { kind, labels }]) => metricNames(name, kind, Object.keys(labels))),
-		);
-	});
+test('every promised metric keeps its name, type and labels', () => {
+	const promised = Object.entries<{ type: string; labels: string[] }>(PROMISED.read('metrics'));
+	assertKept(
+		'metrics',
+		promised.flatMap(([name, { type, labels }]) => metricNames(name, type, labels)),
+		Object.entries(METRICS).flatMap(([name, { kind, labels }]) => metricNames(name, kind, Object.keys(labels))),
+	);
+});
 
-	test(`every config key of ${release.name} is accepted`, () => {
-		release.assertKept('config keys', release.read('config-keys'), configKeys(configSchema, ''));
-	});
-}
+test('every promised config key is accepted', () => {
+	assertKept('config keys', PROMISED.read('config-keys'), configKeys(configSchema, ''));
+});

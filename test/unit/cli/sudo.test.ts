@@ -7,7 +7,7 @@ import { withSudo, withSudoIn } from '../../../src/text/sudo.ts';
 import { cliWith } from '../../support/cli.ts';
 
 test('every command that reads a home gets sudo, once', () => {
-	const withoutHome = ['demo', 'devnet', 'ext-prover', 'winning-prover', 'version'];
+	const withoutHome = ['demo', 'devnet', 'ext-prover'];
 	for (const command of program().commands) {
 		const line = `poster-node ${command.name()}`;
 		const expected = withoutHome.includes(command.name()) ? line : `sudo ${line}`;

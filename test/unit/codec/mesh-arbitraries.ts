@@ -207,6 +207,10 @@ export const envelope: fc.Arbitrary<Envelope> = fc
 	)
 	.map(([head, rest]) => ({ ...head, ...rest }) as Envelope);
 
+const byAuthor = (fields) =>
+	fc
+		.uniqueArray(plain({ author: node, ...fields }), { selector: (e) => e.author, maxLength: 3 })
+		.map(by((e) => e.author));
 const shortHashes = fc.uniqueArray(hex(8), { maxLength: 5 }).map(by((h) => h));
 export const digest = plain({
 	rosterVersion: u32,
@@ -227,6 +231,7 @@ export const digest = plain({
 			{ selector: (c) => c.key, maxLength: 4 },
 		)
 		.map(by((c) => c.key)),
+	extensions: byAuthor({ hash }),
 });
 export const pull = plain({
 	roster: fc.boolean(),
@@ -246,4 +251,7 @@ export const pull = plain({
 			{ selector: (c) => c.key, maxLength: 3 },
 		)
 		.map(by((c) => c.key)),
+	extensions: byAuthor({
+		known: fc.array(plain({ key: hex(4), incarnation: u32, sequence: u53 }), { maxLength: 3 }),
+	}),
 });

@@ -49,7 +49,6 @@ const sector = { number: u32, commR: hash };
 const challenge = { proofType: fc.constantFrom(10, 13), miner: u53, randomness: hex(31).map((start) => `${start}3f`) };
 const winning = plain({ ...challenge, proofType: fc.constant(0), sector: plain(sector) });
 const vanilla = fc.constant(new Uint8Array(proofShape(0).vanillaBytes));
-const known = few(plain({ key: hex(4), incarnation: u32, sequence: u53 }));
 const peer = plain({
 	id: node,
 	name: hex(8),
@@ -86,16 +85,8 @@ const FORMATS = {
 	envelope: [envelope, (value) => sealEnvelope(value, sign), (sent) => decodeEnvelope(sent).envelope],
 	roster: [roster, (value) => sealRoster(value, sign), (sent) => decodeRoster(sent).roster],
 	manifest: [ascending(plain({ ...sector, updated: fc.boolean() }), 'number'), encodeManifest, decodeManifest],
-	digest: [
-		withOptional(digest, { extensions: ascending(plain({ author: node, hash }), 'author') }),
-		sync.encodeDigest,
-		sync.decodeDigest,
-	],
-	pull: [
-		withOptional(pull, { extensions: ascending(plain({ author: node, known }), 'author') }),
-		sync.encodePull,
-		sync.decodePull,
-	],
+	digest: [digest, sync.encodeDigest, sync.decodeDigest],
+	pull: [pull, sync.encodePull, sync.decodePull],
 	'pull answer': [
 		plain({ statements: few(plain({ bytes, ageMs: u53 })), roster: fc.option(bytes), more: fc.boolean() }),
 		sync.encodePullAnswer,

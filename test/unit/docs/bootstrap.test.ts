@@ -6,7 +6,7 @@ import { STATIC_UNIT } from '../../../scripts/static-unit.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 import { LOTUS_LATE_MS } from '../../../src/node/programs/lotus-miner/adapter/registration.ts';
-import { RELEASES } from '../../support/release.ts';
+import { assertKept, PROMISED } from '../../support/release.ts';
 
 const folder = join(import.meta.dirname, '../../../bootstrap');
 const page = readFileSync(join(folder, 'README.md'), 'utf8');
@@ -59,19 +59,17 @@ test('containers restart after a reboot although their nodes exited with code 0'
 	assert.match(readFileSync(join(folder, 'compose.yaml'), 'utf8'), /^ {2}restart: unless-stopped$/m);
 });
 
-test('the playbook still uses the variables and paths of every release', () => {
+test('the playbook still uses the promised variables and paths', () => {
 	const files = globSync('ansible/**/*.yaml', { cwd: folder, exclude: ['**/inventory.example.yaml'] });
 	const text = files.map((file) => readFileSync(join(folder, file), 'utf8')).join('\n');
 	const code = text.replace(/^\s*#.*/gm, '');
 	// A name before a colon is only a definition.
 	const used = code.match(/\bposter_\w+\b(?!:)/g);
-	for (const release of RELEASES.filter((one) => one.has('playbook'))) {
-		const { variables, paths } = release.read('playbook');
-		release.assertKept('variables', variables, used);
-		release.assertKept(
-			'paths',
-			paths,
-			paths.filter((path) => code.includes(path)),
-		);
-	}
+	const { variables, paths } = PROMISED.read('playbook');
+	assertKept('variables', variables, used);
+	assertKept(
+		'paths',
+		paths,
+		paths.filter((path) => code.includes(path)),
+	);
 });

@@ -1,35 +1,38 @@
-/** The codes of each release still exist. Scripts and alert rules match on them. */
+/** The promised codes still exist. Scripts and alert rules match on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/process/exit.ts';
-import { DECISION_NAMES } from '../../../src/core/api/decisions.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
-import { WAIT_REASONS } from '../../../src/domain/wait-reasons.ts';
 import { DOUBTS } from '../../../src/node/monitoring/verdict/path/evidence.ts';
-import { RELEASES } from '../../support/release.ts';
-import { alarmCodes, literalsIn, sourceOf } from './source.ts';
+import { assertKept, PROMISED } from '../../support/release.ts';
+import { alarmCodes, sourceOf } from './source.ts';
 
-for (const release of RELEASES.filter((one) => one.has('codes'))) {
-	const codes = release.read('codes');
+const codes = PROMISED.read('codes');
+const source = sourceOf('src/**/*.ts') + sourceOf('native/*/src/**/*.rs');
+/** The node composes some names from the worker's code or from another key. */
+const stemOf = (name: string): string => name.replace(/^repair-|Concerned$/, '');
+/** serde writes the fields of Rust in camel case, and its variants in kebab case. */
+const spelling = (name: string): string => stemOf(name).replace(/[-_]/g, '').toLowerCase();
+const wordsIn = (code: string): string[] => [...new Set(code.match(/\w+(-\w+)*/g))];
 
-	test(`the alarms, verdict causes, reasons and decisions of ${release.name} exist`, () => {
-		release.assertKept('alarms', codes.alarms, alarmCodes());
-		release.assertKept('verdict causes', codes.verdictCauses, ['cause', ...DOUBTS]);
-		release.assertKept('reasons not to claim', codes.whyNotUs, Object.keys(WAIT_REASONS));
-		release.assertKept('reasons not to send', codes.whyNoMessage, literalsIn(sourceOf('src/core/**/*.ts')));
-		release.assertKept('decisions', codes.decisions, DECISION_NAMES);
-		if (codes.meshWaits === undefined) return;
-		const waits = literalsIn(sourceOf('src/node/operations/control/*.ts'));
-		release.assertKept('reasons why the mesh waits', codes.meshWaits, waits);
-	});
+test('the promised alarms, verdict causes and Prometheus rules exist', () => {
+	assertKept('alarms', codes.alarms, alarmCodes());
+	assertKept('verdict causes', codes.verdictCauses, DOUBTS);
+	assertKept('rules', codes.prometheusAlerts, wordsIn(sourceOf('bootstrap/**/*.{yml,yaml}')));
+});
 
-	test(`the documented errors of ${release.name} exist and keep their exit codes`, () => {
-		const errors = Object.keys(codes.errors);
-		release.assertKept('errors', errors, literalsIn(sourceOf('src/**/*.ts')));
-		assert.partialDeepStrictEqual(EXIT, codes.exit);
-		assert.deepEqual(
-			Object.fromEntries(errors.map((code) => [code, exitCodeOf(new PosterError(code, ''))])),
-			codes.errors,
-		);
-	});
-}
+test('the promised errors exist and keep their exit codes', () => {
+	const errors = Object.keys(codes.errors);
+	assertKept('errors', errors.map(spelling), wordsIn(source).map(spelling));
+	assert.partialDeepStrictEqual(EXIT, codes.exit);
+	assert.deepEqual(
+		Object.fromEntries(errors.map((code) => [code, exitCodeOf(new PosterError(code, ''))])),
+		codes.errors,
+	);
+});
+
+test('the source still has the promised names that a short run does not show', () => {
+	const keys = Object.values<string[]>(PROMISED.read('json-keys')).flatMap((paths) => wordsIn(paths.join(' ')));
+	const names = [...keys, ...codes.rareKeys, ...codes.values, ...codes.workerCodes];
+	assertKept('names', names.map(spelling), wordsIn(source).map(spelling));
+});

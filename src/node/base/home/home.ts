@@ -52,8 +52,6 @@ export interface HomePaths {
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
-	/** Where the worker of an earlier release keeps its self-test results. The current worker does not use it. */
-	readonly decoded: string;
 	/** Segments of the flight recorder. */
 	readonly recorder: string;
 	/** The URL and token of the running node's control API. */
@@ -116,7 +114,6 @@ export function homePaths(folder: string): HomePaths {
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),
 		spool: join(root, 'spool'),
-		decoded: join(root, 'decoded'),
 		recorder: join(root, 'recorder'),
 		control: join(root, 'control.json'),
 		lock: join(root, 'lock'),

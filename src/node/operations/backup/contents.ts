@@ -23,13 +23,22 @@ export async function* storeItems(store: Store): AsyncGenerator<Item> {
 	}
 }
 
-/** Caches, and files that belong to one run. Old invitation records would reopen used and revoked invitations. */
+/**
+ * Caches, and files that belong to one run. Old invitation records would reopen used and revoked invitations.
+ * `decoded` is a cache in homes from before release 0.5.
+ */
 function isTransient(paths: HomePaths, path: string): boolean {
-	const { store, spool, decoded, recorder, testParameters, invitations, control, lock } = paths;
-	const others = ['workers', 'sector-index', 'dashboard.json', 'dashboard.port', 'quarantine.json', 'gpus.json'].map(
-		(name) => join(paths.root, name),
-	);
-	const all = [store, spool, decoded, recorder, testParameters, invitations, control, lock, ...others];
+	const { store, spool, recorder, testParameters, invitations, control, lock } = paths;
+	const others = [
+		'workers',
+		'sector-index',
+		'dashboard.json',
+		'dashboard.port',
+		'quarantine.json',
+		'gpus.json',
+		'decoded',
+	].map((name) => join(paths.root, name));
+	const all = [store, spool, recorder, testParameters, invitations, control, lock, ...others];
 	return all.includes(path) || path.startsWith(`${store}.`) || basename(path).endsWith('.tmp');
 }
 

@@ -36,11 +36,15 @@ function findings({ meshAlarms = [], lostPath = '', poor = [] }) {
 		}),
 	};
 	const sender = (miner) =>
-		poor.includes(miner) ? fail(`${miner} is poor`, `Fund ${miner}.`) : ok(`${miner} can send`);
-	const path = (name) => (name === lostPath ? fail(`cannot read ${name}`, 'Mount it.') : ok(`${name} is readable`));
+		poor.includes(miner)
+			? { ...fail(`${miner} is poor`, `Fund ${miner}.`), alarm: { code: 'sender-refused', subject: miner } }
+			: ok(`${miner} can send`);
+	const path = (name) =>
+		name === lostPath
+			? { ...fail(`cannot read ${name}`, 'Mount it.'), alarm: { code: 'storage-unavailable', subject: name } }
+			: ok(`${name} is readable`);
 	const checks = {
 		sender: MINERS.map((miner) => ({ ...sender(miner), miner })),
-		// Like those of release 0.6, these findings do not name their alarm.
 		storage: PATHS.map((name) => ({ ...path(name), path: name })),
 		coverage: checkMeshCoverage({ peers: [{ roles: ['storage'] }] }, status),
 		alarms: [...checkAlarms({ running: { status } })],

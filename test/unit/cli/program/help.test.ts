@@ -11,11 +11,10 @@ test('--help lists each task once, with the subcommands that an operator must fi
 			[...block.matchAll(/^ {2}([a-z-]+(?: [a-z-]+)*)/gm)].map(([, name]) => name),
 		]),
 	);
-	const duplicates = ['version', 'winning-prover'];
 	assert.deepEqual(
 		[...groups.values()].flat().toSorted(),
 		[
-			...root.commands.map((command) => command.name()).filter((name) => !duplicates.includes(name)),
+			...root.commands.map((command) => command.name()),
 			...['help', 'roster invite', 'roster miner import', 'sectors repair', 'sectors give-up'],
 		].toSorted(),
 	);

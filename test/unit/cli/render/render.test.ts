@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { summaryText } from '../../../../src/cli/demo/summary.ts';
-import { renderClaims, waitNotes } from '../../../../src/cli/render/claims.ts';
+import { renderClaims as renderClaimsWith, waitNotes } from '../../../../src/cli/render/claims.ts';
 import { renderCompute } from '../../../../src/cli/render/compute.ts';
 import { renderNodes } from '../../../../src/cli/render/nodes.ts';
-import { renderStatus } from '../../../../src/cli/render/status.ts';
+import { renderStatus as renderStatusWith } from '../../../../src/cli/render/status.ts';
 import { renderTable } from '../../../../src/cli/render/table.ts';
 import type { ItemView, View } from '../../../../src/core/api.ts';
 import { deadlineIndex, epoch, partitionIndex } from '../../../../src/domain/ids.ts';
@@ -13,8 +13,10 @@ import { claimsReport, statusReport } from '../../../../src/node/operations/cont
 import { PHASES } from '../../../../src/node/operations/dashboard/page/partitions.ts';
 import { duration } from '../../../../src/text/format.ts';
 import { phaseText } from '../../../../src/text/phases.ts';
-import { holder, item, other, result, computeRun as run, self, submission, view } from '../../../support/views.ts';
+import { holder, item, result, computeRun as run, self, submission, view } from '../../../support/views.ts';
 
+const renderClaims = (report, width) => renderClaimsWith(report, width, []);
+const renderStatus = (report, wallMs) => renderStatusWith({ verdicts: [], meshAlarms: [], ...report }, wallMs);
 const lines = (text: string): string[] => text.split('\n');
 
 test('the claims table shows holder, progress, time left and wait reason', () => {
@@ -155,24 +157,6 @@ test('status says which slots are out of service, why, and what to do', () => {
 		'           cpu-0: unknown option. Build it again.',
 		'           cpu-1: gone',
 	]);
-});
-
-test('alarms show a partition as miner, deadline and index', () => {
-	const work = 'ab'.repeat(32);
-	const place = { miner: 'f01000', deadline: 1, partition: 0 };
-	const alarms = [
-		{ code: 'many-skips' as const, subject: work, facts: { ...place, skipped: 12 } },
-		{ code: 'bad-result' as const, subject: other, facts: { ...place, work } },
-		{ code: 'infeasible' as const, subject: 'capacity', facts: { items: 3 } },
-	];
-	const shown = [
-		'ALARM    A proof skips many sectors: miner=f01000 deadline=1 partition=0 skipped=12 [many-skips]',
-		`ALARM    A member produced an invalid proof: ${other} miner=f01000 deadline=1 partition=0 [bad-result]`,
-		'ALARM    The provers cannot finish before the close: capacity items=3 [infeasible]',
-		'See docs/alarms.md for the meaning and fix of each alarm.',
-	];
-	assert.deepEqual(lines(renderClaims(claimsReport(view([], { alarms }), 'n'))).slice(-4), shown);
-	assert.deepEqual(lines(renderStatus(statusReport(view([], { alarms }), facts, 1), 0)).slice(-4), shown);
 });
 
 test('only a ready node reports that nothing is due', () => {

@@ -23,11 +23,11 @@ test("a member's name cannot control the terminal or start a line", async () => 
 	const situation = situationOf([minerWith(1000, { 0: 1 })], [{ ...prover('a', 1), name }]);
 	const history = { totals, rows: [historyRow(0, { prover: name })] };
 	for (const text of [
-		renderClaims(claimsReport(view([item({ holders: [holder({ name })] })]), name)),
+		renderClaims(claimsReport(view([item({ holders: [holder({ name })] })]), name), undefined, []),
 		renderHistory(history),
 		historyCsv(history),
-		renderPlan(plan(situation, { lose: name })),
-		renderMaintenance(await maintenance(systemClock, situation, { node: name, minutes: 5 })),
+		renderPlan({ ...plan(situation, { lose: name }), verdicts: [] }),
+		renderMaintenance({ ...(await maintenance(systemClock, situation, { node: name, minutes: 5 })), verdicts: [] }),
 	]) {
 		assert.match(text, / forged/);
 		for (const raw of ['\u001b[2J', '\u009b', '\u202e', '\r', '\nforged']) assert.ok(!text.includes(raw), text);

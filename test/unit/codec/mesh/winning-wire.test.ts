@@ -32,7 +32,6 @@ test('requests round trip for every sector size and fit the size limit', () => {
 		const asks: readonly WinningRequest[] = [
 			{ kind: 'open', challenge },
 			{ kind: 'offer', proofType, miner: challenge.miner },
-			{ kind: 'prove', challenge, vanilla },
 			{ kind: 'prove', challenge, vanilla, maxAhead: 0 },
 		];
 		for (const ask of asks) {

@@ -7,14 +7,14 @@ import { CoreBench, idleRecord, published } from '../../../support/core.ts';
 const OTHERS = Array.from({ length: 33 }, (_, index) => `s${index}`);
 const ADDRESSES = { kind: 'ext', body: { key: 'addresses/', expires: 100_000, data: Uint8Array.of(0x80) } } as const;
 
-/** A storage node among 33 others, which have all started two minutes ago. Those in `older` publish no addresses. */
-function largeMesh(older: readonly string[] = []) {
+/** A storage node among 33 others, which have all started two minutes ago. */
+function largeMesh() {
 	const bench = new CoreBench(Object.fromEntries(['self', ...OTHERS].map((name) => [name, ['storage']])));
 	const beat = (name: string, ...suspects: string[]) =>
 		bench.receive(name, { kind: 'rec', body: idleRecord({ suspects: suspects.map((one) => bench.id(one)) }) }, 0);
 	const seconds = (count: number) => Array.from({ length: count }, () => bench.second()).flat();
 	for (const name of OTHERS) beat(name);
-	for (const name of OTHERS) if (!older.includes(name)) bench.receive(name, ADDRESSES, 0);
+	for (const name of OTHERS) bench.receive(name, ADDRESSES, 0);
 	seconds(120);
 	const down = () =>
 		new CoreReader(bench.state, () => bench.now).members().flatMap(({ name, isUp }) => (isUp ? [] : name));
@@ -26,10 +26,8 @@ function largeMesh(older: readonly string[] = []) {
 	return { bench, beat, seconds, down, unanswered };
 }
 
-test('a storage node sends fewer heartbeats, unless a member of an earlier release would take it for dead', () => {
-	const heartbeats = (older: string[]) => published(largeMesh(older).seconds(140), 'rec').length;
-	assert.ok(heartbeats([]) <= 2);
-	assert.ok(heartbeats(['s7']) >= 4);
+test('a storage node sends fewer heartbeats', () => {
+	assert.ok(published(largeMesh().seconds(140), 'rec').length <= 2);
 });
 
 test('quiet members stay up between their heartbeats, but not for ever', () => {

@@ -16,7 +16,6 @@ import {
 	SubmitBench,
 	secondsOf,
 	sectors,
-	workOf,
 } from '../../../support/submit-bench.ts';
 
 /** `5002` on the chain and in the mesh. */
@@ -66,17 +65,6 @@ test("a peer's message in an extension is adopted, survives a restart and is not
 	const effects = [...secondsOf(bench, 24), ...bench.see(LATE - 4), ...bench.see(LATE)];
 	assert.deepEqual(of(effects, 'prepare'), []);
 	assert.equal(of(effects, 'push')[0]?.cid, message.cid);
-});
-
-test('a pull from release 0.1 does not get the extension', () => {
-	const { bench } = signed(DIFFERENT);
-	const challenge = { key: workOf(0).key, announcements: [], results: [], submissions: [], refusals: [] };
-	const getsExtension = (version) => {
-		const pull = { roster: false, records: [], holdings: null, challenges: [challenge], ...version };
-		const [answer] = of(bench.give({ type: 'pull-asked', request: 1, peer: bench.id('p'), pull }), 'answer-pull');
-		return answer.statements.some(({ statement }) => statement.envelope.kind === 'ext');
-	};
-	assert.deepEqual([getsExtension({}), getsExtension({ extensions: [] })], [false, true]);
 });
 
 for (const inMpool of [false, true]) {

@@ -220,7 +220,7 @@ test("a relay cannot move the epoch by overstating a record's age", () => {
 test("this node's record is served with its age", () => {
 	const bench = new CoreBench({ self: ['chain'], a: ['prover'] });
 	for (let i = 0; i < 3; i++) bench.second();
-	const pull = { roster: false, records: [bench.id('self')], holdings: null, challenges: [] };
+	const pull = { roster: false, records: [bench.id('self')], holdings: null, challenges: [], extensions: [] };
 	const [answer] = bench.give({ type: 'pull-asked', request: 1, peer: bench.id('a'), pull });
 	assert.ok(answer?.type === 'answer-pull');
 	assert.deepEqual(

@@ -1,7 +1,6 @@
 /** A mesh that is too large to be fully connected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SharedValues } from '../../../../src/node/base/messaging/shared-values.ts';
 import { allOf } from '../../../sim/whole/faults/fault.ts';
 import {
 	connectionsOf,
@@ -125,24 +124,13 @@ test('a partly connected mesh', async (t) => {
 		assert.ok(connectionsOf(world, slow).size < world.running.length - 1);
 	});
 
-	await t.test('connects every member to one that can only dial out, and to one of release 0.6', async ({ mock }) => {
+	await t.test('connects every member to one that can only dial out', async () => {
 		const hidden = world.machine('storage-4');
-		const older = world.machine('storage-6');
-		for (const machine of [hidden, older]) await machine.stop();
+		await hidden.stop();
 		world.network.behindNat.add(hidden.id);
 		await hidden.start();
-		await seconds(1);
-		const { publish } = SharedValues.prototype;
-		const startMs = world.network.get(hidden.id).clock.wallMs();
-		mock.method(SharedValues.prototype, 'publish', function (type, subject, value) {
-			const { pathLists: _, ...profile06 } = value;
-			publish.call(this, type, subject, value.startedWallMs >= startMs ? profile06 : value);
-		});
-		await older.start();
-		await seconds(15);
-		for (const machine of [hidden, older]) {
-			const others = world.running.filter(({ id }) => !connectionsOf(world, machine).has(id));
-			assert.deepEqual(namesOf(others), [machine.name]);
-		}
+		await seconds(16);
+		const others = world.running.filter(({ id }) => !connectionsOf(world, hidden).has(id));
+		assert.deepEqual(namesOf(others), [hidden.name]);
 	});
 });

@@ -36,7 +36,7 @@ export function paramsOf(processors: readonly Pick<Processor, 'envs'>[]): string
 
 /** An entry that calls this mesh must not become one of its provers. */
 export function callsMesh({ bin = '', args }: Processor): boolean {
-	return basename(bin) === 'poster-node' || args.includes('ext-prover') || args.includes('winning-prover');
+	return basename(bin) === 'poster-node' || args.includes('ext-prover');
 }
 
 /** Damocles looks a bare name up in PATH. The result is absolute, because a service has another PATH. */

@@ -32,17 +32,16 @@ test('a submitter on another roster version delays a message by two epochs at mo
 	assert.equal(of(bench.see(NOW + limits.turnEpochs), 'prepare').length, 1);
 });
 
-test('a submitter without the key gives up its turn only to an available submitter that knows the rule', () => {
+test('a submitter without the key gives up its turn only to an available submitter', () => {
 	const keyless = (miners) => ({ key: 'keyless/', data: encodeCbor(miners), expires: challenge.close });
 	for (const [other, chain, prepares] of [
 		[[], true, 0],
 		[[], false, 1],
 		[[MINER], true, 1],
-		[undefined, true, 1],
 	]) {
 		const bench = new SubmitBench();
 		bench.receive('other', { kind: 'rec', body: idleRecord({ chain }) }, NOW);
-		if (other !== undefined) bench.receive('other', { kind: 'ext', body: keyless(other) }, NOW);
+		bench.receive('other', { kind: 'ext', body: keyless(other) }, NOW);
 		bench.give({ type: 'publish-extension', ...keyless([MINER]) });
 		bench.prove(0);
 		assert.equal(of(bench.see(NOW), 'prepare').length, prepares, JSON.stringify([other, chain]));

@@ -1,7 +1,6 @@
 /** How alarms become incidents, and how those reach a receiver. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
@@ -38,7 +37,6 @@ test("a recovery's alarm names its miner and deadline, and not its job id", () =
 	const fixture = new AlertsFixture();
 	fixture.alarms.a = [alarm];
 	assert.equal(fixture.shown()[0].subject, 'f01000 deadline 3');
-	assert.match(renderAlarms([alarm])[0], /pushed: miner=f01000 deadline=3 method=DeclareFaultsRecovered/);
 });
 
 test('a receiver that was down raises an alarm and then gets what it missed, once', async () => {

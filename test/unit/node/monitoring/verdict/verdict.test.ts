@@ -137,7 +137,6 @@ const DOUBTS = [
 	['rehearsal-off', (mesh) => (mesh.member('chain').profile.rehearsal.enabled = false), false],
 	['rehearsal-off', (mesh) => (mesh.member('a').profile.rehearsal.proves = false), false],
 	['earlier-release', (mesh) => (mesh.member('a').profile = null), false],
-	['earlier-release', (mesh) => delete mesh.member('chain').profile.rehearsal, false],
 	['role-missing', (mesh) => (mesh.member('chain').profile.submits = []), true],
 	['role-missing', ({ state }) => Object.assign(state.summaries[0], { lostWith: {}, holders: [] }) && state.members.splice(1, 1), true],
 	['state-unread', ({ state }) => (state.summaries = []), true],
@@ -308,14 +307,6 @@ test('a fault that stops every proof sets the cause, power and time left, despit
 		mesh.raise('chain', code, 'f01000');
 		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft });
 	}
-});
-
-test('the warning of release 0.6 about a silent lotus-miner leaves the verdict unknown', () => {
-	const mesh = meshOf();
-	mesh.state.modeOf = () => 'watch';
-	attach(mesh, 'a', 'lotus');
-	mesh.raise('chain', 'requests-missing', 'f01000', { severity: 'warning' });
-	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
 });
 
 test('a watched lotus-miner without a prover of its own needs an adapter', () => {
@@ -548,11 +539,6 @@ test("a fault of the mesh's sender is only a warning for a miner in watch mode",
 	attach(mesh, 'a', 'lotus');
 	const { id } = mesh.raise('chain', 'sender-refused', 'f01000', { reason: 'The wallet is locked.' });
 	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['safe', 'warning']);
-});
-
-test('the verdict is unknown on a member that is not told which storage nodes have the sectors', () => {
-	const mesh = meshOf(undefined, [{ ...minerWith(1000, { 0: 1 }), paths: [], lostWith: {} }]);
-	assert.equal(mesh.verdict().state, 'unknown');
 });
 
 test('in standby, sectors that the mesh reads only through the miner software are not safe', () => {

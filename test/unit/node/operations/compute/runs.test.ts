@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
 import { challengeKey } from '../../../../../src/codec/mesh/work-id.ts';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, epoch, hex32, monoMs, partitionIndex } from '../../../../../src/domain/ids.ts';
 import { type Challenge, challengeKeyOf } from '../../../../../src/domain/work.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
-import { dryRunClient } from '../../../../../src/node/operations/compute/dry-runs.ts';
 import { COMPUTE_RUNS, ComputeRuns } from '../../../../../src/node/operations/compute/runs.ts';
 import { serveDryRuns } from '../../../../../src/node/proving/chain/dry-run-exchange.ts';
-import { MemoryNetwork } from '../../../../support/fakes/memory-mesh.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
@@ -20,7 +19,7 @@ const sender = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 /** On a node without a chain, whose roster has these miners. */
 const runsOf = (...miners) => runsWith(miners, {});
 
-/** No chain node answers queries, so runs are announced unchecked: by `announce`, or with the protocol of release 0.1. */
+/** `announce` plays the chain node. */
 function runsWith(miners, { view: shown = () => view([]), members = [], announce, ...change }): ComputeRuns {
 	const roster = { network: 'testing', miners: miners.map((miner) => ({ miner, sender })) };
 	const parts = {
@@ -37,10 +36,11 @@ function runsWith(miners, { view: shown = () => view([]), members = [], announce
 		hasFullNode: announce !== undefined,
 		provers: () => [{ id: self }, ...members],
 		nonce: () => 1,
+		checkDeadline: async () => ({ sectors: [] }),
 		...change,
 	};
-	const client = dryRunClient(parts, { ask: () => Promise.reject(new PosterError('chain-no-node', 'none')) });
-	return new ComputeRuns({ ...parts, dryRuns: { ...client, ...(announce && { announceUnchecked: announce }) } });
+	const plan = async () => (announce ? { challenge, due } : Promise.reject(new PosterError('chain-no-node', 'none')));
+	return new ComputeRuns({ ...parts, dryRuns: { plan, announce } });
 }
 
 test("an unknown miner is refused with the roster's miners, even without a full node", async () => {
@@ -56,7 +56,7 @@ test("an unknown miner is refused with the roster's miners, even without a full 
 
 test('the miner may be omitted only if the roster has exactly one', async () => {
 	const asked = { deadline: deadlineIndex(1), submit: false };
-	await assert.rejects(runsOf(1000).start(asked), (error) => isPosterError(error, 'compute-no-chain'));
+	await assert.rejects(runsOf(1000).start(asked), { code: 'chain-no-node' });
 	await assert.rejects(runsOf(1000, 1001).start(asked), (error) => isPosterError(error, 'compute-which-miner'));
 });
 
@@ -99,6 +99,7 @@ test('a run whose announcement never arrives fails and is retracted', async () =
 test('a cancelled run stays cancelled', async () => {
 	const { runs, events } = announcing();
 	const id = await runs.start(asked);
+	await turn();
 	assert.equal(runs.cancel(id), true);
 	await until('it was taken back', () => events.length > 0);
 	assert.equal(runs.cancel(id), true);
@@ -141,9 +142,9 @@ test('a run fails and is retracted when no prover is available', async () => {
 
 test('a run fails without a wait if the miner has no prover, and says how to add one', async () => {
 	const clock = { ...systemClock, sleep: () => assert.fail('the run waits') };
-	const { runs, events } = announcing({ clock, provers: () => [] });
+	const { runs } = announcing({ clock, provers: () => [] });
 	const id = await runs.start(asked);
-	await until('it was taken back', () => events.length > 0);
+	await until('it ended', () => runs.state(id)?.state === 'failed');
 	assert.match(runs.state(id).error, /no prover for f01000.*start --bootstrap/s);
 });
 
@@ -179,30 +180,12 @@ test('submit is refused on a node without a full node', async () => {
 	);
 });
 
-test('a chain node announces a run only for the nodes of its miner, and retracts it for its requester', async () => {
-	const network = new MemoryNetwork();
-	const here = network.node(self);
-	const there = network.node(other);
-	for (const node of [here, there]) {
-		node.mesh.setMembers([here, there].filter((each) => each !== node).map(({ id }) => ({ id, addresses: [] })));
-		await node.mesh.start({ gossip: () => 'accept', connected: () => undefined, disconnected: () => undefined });
-	}
-	await until('both are connected', () => here.peers.size === 1);
+test('only the member that requested a dry run can cancel it', async () => {
 	const taken: Challenge[] = [];
-	let isAllowed = false;
-	const service = serveDryRuns(there.streams, {
-		start: async () => ({ challenge, due }),
-		withdraw: (run) => taken.push(run),
-		allows: () => isAllowed,
-	});
-	const members = [{ id: other, roles: ['chain'], isReachable: true }];
-	const runs = runsWith([1000], { streams: here.streams, clock: hurried(1), members });
-	await assert.rejects(runs.start(asked), { code: 'compute-refused' });
-	isAllowed = true;
-	const id = await runs.start(asked);
-	assert.throws(() => service.cancel(challenge, other), { code: 'compute-unknown' }, 'only the requester cancels');
-	runs.cancel(id);
-	await until('it was taken back', () => taken.length > 0);
+	const service = serveDryRuns({ start: async () => ({ challenge, due }), withdraw: (run) => taken.push(run) });
+	await service.start({ nonce: challenge.nonce }, self);
+	assert.throws(() => service.cancel(challenge, other), { code: 'compute-unknown' });
+	service.cancel(challenge, self);
 	assert.deepEqual(taken, [challenge]);
 });
 

@@ -24,21 +24,21 @@ const LARGE = WINDOW_TYPES['window-64GiB'];
 
 /** Each member is able unless its entry says otherwise. The miner has 64 GiB sectors. */
 async function report(entries) {
-	const members = entries.map(({ name, roles, version = '0.5.0', state = 'up', configured = roles }) => ({
+	const members = entries.map(({ name, roles, state = 'up', configured = roles }) => ({
 		id: name,
 		name,
 		roles,
 		state,
 		slots: 1,
 		miners: [],
-		profile: { version, roles: configured, submits: [] },
+		profile: { roles: configured, submits: [] },
 	}));
 	const roster = () => ({ version: 2, miners: [{ miner, sender }], peers: members });
 	const handlers = new Map();
 	for (const {
 		name,
 		roles,
-		version,
+		isSilent,
 		types = [LARGE],
 		slotMiners = null,
 		sectors = [1],
@@ -63,7 +63,7 @@ async function report(entries) {
 			workers: { verifier: { keys: async () => types.map((proofType) => ({ proofType })) } },
 			queries: { handle: (_query, handler) => handlers.set(name, handler) },
 		};
-		if (version === undefined) serveRoleChecks(parts);
+		if (!isSilent) serveRoleChecks(parts);
 	}
 	const ask = async (id, _query, request) =>
 		handlers.get(id)?.(request) ?? Promise.reject(new PosterError('query-unknown', 'unknown query'));
@@ -90,19 +90,19 @@ test("another sector size is reported for each prover and submitter that lacks t
 	assert.match(submitter, /^c: it has no verifying key for 64GiB/);
 });
 
-test('a member that is down, unconfigured, empty, unfunded or older does not count', async () => {
+test('a member that is down, unconfigured, empty, unfunded or silent does not count', async () => {
 	const { storage, submitter } = await report([
 		{ name: 'down', roles: ['storage'], state: 'down' },
 		{ name: 'bare', roles: ['storage'], configured: [] },
 		{ name: 'empty', roles: ['storage'], sectors: [] },
 		{ name: 'late', roles: ['storage'], rosterVersion: 1 },
 		{ name: 'poor', roles: ['chain', 'submitter'], fault: { reason: 'no funds', advice: 'Fund it.' } },
-		{ name: 'old', roles: ['chain', 'submitter'], version: '0.4.0' },
+		{ name: 'mute', roles: ['chain', 'submitter'], isSilent: true },
 	]);
 	assert.match(storage, /^down: it is down.*\nbare: its config has no \[storage\].*\nempty: it has found no sector/);
 	assert.match(storage, /\nempty: .*storage paths.*`poster-node sectors repair --miner f02000`/);
 	assert.match(storage, /\nlate: it has not received the roster/);
-	assert.match(submitter, /^poor: no funds. Fund it.\nold: it runs release 0.4.0, .* restart it/);
+	assert.match(submitter, /^poor: no funds. Fund it.\nmute: it did not answer/);
 });
 
 test('a failed check denies the roles that its alarm would stop, and no others', async () => {

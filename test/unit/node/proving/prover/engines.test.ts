@@ -254,27 +254,6 @@ test('after a device error, untried kernels get the job only with time for anoth
 	assert.deepEqual([await prove({ spareMs: 0 }), await prove()], ['sppark !', 'sppark bellperson !']);
 });
 
-test('an older worker that keeps to rust-fil-proofs is reported, and gets no further trials', async () => {
-	const { prove, idle, does, row, alarm } = await world({ version: '0.4.0', timed: STOCK_TIMED });
-	does.own = { engine: 'stock' };
-	assert.deepEqual([await idle(), await prove(), alarm(), row().engine], [[], 'own', null, 'stock']);
-	assert.match(row().fix, /this release's worker/);
-});
-
-test('an older GPU worker is reported, although it runs the kernels that the node asks for', async () => {
-	const { prove, row } = await world({ ...GPU, version: '0.4.0' });
-	assert.deepEqual([await prove(), row().kernels], ['sppark', 'sppark']);
-	assert.match(`${row().reason} ${row().fix}`, /needs more memory.*gpu_worker/);
-	for (const version of ['0.5.0', '0.10.0']) assert.equal((await world({ ...GPU, version })).row().fix, null);
-});
-
-test('the fallback within an older worker raises the alarm', async () => {
-	const { prove, does, alarm } = await world({ version: '0.4.0' });
-	does.own = { engine: 'stock', alarm: 'it gave up' };
-	assert.deepEqual([await prove(), await prove()], ['own', 'stock']);
-	assert.match(alarm(), /it gave up/);
-});
-
 test('an engine that has failed gets the job if rust-fil-proofs would be too late', async () => {
 	const ownTimed = { engine: 'own', device: 'cpu', whole: { p50Ms: 2 * MINUTE } };
 	for (const timed of [ownTimed, { ...STOCK_TIMED, whole: { p50Ms: 12 * MINUTE } }]) {

@@ -24,7 +24,6 @@ function plan(
 		config: parseConfig(text, join(root, 'config.toml')),
 		command: ['cpu-worker'],
 		gpuCommand: [process.execPath, WORKER, join(root, 'told')],
-		decoded: join(root, 'decoded'),
 		scratch: join(root, 'scratch'),
 		proofTypes: [10, 13],
 		winning,
@@ -75,9 +74,9 @@ test('a self-test gets its slot’s device, empty working directory and lock dir
 	}
 	const lines = (await readFile(join(root, 'told'), 'utf8')).trimEnd().split('\n');
 	const told = lines.map((line) => JSON.parse(line) as Told);
-	const words = (type: number): string[] => ['--own-dir', join(root, 'decoded'), '--proof-type', String(type), '--gpu'];
+	const words = (type: number): string[] => ['--proof-type', String(type), '--gpu'];
 	assert.deepEqual(
-		told.map(({ args }) => args.slice(-5)),
+		told.map(({ args }) => args.slice(-3)),
 		[10, 13, 10, 13].map(words),
 	);
 	for (const { args, env, cwd } of told) {

@@ -104,15 +104,9 @@ test("a slot's alarm keeps the released code of an invalid proof, and a later ha
 	assert.equal(alarms.list()[0].facts.severity, 'critical');
 });
 
-test('the saved timings and the advertised slots of an earlier release count', async () => {
+test('saved timings count without a sample', async () => {
 	assert.equal((await prover({ timedMs: MINUTE_MS })).state(), 'offered');
-	const { state, slots, published } = await prover({ timedMs: 36 * MINUTE_MS });
-	assert.equal(state(), 'withdrawn');
-	published.set('window', [{ proofTypes: [13], miners: null }]);
-	assert.deepEqual(
-		[13, 14].map((type) => slots.offer('window', type, 1000).state),
-		['offered', 'absent'],
-	);
+	assert.equal((await prover({ timedMs: 36 * MINUTE_MS })).state(), 'withdrawn');
 });
 
 test('a reserve slot counts only in place of the other slots, and only if it is fast enough', async () => {

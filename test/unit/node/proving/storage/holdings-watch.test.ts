@@ -19,9 +19,9 @@ function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1
 	const clock = new ManualClock();
 	const log = memoryLog();
 	const events: { miner: number }[] = [];
-	const blocks: unknown[] = [];
+	const provided: unknown[] = [];
 	const { alarms, changes } = recordedAlarms();
-	const directory = { provide: (_miner: number, provided: unknown) => blocks.push(provided) };
+	const directory = { provide: (_miner: number, hasSectors: boolean) => provided.push(hasSectors) };
 	const watch = new HoldingsWatch(
 		{ source: { holdings }, directory, alarms, clock, log },
 		{ miners: () => miners.map(actorId), name: () => 'store-1', enqueue: (event) => events.push(event) },
@@ -36,18 +36,18 @@ function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1
 			await idle();
 		}
 	};
-	return { watch, log, events, blocks, alarms, changes, rescans };
+	return { watch, log, events, provided, alarms, changes, rescans };
 }
 
 test('the first scan reports all sectors, and later scans report only changes', async (t) => {
 	const scans = [held([1, 1023, 1024, 70_000]), held([1, 1023, 1024, 70_000]), held([2, 1023])];
-	const { events, blocks, log, rescans } = watching(t, async () => scans.shift() ?? assert.fail());
+	const { events, provided, log, rescans } = watching(t, async () => scans.shift() ?? assert.fail());
 	await rescans(2);
 	assert.deepEqual(events, [
 		{ type: 'holdings', miner: 1001, sectors: Bitfield.of([1, 1023, 1024, 70_000]) },
 		{ type: 'holdings-changed', miner: 1001, added: Bitfield.of([2]), removed: Bitfield.of([1, 1024, 70_000]) },
 	]);
-	assert.deepEqual(blocks, [[0, 1, 68], [0]]);
+	assert.deepEqual(provided, [true, true]);
 	assert.deepEqual(
 		log.entries.filter(({ level }) => level === 'warn').map(({ facts }) => facts),
 		[{ miner: 1001, gone: 3, first: [1, 1024, 70_000] }],

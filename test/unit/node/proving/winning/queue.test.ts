@@ -2,10 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
-import { decodeCbor } from '../../../../../src/codec/cbor.ts';
-import { encodeWinningRequest, WINNING_PROTOCOL_1 } from '../../../../../src/codec/mesh/winning-wire.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
 import { WINNING_MEASURE_MAX_MS } from '../../../../../src/node/proving/winning/block-speed.ts';
@@ -184,26 +181,6 @@ test('a free prover goes before one that measures', async (t) => {
 	const { nodes, win, measure } = await meshOf(t, { a: 4_000, b: 5_000 });
 	await measure('a');
 	assert.deepEqual([await win('entry'), nodes.a.slot.deaths], [[5_000], 0]);
-});
-
-test('members with only version 1 of the protocol serve and are served', async (t) => {
-	const { nodes, win } = await meshOf(t, { old: 4_000 });
-	const { served } = nodes.old.streams;
-	const first = served.get(WINNING_PROTOCOL_1);
-	const fields = new Set();
-	const handler = async (peer, request, signal) => {
-		const answer = await first.handler(peer, request, signal);
-		fields.add([request, answer].map((bytes) => decodeCbor(bytes, limits.winningBytes, 'message').length).join());
-		return answer;
-	};
-	served.clear();
-	served.set(WINNING_PROTOCOL_1, { ...first, handler });
-	assert.deepEqual(await win('entry', 'entry'), [4_000, 8_000]);
-	assert.deepEqual(fields, new Set(['3,2', '6,2', '7,2']));
-	const open = encodeWinningRequest({ kind: 'open', challenge: challengeOf(1000) });
-	const options = { timeoutMs: 60_000, maxResponseBytes: limits.winningBytes };
-	const answer = await nodes.old.streams.call('entry', WINNING_PROTOCOL_1, open, options);
-	assert.equal(decodeCbor(answer, limits.winningBytes, 'answer').length, 2);
 });
 
 test('a request records its steps', async (t) => {

@@ -30,7 +30,6 @@ external = [
 			config: parseConfig(text, join(root, 'config.toml')),
 			command: ['poster-native'],
 			scratch: join(root, 'scratch'),
-			decoded: join(root, 'decoded'),
 		},
 	);
 	t.after(() => workers.close());
@@ -62,7 +61,6 @@ test('a slot runs on the cores that it is given', { skip: process.platform !== '
 			config: parseConfig(`[prover]\nslots = [{ worker = ${line}, cpus = "${core}" }]`, join(root, 'config.toml')),
 			command: ['poster-native'],
 			scratch: join(root, 'bound'),
-			decoded: join(root, 'decoded'),
 		},
 	);
 	t.after(() => workers.close());

@@ -33,7 +33,6 @@ function workers(t: TestContext, text: string, gpuCommand: readonly string[]): W
 			command: ['/nowhere'],
 			gpuCommand: [process.execPath, ...gpuCommand],
 			scratch: join(home, 'scratch'),
-			decoded: join(home, 'decoded'),
 		},
 	);
 	t.after(() => started.close());
@@ -47,7 +46,7 @@ function jobOf(fate: 'quick' | 'held' | 'dies' | 'leaves'): ProofJob {
 test('a GPU worker gets only its device, the engine setting and an empty directory', async (t) => {
 	const file = join(root, 'told');
 	const slots = `[{ kind = "gpu", device = 2 }, { kind = "gpu", device = 0, lock_dir = "${root}" }]`;
-	const text = `[prover]\nslots = ${slots}\n[proofs]\nengine = "own"\ndecoded = "/decoded"\n`;
+	const text = `[prover]\nslots = ${slots}\n[proofs]\nengine = "own"\n`;
 	await workers(t, text, [join(FAKES, 'told-worker.ts'), file]).requireProvers();
 	const lines = (await readFile(file, 'utf8')).trimEnd().split('\n');
 	const told = lines.map((line) => JSON.parse(line) as Told);
@@ -59,7 +58,7 @@ test('a GPU worker gets only its device, the engine setting and an empty directo
 		]),
 	);
 	for (const { args, env, cwd } of told) {
-		assert.deepEqual(args.slice(0, 6), ['prove', '--gpu', '--engine', 'own', '--own-dir', '/decoded']);
+		assert.deepEqual(args.slice(0, 4), ['prove', '--gpu', '--engine', 'own']);
 		assert.deepEqual([env.order, env.noGpu, cwd], ['PCI_BUS_ID', undefined, []]);
 	}
 });

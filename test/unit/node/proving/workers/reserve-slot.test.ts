@@ -26,10 +26,7 @@ test('a reserve slot is a CPU slot that follows the other slots', async () => {
 test('a reserve slot runs in the low mode, unless that would override engine = "stock"', async () => {
 	const modes = async (engine) => {
 		const config = await resolveConfig({ prover: { slots: [{}, reserve] }, proofs: { engine } }, '/config.toml');
-		const workers = startWorkers(
-			{ clock: new ManualClock(), log },
-			{ config, command: ['w'], scratch: '', decoded: '' },
-		);
+		const workers = startWorkers({ clock: new ManualClock(), log }, { config, command: ['w'], scratch: '' });
 		workers.setMemoryMode('streaming');
 		await workers.close();
 		return workers.slots.map(({ memory }) => memory);

@@ -84,12 +84,6 @@ test('a reserve slot fits beside one GPU in 32 GB, unless memory_bytes or the st
 	assert.ok(!fits(`slots = [${GPU}]\n[proofs]\nengine = "stock"`, 128));
 });
 
-test('the released key multiples_bytes is accepted, and reserves no memory', () => {
-	const config = parseConfig('[prover]\n[proofs]\nmultiples_bytes = 4000000000', '/c');
-	const workload = { ...wanted('', [10]), config, winning: [0] };
-	assert.equal(checkResources(workload, { ...plenty, memoryBytes: GB }), 'resident');
-});
-
 test('small-sector slots and external provers need no memory for large sectors', () => {
 	const small = wanted('slots = [{ proof_types = ["window-2KiB"] }]', [10, 13]);
 	const filter = { slot: 'cpu-0', proofTypes: [10], miners: null, readsOwnStorage: false };

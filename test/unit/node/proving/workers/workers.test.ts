@@ -29,7 +29,6 @@ function workers(t: TestContext, slots: string, behaviour: string, gpu?: string,
 			gpuCommand: gpu === undefined ? undefined : [process.execPath, WORKER, gpu],
 			// Two nodes never share one: each clears it when a worker starts.
 			scratch: join(root, `scratch-${scratches++}`),
-			decoded: join(root, 'decoded'),
 		},
 	);
 	t.after(() => started.close());

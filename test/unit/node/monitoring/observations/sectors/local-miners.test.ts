@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
-import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import {
@@ -34,12 +33,11 @@ test('a deleted sector is reported with its last place', async () => {
 	assert.partialDeepStrictEqual(await miners.pass(4), [{ facts: { sectors: '70000', node: 's1', path: '/b' } }]);
 });
 
-test('paths with one storage id are one copy, and a release 0.1 node counts by its published holdings', async () => {
-	const ask = () => Promise.reject(new PosterError('stream-reset', 'reset'));
+test('paths with one storage id are one copy', async () => {
 	const miners = localMiners(layout(), [
 		holder('s1', { ...a, id: 'nfs' }, b, { path: '/c', sectors: [3] }),
 		holder('s2', { ...a, path: '/mnt', id: 'nfs' }),
-		{ id: 'old', name: 'old', reachable: true, listed: Bitfield.of([2]), ask },
+		holder('s3', { path: '/d', sectors: [2] }),
 	]);
 	await miners.pass(1);
 	assert.partialDeepStrictEqual(miners.report().summary, { noHolder: 0, oneHolder: 2, lostWith: { s1: 2 } });

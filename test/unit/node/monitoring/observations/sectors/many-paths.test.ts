@@ -30,12 +30,11 @@ test("a summary lists the paths with the miner's sectors, and broken paths that 
 
 test('a storage node sends its list of paths only if the request lacks the current digest', async () => {
 	const store = holder('s1', ...disks({ 7: { sectors: [1] } }));
-	const ask = (extra) => store.ask(INVENTORY, { miner: MINER, run: '', since: 0, ...extra });
+	const ask = (extra) => store.ask(INVENTORY, { miner: MINER, run: '', since: 0, speeds: true, ...extra });
 	const { paths, digest } = await ask({ digest: '' });
 	assert.equal(paths.length, 2001);
 	const again = await ask({ digest });
 	assert.deepEqual([again.paths, again.speeds], [[], [{ position: 7, speed }]]);
-	assert.partialDeepStrictEqual((await ask({})).paths[1999], { path: '/disk-1999', problem: null, speed });
 });
 
 test('a member gets the lists of a summary only when they change, and the speeds of many paths less often', async (t) => {

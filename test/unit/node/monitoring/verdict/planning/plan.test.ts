@@ -268,7 +268,13 @@ function withReserve(minutes?: number) {
 	const accepts = { miners: null, proofTypes: [13] };
 	const times = minutes === undefined ? [] : [{ proofType: 13, p95Ms: minutes * MINUTE }];
 	const slots = [{ name: 'gpu-0-device-0', device: 'gpu', ...accepts }];
-	const profile = { roles: ['prover'], submits: [], slots, reserves: [{ name: 'reserve-1', times, ...accepts }] };
+	const profile = {
+		roles: ['prover'],
+		submits: [],
+		slots,
+		rehearsal: { enabled: true, proves: true },
+		reserves: [{ name: 'reserve-1', times, ...accepts }],
+	};
 	return prover('a', 10, { profile });
 }
 

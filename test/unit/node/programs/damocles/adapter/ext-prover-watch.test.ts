@@ -2,10 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { ADAPTER_REQUEST_MS } from '../../../../../../src/miner-protocols/adapter-list.ts';
-import {
-	EXT_PROVER_FORGET_MS,
-	ExtProverWatch,
-} from '../../../../../../src/node/programs/damocles/adapter/ext-prover-watch.ts';
+import { ExtProverWatch } from '../../../../../../src/node/programs/damocles/adapter/ext-prover-watch.ts';
 import { adapterPorts } from '../../../../../support/adapter-ports.ts';
 
 test('an ext-prover that stops announcing itself stays listed, with a critical alarm until it returns', () => {
@@ -17,17 +14,11 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 		return [...ports.alarms].map(([name, { severity }]) => `${name} ${severity}`);
 	};
 	watch.announced('window');
-	watch.requested('winning');
 	assert.deepEqual(after(limits.extProverSilenceMs - 1), []);
-	assert.deepEqual(after(1), ['damocles-window/ext-prover critical'], 'an older ext-prover never announces itself');
-	assert.equal(ports.adapters.list().length, 2);
+	assert.deepEqual(after(1), ['damocles-window/ext-prover critical']);
+	assert.equal(ports.adapters.list().length, 1);
 	watch.announced('window');
 	assert.deepEqual(after(0), []);
-	after(EXT_PROVER_FORGET_MS);
-	assert.deepEqual(
-		ports.adapters.list().map(({ name }) => name),
-		['damocles-window/ext-prover'],
-	);
 });
 
 test('a burst of requests changes the list once', () => {

@@ -5,10 +5,8 @@ import { holder, localMiners, partition } from '../../../../../../support/local-
 
 const SECTORS = [1, 2];
 
-/** `mount` is `older` for a member that does not report its mounts. */
 async function storageNode(name: string, address: string, id: string, mount) {
 	const node = holder(name, { path: '/store', id, sectors: SECTORS });
-	if (mount === 'older') return node;
 	await node.sectors.findMounts({ networkMounts: async () => new Map(mount === 'local' ? [] : [['/store', mount]]) });
 	return Object.assign(node, { profile: { machine: { addresses: [address], proxies: [] } } });
 }
@@ -16,8 +14,6 @@ async function storageNode(name: string, address: string, id: string, mount) {
 for (const [rule, ofServer, ofMain, mainId, lost] of [
 	["a mount needs the machine with its server's address", 'local', { server: '192.0.2.1' }, null, 2],
 	['a mount without a server needs the machine with the same store', 'local', { server: null }, 'a', 2],
-	['an older member has the store that another mounts', 'older', { server: '192.0.2.1' }, 'a', 2],
-	['an older member mounts the store that another has', 'local', 'older', 'a', 2],
 	['two mounts of one file server are spares for each other', { server: '192.0.2.9' }, { server: '192.0.2.9' }, 'a', 0],
 	['a mounted mirror is a spare', 'local', { server: '192.0.2.9' }, 'b', 0],
 	['a local mirror is a spare, even with a copied id', 'local', 'local', 'a', 0],
