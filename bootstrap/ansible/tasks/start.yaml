@@ -17,7 +17,7 @@
   changed_when: true
 
 - name: Let the node finish its proofs and stop
-  ansible.builtin.command: "{{ fleet_cli | format('stop --drain') }}"
+  ansible.builtin.command: "{{ fleet_cli | format('stop --drain' ~ (' --force' if poster_force | default(false) | bool else '')) }}"
   changed_when: true
   when: "'running' in fleet_state.stdout"
 

@@ -65,6 +65,10 @@ export function homeOption(): Option {
 		.default(personalHome(), "~/.poster-node, or the service's");
 }
 
+export function forceOption(): Option {
+	return new Option('--force', 'proceed even if that costs sectors');
+}
+
 export function jsonOption(): Option {
 	return new Option('--json', 'print the result as JSON');
 }

@@ -64,7 +64,7 @@ export async function rosterAdd(options: RosterAddOptions): Promise<void> {
 }
 
 export async function rosterSet(options: SigningOptions & PeerChange, idOrName: string): Promise<void> {
-	const { home: _, json: __, operatorKey: ___, ...peerChange } = options;
+	const { home: _home, json: _json, operatorKey: _operatorKey, force: _force, ...peerChange } = options;
 	// For the message, `addRoles` becomes "roles".
 	const names = Object.keys(peerChange).map((key) => key.replace(/^add/, '').toLowerCase());
 	if (names.length === 0) {

@@ -12,7 +12,7 @@ export const EXIT = {
 	home: 3,
 	/** The node is not running or does not respond. */
 	notRunning: 4,
-	/** Refused: token, signature, permission, membership. */
+	/** Refused: token, signature, permission, membership, or a loss of sectors. */
 	refused: 5,
 } as const;
 
@@ -28,7 +28,7 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	[/^(config-(params|path)|(prover|winning)-no-(params|key))$/, EXIT.failed],
 	[/^(node-not-running|invite-unreachable)$/, EXIT.notRunning],
 	[
-		/^(roster-(signature|older|members-older|edit-lost)|operator-(only|signature)|invite-(used|expired|revoked|altered|older-release)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*)$/,
+		/^(roster-(signature|older|members-older|edit-lost)|operator-(only|signature)|invite-(used|expired|revoked|altered|older-release)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*|would-lose-sectors)$/,
 		EXIT.refused,
 	],
 	[/^(recover|give-up|check|compute|commitments|locate|select|dry-run|cancel-dry-run)-refused$/, EXIT.refused],
@@ -67,6 +67,11 @@ export function errorJson(error: unknown): object {
 
 export function usageError(message: string, advice?: string): PosterError {
 	return new PosterError('usage', message, advice === undefined ? {} : { advice });
+}
+
+/** Refuses a command that would cost sectors. */
+export function lossError(cause: string, advice: string): PosterError {
+	return new PosterError('would-lose-sectors', cause, { advice: `${advice} To accept the loss, add --force.` });
 }
 
 function causes(error: Error): string[] {

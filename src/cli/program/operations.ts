@@ -51,6 +51,7 @@ export function addMaintenanceCommands(root: Command): void {
 	);
 	command(root, 'stop', 'shut the node down gracefully', ['stop', 'stop --drain'])
 		.option('--drain', 'finish open requests and running proofs first, and wait until the node has stopped')
+		.option('--force', 'stop at once and fail the open requests; with --drain, do not wait for a safe interval')
 		.action(async (options) => (await import('../commands/stop.ts')).stop(options));
 }
 

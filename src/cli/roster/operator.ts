@@ -21,6 +21,8 @@ import type { CommonOptions } from '../terminal/output.ts';
 export interface SigningOptions extends CommonOptions {
 	/** A key file to use instead of the home's. */
 	readonly operatorKey?: string;
+	/** Make the change even if it costs sectors. */
+	readonly force?: boolean;
 }
 
 /** Only root may be able to read the file of --operator-key. Rejects like `readSigningKey`. */

@@ -1,4 +1,5 @@
-/** The operator keeps each edit that raises no warning, and trusts a plan that fits. */
+/** The operator keeps each edit that is neither refused nor warned of, and trusts a plan that fits. */
+import assert from 'node:assert/strict';
 import { DEADLINE_EPOCHS } from './draw.ts';
 import { Outage } from './outage.ts';
 import type { Result, Trial } from './trial.ts';
@@ -6,7 +7,7 @@ import type { Result, Trial } from './trial.ts';
 /** The mesh has noticed a dead program by then. */
 const NOTICE_EPOCHS = 20;
 
-/** An edit that warns is left out, and the others are made again in a fresh world. */
+/** An edit that warns or is refused is left out, and the others are made again in a fresh world. */
 export async function keepSilentEdits(trial: Trial, edits = trial.case.edits): Promise<Result> {
 	if (edits.length === 0) return { outcome: 'untested', detail: 'every edit warns' };
 	const { part, begin } = trial.case;
@@ -16,7 +17,10 @@ export async function keepSilentEdits(trial: Trial, edits = trial.case.edits): P
 			await provider.runTo(provider.epoch + NOTICE_EPOCHS);
 		}
 		for (const line of edits) {
-			if (/^Warning/m.test(await provider.type(line))) return { warned: line };
+			const { code, stdout, stderr } = await provider.world.machine('main').cli(...line.split(' '));
+			provider.note(`main$ poster-node ${line}\n${stdout}${stderr}`);
+			if (/^Warning|add --force/m.test(stdout + stderr)) return { warned: line };
+			assert.equal(code, 0, stderr);
 			// The guide leaves it to the operator to stop a removed node.
 			const removed = /^roster remove (\S+)/.exec(line)?.[1];
 			if (removed !== undefined) provider.world.machine(removed).kill();

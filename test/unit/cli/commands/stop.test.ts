@@ -5,15 +5,15 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { stop } from '../../../../src/cli/commands/stop.ts';
 import { homePaths } from '../../../../src/node/base/home/home.ts';
 import { cli } from '../../../support/cli.ts';
 
 /** A home whose node has only these routes. */
 async function homeWith(t, routes) {
 	const server = createServer(({ url }, response) => {
-		if (url === '/events') response.flushHeaders();
-		else if (url in routes) response.end(JSON.stringify(routes[url]()));
+		const [path] = url.split('?');
+		if (path === '/events') response.flushHeaders();
+		else if (path in routes) response.end(JSON.stringify(routes[path]()));
 		else response.writeHead(404).end('{"error":{"code":"control-not-found","message":"no such path","advice":null}}');
 	}).listen(0, '127.0.0.1');
 	await once(server, 'listening');
@@ -28,41 +28,21 @@ async function homeWith(t, routes) {
 	return home;
 }
 
-test('stop --drain stops a release 0.1 node only after its last lease has ended', async (t) => {
-	const whys = [['own', 'own', 'leased'], ['own', 'result-known'], ['leased']];
-	let current = whys[0];
-	const leasesAtStop = [];
-	// The routes of release 0.1, which has neither /maintenance nor /drain.
-	const routes = {
-		'/status': () => ({ id: 'old', pid: 4711 }),
-		'/claims': () => {
-			current = whys.shift() ?? current;
-			return { claims: current.map((why) => ({ why })) };
-		},
-		'/stop': () => {
-			leasesAtStop.push(current.filter((why) => why === 'own').length);
-			return {};
-		},
-	};
-	const home = await homeWith(t, routes);
-
-	const { code, stdout, stderr } = await cli('stop', '--drain', '--json', '--home', home);
-	assert.equal(code, 0, stdout);
-	assert.deepEqual(JSON.parse(stdout), { stopping: true, pid: 4711, proofs: 2, failed: 0 });
-	assert.deepEqual(leasesAtStop, [0]);
-	assert.match(stderr, /Release 0\.1 cannot drain/);
-});
-
-test('stop --drain does not take a busy release 0.1 node for a stopped one', async (t) => {
-	let wait = new AbortController();
-	t.mock.method(AbortSignal, 'timeout', () => {
-		wait = new AbortController();
-		return wait.signal;
-	});
-	const home = await homeWith(t, {
-		'/status': () => ({ id: 'old', pid: 4711 }),
-		'/claims': () => ({ claims: [] }),
-		'/stop': () => wait.abort(),
-	});
-	await assert.rejects(stop({ home, drain: true }), { message: /did not answer in time/ });
+test('a drain needs --force if no safe interval begins soon, unless the deadlines are unknown', async (t) => {
+	for (const [report, flags, exit] of [
+		[{ interval: null }, [], 5],
+		[{ interval: { startInMs: 3_600_000 } }, [], 5],
+		[{ interval: null }, ['--force'], 0],
+		[{ interval: null, attached: ['f01000'] }, [], 0],
+	]) {
+		const drain = t.mock.fn(() => ({ proofs: 0, requests: 0 }));
+		const home = await homeWith(t, {
+			'/status': () => ({ id: 'a', pid: 4711 }),
+			'/maintenance': () => ({ node: 'a', problems: ['no-prover'], attached: [], ...report }),
+			'/drain': drain,
+		});
+		const { code, stderr } = await cli('stop', '--drain', ...flags, '--home', home);
+		assert.deepEqual([code, drain.mock.callCount()], [exit, exit === 0 ? 1 : 0], stderr);
+		assert.match(stderr, /Without it: no prover/);
+	}
 });

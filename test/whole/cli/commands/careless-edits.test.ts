@@ -1,4 +1,4 @@
-/** A careless roster edit is reported, and the printed commands bring the mesh back. */
+/** A careless roster edit is refused or reported, and the printed commands bring the mesh back. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -43,54 +43,62 @@ async function assertProves(world: World): Promise<void> {
 	for (const { message } of world.logs) assert.doesNotMatch(message, /undefined|NaN|^\S+( \S+)?$/);
 }
 
-test('an edit warns of what the mesh would lack, and its undo restores the mesh', SWEPT, async (t) => {
-	using world = await World.start(LAYOUT);
-	const [op] = world.machines;
-	await world.setMode(1001, 'standby');
-	await world.untilHealthy();
-	const content = async () => ({ ...(await op.get('/roster')).roster, version: 0, modes: await op.get('/modes') });
-	const before = await content();
-	for (const [edit, warning] of sweep(2, [
-		['remove chain', /no chain node for f01000 and f01001.*no submitter.*notifies nobody/s],
-		['set chain --roles chain', /no submitter/],
-		['set chain --miners f01000', /no chain node for f01001\./],
-		['set gpu --slots 0 --name other', /no prover/],
-		['set gpu --roles prover', /only gpu holds 50 sectors of f01000/],
-		['miner remove f01001', /no longer proves or watches f01001/],
-	] as const)) {
-		await t.test(edit, async () => {
-			const text = await run(op, `roster ${edit}`);
+test(
+	'an edit that costs sectors needs --force, warns of what the mesh would lack, and can be undone',
+	SWEPT,
+	async (t) => {
+		using world = await World.start(LAYOUT);
+		const [op] = world.machines;
+		await world.setMode(1001, 'standby');
+		await world.untilHealthy();
+		const content = async () => ({ ...(await op.get('/roster')).roster, version: 0, modes: await op.get('/modes') });
+		const before = await content();
+		for (const [edit, warning] of sweep(2, [
+			['remove chain', /no chain node for f01000 and f01001.*no submitter.*notifies nobody/s],
+			['set chain --roles chain', /no submitter/],
+			['set chain --miners f01000', /no chain node for f01001\./],
+			['set gpu --slots 0 --name other', /no prover/],
+			['set gpu --roles prover', /only gpu holds 50 sectors of f01000/],
+			['miner remove f01001', /no longer proves or watches f01001/],
+		] as const)) {
+			await t.test(edit, async () => {
+				// The software of f01001 still proves.
+				const isLoss = !/f01001|--miners f01000/.test(edit);
+				if (isLoss)
+					assert.match(await run(op, `roster ${edit}`, 5), /1 deadline of f01000 at risk.*Nothing was changed/s);
+				const text = await run(op, `roster ${edit}${isLoss ? ' --force' : ''}`);
+				await world.epochs(5);
+				await world.machine('chain').restart();
+				await follow(world, text.slice(text.indexOf('To undo')));
+				assert.match(text, warning);
+				await world.untilHealthy();
+				assert.deepEqual(await content(), before);
+			});
+		}
+		await t.test('a role in the roster alone, or on a member that is down, replaces nothing', async () => {
+			assert.deepEqual((await json(op, 'roster set copy --add-roles prover --slots 1')).warnings, []);
+			assert.match(await run(op, 'roster set gpu --slots 0 --force'), /no prover/);
+			await run(op, 'roster set gpu --slots 1');
+			const copy = world.machine('copy');
+			copy.editConfig((config) => Object.assign(config, { prover: {} }));
+			await copy.restart();
 			await world.epochs(5);
-			await world.machine('chain').restart();
-			await follow(world, text.slice(text.indexOf('To undo')));
-			assert.match(text, warning);
-			await world.untilHealthy();
-			assert.deepEqual(await content(), before);
+			await copy.stop();
+			await world.epochs(10);
+			assert.match(await run(op, 'roster set gpu --slots 0 --force'), /no running prover/);
+			await run(op, 'roster set gpu --slots 1');
 		});
-	}
-	await t.test('a role in the roster alone, or on a member that is down, replaces nothing', async () => {
-		assert.deepEqual((await json(op, 'roster set copy --add-roles prover --slots 1')).warnings, []);
-		assert.match(await run(op, 'roster set gpu --slots 0'), /no prover/);
-		await run(op, 'roster set gpu --slots 1');
-		const copy = world.machine('copy');
-		copy.editConfig((config) => Object.assign(config, { prover: {} }));
-		await copy.restart();
-		await world.epochs(5);
-		await copy.stop();
-		await world.epochs(10);
-		assert.match(await run(op, 'roster set gpu --slots 0'), /no running prover/);
-		await run(op, 'roster set gpu --slots 1');
-	});
-	assert.deepEqual((await json(op, 'roster remove copy')).warnings, []);
-	await assertProves(world);
-});
+		assert.deepEqual((await json(op, 'roster remove copy')).warnings, []);
+		await assertProves(world);
+	},
+);
 
 test('the fixes of several alarms about one member do not undo each other', LONG, async () => {
 	using world = await World.start(LAYOUT);
 	const [op] = world.machines;
 	await world.untilHealthy();
 	for (const name of ['gpu', 'chain']) {
-		await run(op, `roster set ${name} --roles bootstrap`);
+		await run(op, `roster set ${name} --roles bootstrap --force`);
 		await world.epochs(40);
 		const fixes = (await op.get('/alerts')).incidents.map(({ fix }) => fix);
 		await follow(world, fixes.join(' '));

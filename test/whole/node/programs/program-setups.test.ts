@@ -27,7 +27,7 @@ const start = (machines: readonly MachineLayout[], more: Partial<Layout> = {}): 
 	startHealthy(machines, { caller: 'lotus', miners: [MINER], epochMs: 5000, ...more });
 const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
 
-test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner restarts without it', async () => {
+test('`mode watch` is refused for DisableWindowPoSt, which holds until lotus-miner restarts without it', async () => {
 	using world = await start([{ ...complete('one'), hasAdapter: true }], { miners: [{ ...MINER, mode: 'standby' }] });
 	const lotus = lotusOf(world);
 	const node = world.machine('one');
@@ -36,7 +36,8 @@ test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner res
 	lotus.server.restart();
 	await expectNone(world, 6);
 	assert.doesNotMatch((await node.cli('mode')).stdout, /Warning/);
-	assert.match((await node.cli('mode', 'f01000', 'watch')).stdout, /Warning: .*DisableWindowPoSt = false/);
+	assert.match((await node.cli('mode', 'f01000', 'watch')).stderr, /DisableWindowPoSt = false.*add --force/s);
+	assert.match((await node.cli('mode', 'f01000', 'watch', '--force')).stdout, /Warning: .*DisableWindowPoSt = false/);
 	await expectNext(world, 'critical requests-missing');
 
 	writeFileSync(join(lotus.repo, 'config.toml'), '');

@@ -1,9 +1,11 @@
 /**
- * Warns before a roster edit or a change of mode. It forecasts the deadlines twice, and names those that only the
- * change would put at risk. It also says what a miner lacks for a standby that sends first.
+ * Checks a roster edit or a change of mode before it is made. It forecasts the deadlines twice, and names those that
+ * only the change would put at risk. If nothing else would prove them, the change is a loss, which the commands refuse.
+ * It also says what a miner lacks for a standby that sends first.
  *
  * Example: two provers share deadlines of 4 partitions, and need 10 minutes per proof. Without one of them, each
- * deadline would take 40 minutes, so its removal gets the warning "too slow".
+ * deadline would take 40 minutes, which is too slow. In active mode that is a loss. In standby mode it is a warning,
+ * because the miner software still proves.
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -16,13 +18,14 @@ import { coarseDuration, countOf } from '../../../../text/format.ts';
 import { minersText } from '../../../../text/lists.ts';
 import { queryMiner } from '../../../base/control/routes.ts';
 import { headline } from '../../alarms/incident.ts';
+import { provingOff } from '../../observations/miner-software/find-software.ts';
 import { probersOf } from '../miner-software.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 import { NO_ABSENCE } from './absence.ts';
 import { Forecast } from './forecast.ts';
 import { collectInBatches, outlooksOf, type WindowOutlook } from './outlook.ts';
 import { PlannedPath } from './planned-path.ts';
-import { whyNot } from './problems.ts';
+import { PROBLEMS, whyNot } from './problems.ts';
 import { type Window, windowsOf } from './windows.ts';
 
 const count = z.int().min(0);
@@ -38,6 +41,8 @@ export const Change = z.strictObject({
 	removed: z.array(z.string()).default([]),
 	/** The members whose entry in the roster changes. */
 	changed: z.array(Grant).default([]),
+	/** The miners that leave the roster. */
+	removedMiners: z.array(queryMiner).default([]),
 	modes: z.record(queryMiner, z.enum(MODES)).default({}),
 	/** The miners whose standby will send before the miner software can. Nodes before release 0.15 refuse this key. */
 	sendingFirst: z.array(queryMiner).default([]),
@@ -47,15 +52,24 @@ type Change = z.infer<typeof Change>;
 /** A fault of one of these keeps the miner software from landing a proof. */
 const SOFTWARE_PATH: readonly Component[] = [...SOFTWARE, 'caller', 'caller-sender'];
 
-export async function changeWarnings(
+export interface ChangeReport {
+	readonly warnings: readonly string[];
+	/** Names the deadlines that would lose sectors, and the cause. Release 0.15 never sets it. */
+	readonly loss?: string | undefined;
+}
+
+export async function checkChange(
 	clock: Pick<Clock, 'nextTurn'>,
 	situation: Situation,
 	change: Change,
-): Promise<readonly string[]> {
+): Promise<ChangeReport> {
 	const changed = applyChange(situation, change);
 	const miners = situation.miners.filter((miner) => change.sendingFirst.includes(minerAddress(miner)));
 	const paths = miners.map((miner) => new PlannedPath(changed, miner));
-	return [...(await deadlineWarnings(clock, situation, changed)), ...sendingFirstWarnings(paths)];
+	const endangered = await endangeredWindows(clock, situation, changed);
+	const lost = endangered.filter(({ isLost }) => isLost);
+	const warning = describe(situation, endangered);
+	return { warnings: [warning ?? [], sendingFirstWarnings(paths)].flat(), loss: describe(situation, lost) };
 }
 
 function sendingFirstWarnings(paths: readonly PlannedPath[]): readonly string[] {
@@ -73,59 +87,90 @@ function sendingFirstWarnings(paths: readonly PlannedPath[]): readonly string[] 
 	return warnings;
 }
 
-/** Says nothing about a miner whose deadlines are unknown. */
-async function deadlineWarnings(
+interface Endangered extends Window {
+	readonly reason: string;
+	/** Neither the mesh nor the miner software would land its proofs. */
+	readonly isLost: boolean;
+}
+
+/** Finds nothing for a miner whose deadlines are unknown. */
+async function endangeredWindows(
 	clock: Pick<Clock, 'nextTurn'>,
 	situation: Situation,
 	changed: Situation,
-): Promise<readonly string[]> {
-	const { epoch, epochMs } = situation;
-	if (epoch < 0) return [];
+): Promise<readonly Endangered[]> {
+	if (situation.epoch < 0) return [];
 	const windows = windowsOf(situation).filter(({ partitions }) => partitions > 0);
+	const current = new Forecast(situation, NO_ABSENCE, windows);
 	// Each result has one entry for each of the `windows`, in their order.
-	const risksIn = (snapshot: Situation): Promise<readonly Risk[]> => {
-		const forecast = new Forecast(snapshot, NO_ABSENCE, windows);
-		const risks = outlooksOf(forecast).map((outlook) => riskOf(forecast, outlook));
+	const risksIn = (forecast: Forecast): Promise<readonly Risk[]> => {
+		const risks = outlooksOf(forecast).map((outlook) => riskOf(forecast, outlook, current));
 		return collectInBatches(clock, risks);
 	};
-	const before = await risksIn(situation);
-	const after = await risksIn(changed);
-	const endangered = after.flatMap((risk, i) => {
+	const before = await risksIn(current);
+	const after = await risksIn(new Forecast(changed, NO_ABSENCE, windows));
+	return after.flatMap((risk, i) => {
 		const reason = addedRisk(before[i] as Risk, risk);
-		return reason === undefined ? [] : { ...(windows[i] as Window), reason };
+		const isLost = [...risk.values()].every((failure) => failure?.isCertain);
+		return reason === undefined ? [] : { ...(windows[i] as Window), reason, isLost };
 	});
+}
+
+function describe({ epoch, epochMs }: Situation, endangered: readonly Endangered[]): string | undefined {
 	const [first] = endangered;
-	if (first === undefined) return [];
+	if (first === undefined) return undefined;
 	const deadlines = countOf(new Set(endangered.map(({ summary }) => summary)).size, 'deadline');
 	const miners = minersText([...new Set(endangered.map(({ miner }) => minerAddress(miner)))]);
 	const which = `Deadline ${first.summary.index} of ${minerAddress(first.miner)}`;
 	const closesIn = coarseDuration((first.close - epoch) * epochMs);
-	return [`this puts ${deadlines} of ${miners} at risk. ${which} closes in ${closesIn}: ${first.reason}.`];
+	return `this puts ${deadlines} of ${miners} at risk. ${which} closes in ${closesIn}: ${first.reason}.`;
 }
 
 /**
  * Two sides can land a deadline's proofs. Active mode relies on the mesh, watch and shadow mode on the miner software,
  * and standby on both. A risk has one entry for each such side: why it would fail, or undefined if it would work.
  */
-type Risk = ReadonlyMap<'mesh' | 'software', string | undefined>;
+type Risk = ReadonlyMap<'mesh' | 'software', Failure | undefined>;
 
-function riskOf({ situation, pathOf }: Forecast, outlook: WindowOutlook): Risk {
+interface Failure {
+	readonly reason: string;
+	/** False if lotus-miner would fall back to its own prover, which we cannot time. */
+	readonly isCertain: boolean;
+}
+
+/** `current` is the forecast before the change. */
+function riskOf({ situation, pathOf }: Forecast, outlook: WindowOutlook, current: Forecast): Risk {
 	const { miner, summary } = outlook.window;
 	const path = pathOf(miner);
 	// Sectors that nobody can read today must not hide what the change costs.
 	const problems = outlook.problems.filter((one) => one !== 'sectors-lost' || outlook.lostSectors > summary.atRisk);
 	const misfit = problems.length > 0 ? whyNot({ ...outlook, problems }) : undefined;
-	const faultOf = (components: readonly Component[]): string | undefined => {
-		const fault = components.flatMap((one) => path.faults(one)).at(0);
-		return fault && headline(fault);
-	};
-	const risk = new Map<'mesh' | 'software', string | undefined>();
-	if (isSubmitting(situation, miner)) risk.set('mesh', misfit ?? faultOf(['sender']));
-	if (situation.modeOf(miner) !== 'active') {
-		const isAttached = path.requesters().length > 0;
-		risk.set('software', faultOf(SOFTWARE_PATH) ?? (isAttached ? misfit : undefined));
-	}
+	const risk = new Map<'mesh' | 'software', Failure | undefined>();
+	if (isSubmitting(situation, miner)) risk.set('mesh', failureOf(misfit ?? faultOf(path, ['sender'])));
+	if (situation.modeOf(miner) !== 'active') risk.set('software', softwareFailure(path, current.pathOf(miner), misfit));
 	return risk;
+}
+
+/** `misfit` says why the mesh would not make the proofs. That matters only to software that requests them. */
+function softwareFailure(path: PlannedPath, before: PlannedPath, misfit: string | undefined): Failure | undefined {
+	const off = provingOff(path.software());
+	const fault = off ? `${off.reason} ${off.advice}`.replace(/\.$/, '') : faultOf(path, SOFTWARE_PATH);
+	if (fault !== undefined) return failureOf(fault);
+	// The change may remove the last adapter, while the software is still set to call it.
+	const requesters = [...before.requesters(), ...path.requesters()];
+	if (requesters.length === 0) return undefined;
+	const isServed = path.requesters().length > 0 && path.situation.miners.includes(path.miner);
+	const hasFallback = requesters.every(({ provesItself }) => provesItself);
+	return failureOf(isServed ? misfit : PROBLEMS['no-adapter'].text, !hasFallback);
+}
+
+function failureOf(reason: string | undefined, isCertain = true): Failure | undefined {
+	return reason === undefined ? undefined : { reason, isCertain };
+}
+
+function faultOf(path: PlannedPath, components: readonly Component[]): string | undefined {
+	const fault = components.flatMap((one) => path.faults(one)).at(0);
+	return fault && headline(fault);
 }
 
 /** The change matters if it breaks a side that worked, or gives up the last side that works. */
@@ -133,13 +178,13 @@ function addedRisk(before: Risk, after: Risk): string | undefined {
 	const workedBefore = [...before.keys()].filter((side) => before.get(side) === undefined);
 	if (workedBefore.length === 0) return undefined;
 	const [newFailure] = workedBefore.flatMap((side) => after.get(side) ?? []);
-	if (newFailure !== undefined) return newFailure;
+	if (newFailure !== undefined) return newFailure.reason;
 	// For example, the operator leaves standby for watch mode while the miner software is down.
-	const reasons = [...after.values()];
-	return reasons.every((reason) => reason !== undefined) ? reasons[0] : undefined;
+	const failures = [...after.values()];
+	return failures.every((failure) => failure !== undefined) ? failures[0]?.reason : undefined;
 }
 
-function applyChange(situation: Situation, { removed, changed: grants, modes }: Change): Situation {
+function applyChange(situation: Situation, { removed, changed: grants, removedMiners, modes }: Change): Situation {
 	const members = situation.members
 		.filter(({ id }) => !removed.includes(id))
 		.map((member) => {
@@ -147,5 +192,11 @@ function applyChange(situation: Situation, { removed, changed: grants, modes }: 
 			if (grant === undefined) return member;
 			return { ...member, roles: grant.roles, slots: grant.slots, miners: grant.miners.map(actorId) };
 		});
-	return { ...situation, members, modeOf: (miner: ActorId) => modes[minerAddress(miner)] ?? situation.modeOf(miner) };
+	const miners = situation.miners.filter((miner) => !removedMiners.includes(minerAddress(miner)));
+	return {
+		...situation,
+		members,
+		miners,
+		modeOf: (miner: ActorId) => modes[minerAddress(miner)] ?? situation.modeOf(miner),
+	};
 }

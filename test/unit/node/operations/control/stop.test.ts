@@ -42,8 +42,8 @@ test('a signal stops a node without callers at once', () => {
 	assert.ok(node.stopped);
 });
 
-test('a signal and a drain refuse new calls, and keep the slots until the last proof is delivered', async () => {
-	for (const begin of [({ signal }) => signal(), ({ post }) => post('/drain')]) {
+test('a signal, `stop` and a drain refuse new calls, and keep the slots until the last proof is delivered', async () => {
+	for (const begin of [({ signal }) => signal(), ({ post }) => post('/stop'), ({ post }) => post('/drain')]) {
 		const { node, wait, ...ways } = running(1);
 		await begin(ways);
 		wait(60_000);
@@ -69,9 +69,9 @@ test('a call that never ends delays a stop only up to its bound', async () => {
 	}
 });
 
-test('`stop` ends the wait of a drain', async () => {
+test('`stop --force` ends the wait of a drain', async () => {
 	const { node, post } = running(2);
 	assert.deepEqual(await post('/drain'), { proofs: 0, requests: 2 });
-	await post('/stop');
+	await post('/stop?force');
 	assert.ok(node.stopped);
 });

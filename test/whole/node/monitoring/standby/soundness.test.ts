@@ -146,7 +146,7 @@ for (const [owners, sent] of sweep(1, [
 	});
 }
 
-test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves the rest of it', LONG, async () => {
+test('a slow mesh overtakes a batch with skips, and `mode shadow` lets it send the rest', async () => {
 	const softwareMachines = [
 		{ name: 'store', stores: ['/b'] },
 		{ name: 'gpu', proves: 'window' },
@@ -156,11 +156,9 @@ test('a slow mesh overtakes a batch with skips, and the warning of `mode` saves 
 	node.hardware.proveMs = 12 * EPOCH_MS;
 	world.callers[0].part('store').kill();
 	await world.runTo(open + 10);
-	const { stderr } = await node.cli('mode', 'f01000', 'shadow');
-	const [, command] = /only part of .*?`poster-node (mode \w+ \w+)/.exec(stderr.replaceAll(/\s+/g, ' '));
-	await world.runTo(open + 25);
-	assert.deepEqual((await world.verdicts())[0].rescue.proofs, { ready: 1, due: 1 });
-	await node.cli(...command.split(' '));
+	const { stdout, stderr } = await node.cli('mode', 'f01000', 'shadow');
+	assert.match(stderr, /Waiting until the open deadline of f01000 has landed/);
+	assert.match(stdout, /f01000: shadow/);
 	assert.equal(await sentByMesh(world), 3);
 });
 

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Change, changeWarnings } from '../../../../../../src/node/monitoring/verdict/planning/change.ts';
+import { Change, checkChange } from '../../../../../../src/node/monitoring/verdict/planning/change.ts';
 import { maintenance } from '../../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { minerWith, prover, situationOf, takenOver } from '../../../../../support/operations.ts';
@@ -141,7 +141,8 @@ test('a change warns of the deadlines that it puts at risk, also beside sectors 
 	const miner = minerWith(1000, { 0: 2, 1: 4 });
 	miner.deadlines[1].atRisk = 3;
 	const base = situationOf([miner], provers);
-	const warnings = (situation, change) => changeWarnings(systemClock, situation, Change.parse(change));
+	const check = (situation, change) => checkChange(systemClock, situation, Change.parse(change));
+	const warnings = async (situation, change) => (await check(situation, change)).warnings;
 	const ids = provers.map(({ id }) => id);
 	assert.deepEqual(await warnings(base, { removed: ids.slice(2) }), []);
 	assert.match(String(await warnings(base, { removed: ids.slice(1) })), /1 deadline of f01000 .*Deadline 1 .*too slow/);
@@ -149,6 +150,19 @@ test('a change warns of the deadlines that it puts at risk, also beside sectors 
 	const slow = beside('lotus', situationOf([miner], provers.slice(2)), { mode: 'shadow' });
 	assert.deepEqual(await warnings(slow, { modes: { f01000: 'standby' } }), []);
 	assert.match(String(await warnings(slow, { modes: { f01000: 'active' } })), /too slow/);
+
+	// It is a loss only if nothing else would prove the deadline.
+	for (const [program, mode, isAttached, change, isLost] of [
+		['lotus', 'active', false, { removed: ids.slice(1) }, true],
+		['lotus', 'standby', false, { removed: ids.slice(1) }, false],
+		['lotus', 'watch', true, { removed: ids.slice(1) }, false],
+		['damocles', 'watch', true, { removed: ids.slice(1) }, true],
+		['damocles', 'watch', true, { removedMiners: ['f01000'] }, true],
+	]) {
+		const adapter = { caller: program, name: program, miners: null, window: true, lastRequestWallMs: null };
+		const report = await check(beside(program, base, { mode, adapters: isAttached ? [adapter] : [] }), change);
+		assert.deepEqual([report.warnings.length, report.loss !== undefined], [1, isLost], `${program} ${mode}`);
+	}
 });
 
 test('attached software must be back in time for the proofs that the mesh has made only with skips', async () => {

@@ -84,7 +84,7 @@ test('the only full node of an active mesh is back in time for the proofs', LONG
 });
 
 test(
-	'the time left holds for a rescue that takes longer than a restart, and leaving it too soon warns',
+	'the time left holds for a rescue that takes longer than a restart, and leaving it too soon is refused',
 	LONG,
 	async () => {
 		using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
@@ -95,9 +95,18 @@ test(
 		await world.until('the last epoch', async () => (await verdict()).epochsLeft === 1, 90);
 		await run(node, (await verdict()).rescue.command.replace('poster-node ', ''));
 		await assertNothingLost(world);
-		assert.match(await run(node, 'mode f01000 watch'), /Warning: this puts 1 deadline of f01000 at risk/);
+		assert.match(await run(node, 'mode f01000 watch', 5), /this puts 1 deadline of f01000 at risk/);
 	},
 );
+
+test('a drain waits until the deadline no longer needs the node', async () => {
+	using world = await start('active', {}, { ...ONE, proveMs: 16 * EPOCH_MS });
+	const node = world.machine('one');
+	await world.runTo(close - 20);
+	assert.match(await run(node, 'stop --drain'), /Waiting about .* a deadline needs this node now/);
+	await assertNothingLost(world);
+	await world.until('the node stops', () => !node.isRunning);
+});
 
 test('a rescue that comes too late for the open deadline says so', LONG, async () => {
 	using world = await start('standby', { caller: 'lotus' }, { ...ONE, proveMs: 16 * EPOCH_MS });
@@ -107,4 +116,5 @@ test('a rescue that comes too late for the open deadline says so', LONG, async (
 	await world.runTo(open + 3);
 	const [{ rescue }] = (await node.get('/verdicts')).verdicts;
 	assert.match(rescue.advice, /^The mesh cannot finish every proof before the close/);
+	await run(node, rescue.command.replace('poster-node ', ''));
 });
