@@ -146,7 +146,7 @@ for (const [owners, sent] of sweep(1, [
 	});
 }
 
-test('a slow mesh overtakes a batch with skips, and `mode shadow` lets it send the rest', async () => {
+test('a slow mesh overtakes a batch with skips, and `mode shadow` lets it send the rest', LONG, async () => {
 	const softwareMachines = [
 		{ name: 'store', stores: ['/b'] },
 		{ name: 'gpu', proves: 'window' },
@@ -156,6 +156,9 @@ test('a slow mesh overtakes a batch with skips, and `mode shadow` lets it send t
 	node.hardware.proveMs = 12 * EPOCH_MS;
 	world.callers[0].part('store').kill();
 	await world.runTo(open + 10);
+	assert.match((await node.cli('mode', 'f01000', 'shadow')).stderr, /cannot read the sectors.*add --force/s);
+	world.callers[0].part('store').start();
+	await world.runTo(open + 16);
 	const { stdout, stderr } = await node.cli('mode', 'f01000', 'shadow');
 	assert.match(stderr, /Waiting until the open deadline of f01000 has landed/);
 	assert.match(stdout, /f01000: shadow/);
