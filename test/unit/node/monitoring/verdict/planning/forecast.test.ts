@@ -33,6 +33,7 @@ function beside(program: string, base, { mode = 'watch', landing, adapters = [] 
 			submits: base.miners,
 			slots,
 			software,
+			rehearsal: { enabled: true, proves: true },
 			adapters: one.name === 'chain' ? adapters : [],
 		},
 	}));

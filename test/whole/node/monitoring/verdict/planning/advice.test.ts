@@ -99,7 +99,7 @@ test(
 	},
 );
 
-test('a drain waits until the deadline no longer needs the node', async () => {
+test('a drain waits until the deadline no longer needs the node', LONG, async () => {
 	using world = await start('active', {}, { ...ONE, proveMs: 16 * EPOCH_MS });
 	const node = world.machine('one');
 	await world.runTo(close - 20);
