@@ -16,6 +16,7 @@ import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DeadlineWatch, type SoftwareSources } from './deadlines/deadline-watch.ts';
 import { SoftwareFunds } from './funds/software-funds.ts';
 import { RecoveryWatch } from './recovery-watch.ts';
+import { addPostedSkips } from './skips/posted-skips.ts';
 
 /** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
 export function watchMinerSoftware(
@@ -53,6 +54,12 @@ export function watchMinerSoftware(
 		const paidBySoftware = views.filter(({ mode }) => sendsNothing(mode?.mode));
 		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
 		void tasks.run('callers/funds', () => funds.update(paidBySoftware, head.key));
+		for (const state of miners.flatMap((miner) => observers.health.state(miner) ?? [])) {
+			// A failed read is repeated at the next head.
+			void tasks.run(`callers/skips/${minerAddress(state.miner)}`, async () => {
+				await addPostedSkips({ chain: chain.client, history: observers.history }, state).catch(expected);
+			});
+		}
 		recoveries.updateAlarms(notActive);
 		for (const { miner } of views) {
 			void tasks.run(`callers/recoveries/${minerAddress(miner)}`, async (signal) => {

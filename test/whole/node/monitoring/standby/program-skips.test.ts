@@ -79,6 +79,17 @@ for (const mode of sweep(1, ['shadow', 'watch'] as const)) {
 	});
 }
 
+test('the history shows the skips of a program that beats an active mesh', async () => {
+	using world = await start('standby', { proveMs: 40 * EPOCH_MS });
+	await world.machine('one').cli('mode', 'active');
+	world.callers[0].skipped = [2];
+	await landed(world, 1);
+	await world.epochs(15);
+	assert.partialDeepStrictEqual((await world.machine('one').get('/history')).rows, [
+		{ outcome: 'posted', postedSkips: 1 },
+	]);
+});
+
 test('an open skip outlasts restarts, and the death of the member that saw the skip', LONG, async () => {
 	using world = await afterFirstSkip('standby', {
 		machines: [{ ...ONE, roles: ['storage', 'prover'] }, TWO, SPARE, { ...SPARE, name: 'late' }],

@@ -12,6 +12,9 @@ import type { Chain } from '../../../../../ports/chain.ts';
 import { readClosedDeadline } from '../../../../proving/chain/closed-deadline.ts';
 import type { DeadlineSectors, MinerState } from '../../sectors/api.ts';
 
+/** The state shows a proof from a deadline's last epoch this long after the close. */
+const CLOSING_EPOCHS = 2;
+
 export interface LandedProof {
 	readonly partition: number;
 	readonly proven: Bitfield;
@@ -22,6 +25,20 @@ export interface LandedProofs {
 	readonly proofs: readonly LandedProof[];
 	/** No further proof can land. */
 	readonly isComplete: boolean;
+}
+
+/** The previous deadline, with the epochs of the window that has just closed, and the open one. */
+export function recentDeadlines({ head, current, deadlines }: MinerState): DeadlineSectors[] {
+	const previous = deadlines.at(current.index - 1) as DeadlineSectors;
+	const closed = {
+		...previous,
+		challenge: previous.challenge - current.provingPeriod,
+		open: previous.open - current.provingPeriod,
+		close: previous.close - current.provingPeriod,
+	};
+	const isReadable = closed.open > 0 && head.height >= closed.close + CLOSING_EPOCHS;
+	const open = deadlines[current.index] as DeadlineSectors;
+	return (isReadable ? [closed, open] : [open]).filter(({ partitions }) => partitions.length > 0);
 }
 
 /** `deadline` has the epochs of its open window, or of the one that has just closed. Rejects with `chain-…`. */

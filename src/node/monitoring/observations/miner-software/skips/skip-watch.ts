@@ -14,18 +14,15 @@
  * Example: lotus-miner skips sector 2 of the store A in deadline 1, and the operator repairs the cause. In shadow mode,
  * its next proof of A ends the skip. In standby mode the mesh sends that proof first, so the operator must end it.
  */
-import { minerAddress } from '../../../../../codec/chain/address.ts';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
 import { type ActorId, epoch } from '../../../../../domain/ids.ts';
 import { sendsNothing, softwareProves } from '../../../../../domain/mode.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import type { Needs } from '../../../../base/node-base.ts';
-import type { History } from '../../history/history.ts';
-import { rowKey } from '../../history/row.ts';
 import type { MemberDirectory } from '../../members/members.ts';
 import type { DeadlineSectors, Health, MinerState, Stores } from '../../sectors/api.ts';
 import { meshPosts } from '../deadlines/activity.ts';
-import { type LandedProof, type LandedProofs, readLandedProofs } from './landed-proofs.ts';
+import { type LandedProof, type LandedProofs, readLandedProofs, recentDeadlines } from './landed-proofs.ts';
 import {
 	ended,
 	idOfStore,
@@ -38,12 +35,9 @@ import {
 
 /** The skipped sectors of each store that the mesh tries to read. One that passes is enough. */
 const SAMPLE_SECTORS = 8;
-/** The state shows a proof from a deadline's last epoch this long after the close. */
-const CLOSING_EPOCHS = 2;
 
 interface SkipSources extends Needs<'core' | 'log' | 'values'> {
 	readonly chain: Chain;
-	readonly history: Pick<History, 'get' | 'add'>;
 	readonly health: Pick<Health, 'state' | 'check'> & Stores;
 	readonly members: Pick<MemberDirectory, 'list'>;
 	/** True if the mesh has seen a fault of the miner's software since this challenge. */
@@ -78,10 +72,7 @@ export class SkipWatch {
 				recordSkips(this.#sources, affected, skips);
 			}
 		}
-		for (const [close, { proofs }] of seen) {
-			if (close < state.current.open) seen.delete(close);
-			for (const proof of proofs) this.#addToHistory(miner, close, proof);
-		}
+		for (const close of seen.keys()) if (close < state.current.open) seen.delete(close);
 	}
 
 	/** Returns the skips that the deadline's new proofs begin or end. */
@@ -164,26 +155,6 @@ export class SkipWatch {
 		const wasRead = (store: string): boolean => proven.get(store)?.isSubsetOf(elsewhere) === false;
 		return earlier.filter(({ store }) => !skipped.has(store) && wasRead(store)).map(ended);
 	}
-
-	#addToHistory(miner: ActorId, close: number, { partition, skipped }: LandedProof): void {
-		const { history } = this.#sources;
-		const row = history.get(rowKey({ work: '', kind: 'post', miner: minerAddress(miner), close, partition }));
-		if (row?.outcome === 'posted') history.add({ ...row, postedSkips: skipped.size });
-	}
-}
-
-/** The previous deadline, with the epochs of the window that has just closed, and the open one. */
-function recentDeadlines({ head, current, deadlines }: MinerState): DeadlineSectors[] {
-	const previous = deadlines.at(current.index - 1) as DeadlineSectors;
-	const closed = {
-		...previous,
-		challenge: previous.challenge - current.provingPeriod,
-		open: previous.open - current.provingPeriod,
-		close: previous.close - current.provingPeriod,
-	};
-	const isReadable = closed.open > 0 && head.height >= closed.close + CLOSING_EPOCHS;
-	const open = deadlines[current.index] as DeadlineSectors;
-	return (isReadable ? [closed, open] : [open]).filter(({ partitions }) => partitions.length > 0);
 }
 
 /** Splits the sectors by the stores that have them, from store ids to keys. A store without any is left out. */
