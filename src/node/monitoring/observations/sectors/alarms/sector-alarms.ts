@@ -10,10 +10,11 @@
  */
 
 import type { Alarm, Diagnosis } from '../../../../../domain/alarms.ts';
+import { Bitfield } from '../../../../../domain/bitfield.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { softwareProves } from '../../../../../domain/mode.ts';
 import { coarseDuration, countOf, powerText } from '../../../../../text/format.ts';
-import type { DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
+import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from '../api.ts';
 import type { Faults } from '../chain/fault-watch.ts';
 import { PAUSE_SHARE } from '../checks/read-pause.ts';
 import type { Place } from '../copies/copies.ts';
@@ -143,8 +144,7 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const first = Iterator.from(describedFaults).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
 	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
-	// A sector without a usable copy that is neither at risk nor arriving needs no proof: it is faulty and undeclared.
-	const lost = summary.noHolder - summary.atRisk - (summary.arriving ?? 0);
+	const lost = lostIn(summary);
 	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
 	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
 	// `unusable` covers only the first few faults. If there are more, the summary's count is used instead.
@@ -157,7 +157,7 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	};
 	const fix = chooseFix();
 	const declarationAdvice = softwareProves(situation.mode)
-		? `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`
+		? 'The mesh declares recoveries only in active mode, so make your miner software declare the good ones before the cutoff. If it is late, `poster-node alerts` shows how.'
 		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
 	return {
 		code: 'sectors-faulty',
@@ -173,6 +173,7 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			sectors,
 			count: faulty,
 			recovering,
+			deadlineToCheck: deadlineWithLostFile(summary, state, unusable, describedFaults) ?? deadline,
 			node: copy?.node ?? 'unknown',
 			path: copy?.path ?? 'unknown',
 			powerBytes: faulty * sectorSize,
@@ -180,6 +181,26 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			epochsLeft,
 		},
 	};
+}
+
+/** A sector without a usable copy that is neither at risk nor arriving needs no proof: it is faulty and undeclared. */
+function lostIn({ noHolder, atRisk, arriving = 0 }: Coverage): number {
+	return noHolder - atRisk - arriving;
+}
+
+function hasFaultAmong({ deadlines }: MinerState, index: number, sectors: Bitfield): boolean {
+	return deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
+}
+
+/** The deadline with the next cutoff may have only good sectors, so that its `check` would find nothing to repair. */
+function deadlineWithLostFile(
+	{ deadlines }: MinerSummary,
+	state: MinerState,
+	unusable: readonly number[],
+	faults: Bitfield,
+): number | undefined {
+	const sectors = unusable.length > 0 ? Bitfield.of(unusable.slice(0, 1)) : faults;
+	return deadlines.find((one) => lostIn(one) > 0 && hasFaultAmong(state, one.index, sectors))?.index;
 }
 
 /** Sectors that are declared recovered wait for their next proof, so their time runs until its close. */
@@ -191,9 +212,8 @@ function nextRecoveryProof(summary: MinerSummary): TimeLeft {
 /** The next cutoff for declaring one of these faulty sectors recovered. */
 function nextCutoff(summary: MinerSummary, state: MinerState, sectors: Faults['latest']): TimeLeft {
 	const { epoch, provingPeriod } = summary;
-	const hasSectors = (index: number): boolean =>
-		state.deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
-	const needsDeclaration = (one: DeadlineSummary): boolean => one.faulty > one.recovering && hasSectors(one.index);
+	const needsDeclaration = (one: DeadlineSummary): boolean =>
+		one.faulty > one.recovering && hasFaultAmong(state, one.index, sectors);
 	const cutoffOf = ({ faultCutoff }: DeadlineSummary): number =>
 		faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod);
 	return soonest(summary, needsDeclaration, cutoffOf);

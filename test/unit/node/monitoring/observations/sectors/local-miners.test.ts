@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
+import { incidentsOf } from '../../../../../../src/node/monitoring/alarms/describe.ts';
 import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import {
 	readDeadline,
@@ -67,6 +68,17 @@ test('sectors that were faulty before the start raise sectors-faulty, and not se
 	assert.partialDeepStrictEqual(alarms, [{ code: 'sectors-faulty', facts: { sectors: '2-3', epochsLeft: 2860 } }]);
 });
 
+test('the fix for faulty sectors checks the deadline with a lost file, although another has the next cutoff', async () => {
+	// With many good faults, the lost one is not among those that the alarm names.
+	for (const good of [[1], [...Array(2 * limits.sectorsNamed).keys()]]) {
+		const store = holder('s1', { path: '/a', sectors: good });
+		const miners = localMiners({ 5: [partition(good, good)], 9: [partition([900], [900])] }, [store]);
+		const [{ fix, deadline }] = incidentsOf(await miners.pass(10), 'chain', String, 0);
+		assert.equal(deadline, 5);
+		assert.match(fix, /check --miner f01000 --deadline 9 --faulty/);
+	}
+});
+
 test('one query returns the faulty sectors of all deadlines', async () => {
 	const miners = localMiners({ 1: [partition([1]), partition([2, 3], [3])], 5: [partition([4], [4])] });
 	await miners.pass(1);
@@ -84,7 +96,7 @@ test('in watch mode without storage nodes, faults raise one alarm, which leaves 
 		alarms.map(({ code }) => code),
 		['sectors-faulty'],
 	);
-	assert.match(alarms[0].facts.advice, /declares no recoveries in watch mode/);
+	assert.match(alarms[0].facts.advice, /make your miner software declare/);
 });
 
 test('a closed deadline is read at once and any other within 8 epochs, with at most 8 calls per epoch', async () => {
