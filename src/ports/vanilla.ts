@@ -25,6 +25,8 @@ export interface StorageProblem {
 	readonly advice?: string | undefined;
 	/** `denied`: the node has no permission. `listing`: a directory takes longer to list than a scan may take. */
 	readonly cause?: 'denied' | 'listing';
+	/** The operator has removed the path from its list. The node keeps it until a reload, or until its worker is replaced. */
+	readonly removal?: 'needs-reload' | 'under-way';
 }
 
 /** What the worker measured in its recent reads from one storage path. */

@@ -91,7 +91,7 @@ export class LocalSource implements VanillaSource {
 		const others = [...this.#inheritedProblems(miner, holdings.problems), ...this.#workers.unserved];
 		const problems = others.length === 0 ? holdings.problems : [...holdings.problems, ...others];
 		this.#outages = new Set(problems.filter(({ kind }) => kind !== 'slow').map(({ path }) => path));
-		return { ...holdings, problems };
+		return { ...holdings, problems: this.#withRemovals(problems) };
 	}
 
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {
@@ -126,6 +126,16 @@ export class LocalSource implements VanillaSource {
 
 	#assignQueues(paths: readonly string[]): void {
 		for (const path of paths) if (!this.#queues.has(path)) this.#queues.set(path, this.#queues.size);
+	}
+
+	/** Returns the same list if no path is being removed, because the miners share it. */
+	#withRemovals(problems: readonly StorageProblem[]): readonly StorageProblem[] {
+		const leaving = new Set(this.#workers.current.paths).difference(new Set(this.#wanted.all));
+		if (leaving.size + this.dropped.length === 0) return problems;
+		return problems.map((problem) => {
+			if (leaving.has(problem.path)) return { ...problem, removal: 'under-way' };
+			return this.dropped.includes(problem.path) ? { ...problem, removal: 'needs-reload' } : problem;
+		});
 	}
 
 	/** The previous worker's problems that still hold. `found` are those of the worker in service. */

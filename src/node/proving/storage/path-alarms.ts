@@ -93,7 +93,7 @@ function tooSlowForBlocks(scans: ReadonlyMap<ActorId, Holdings>, blockMs: number
 
 function adviceFor(
 	node: string,
-	{ path, kind, cause, reason, advice: ownAdvice }: StorageProblem,
+	{ path, kind, cause, reason, advice: ownAdvice, removal }: StorageProblem,
 	hasSectors: boolean,
 	hasOnlyCopy: boolean,
 ): Omit<Diagnosis, 'reason'> {
@@ -105,17 +105,21 @@ function adviceFor(
 	if (!path.startsWith('/'))
 		return { advice: ownAdvice ?? `Make ${path} reachable from ${node}, with a token that it accepts.` };
 	if (cause === 'denied') return { advice: permissionAdvice(node, path, reason) };
+	if (removal === 'under-way')
+		return { advice: `${path} is already removed. This alarm ends when ${node} has scanned its other paths.` };
+	// Lotus and Damocles also drop a path from their list if it is only unmounted, so the node waits for a reload.
+	const remove = `${removal === undefined ? 'remove the path from the list of paths and ' : ''}run \`poster-node reload\``;
+	const step = removal === undefined && ({ step: 'paths' } as const);
 	if (hasSectors && !hasOnlyCopy) {
-		const advice = `Every sector of ${path} is also on another path of ${node}. If the store has moved, remove the old path and run \`poster-node reload\` there. If it is a mirror, repair its mount or disk.`;
-		return { advice, step: 'paths' };
+		const advice = `Every sector of ${path} is also on another path of ${node}. If the store has moved, ${remove} there. If it is a mirror, repair its mount or disk.`;
+		return { advice, ...step };
 	}
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	const restore = `On ${node}, restore the mount or disk of this path. \`poster-node doctor\` there tests it.`;
-	const remove = 'remove the path from the list of paths and run `poster-node reload`.';
 	const advice = hasSectors
-		? `${restore} ${LAST_RESORT} only if its sectors are gone for good, run \`${giveUp}\`. The mesh then sends its proofs without waiting for them, and they lose their power. Once they are faulty or on another node, ${remove}`
-		: `${restore} If the path is new, create ${path}/sealed. ${LAST_RESORT} if its sectors are gone for good, ${remove}`;
-	return { advice, step: 'paths' };
+		? `${restore} ${LAST_RESORT} only if its sectors are gone for good and any are reported as at risk, run \`${giveUp}\`. The mesh then sends its proofs without waiting for those, and they lose their power. Once none is at risk, ${remove}.`
+		: `${restore} If the path is new, create ${path}/sealed. ${LAST_RESORT} if its sectors are gone for good, ${remove}.`;
+	return { advice, ...step };
 }
 
 /** For files that give I/O errors on a path that is not known to be down. They may be intact. */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { LocalSource, PATH_PROBLEM_MS } from '../../../../../src/node/proving/storage/local-source.ts';
+import { pathAlarms } from '../../../../../src/node/proving/storage/path-alarms.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 
@@ -87,6 +88,24 @@ test('the alarm of a hung path outlasts the switch, and that of a removed path e
 	assert.deepEqual(await world.troubled(), ['/hung']);
 	world.clock.advance(PATH_PROBLEM_MS);
 	assert.deepEqual(await world.troubled(), []);
+});
+
+test('the alarm of a lost path advises only the steps of its removal that are left', async () => {
+	let listed = ['/old'];
+	const listPaths = async () => listed;
+	const world = await setUp([], listPaths);
+	const scanned = Promise.withResolvers();
+	world.scan = (generation) => (generation > 1 ? scanned.promise : [{ path: '/old', kind: 'unavailable', reason: '' }]);
+	const advice = async () => {
+		await world.held();
+		const holdings = { ...(await world.source.holdings(1000)), pages: new Map() };
+		return pathAlarms('s1', new Map([[1000, holdings]])).unavailable.get('/old').advice;
+	};
+	assert.match(await advice(), /for good, remove the path .* and run `poster-node reload`/);
+	listed = [];
+	assert.match(await advice(), /for good, run `poster-node reload`/);
+	world.source.configure([], listPaths);
+	assert.match(await advice(), /^\/old is already removed/);
 });
 
 test('a path does not inherit the read queue of a removed one', async () => {

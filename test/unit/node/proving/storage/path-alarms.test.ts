@@ -11,7 +11,7 @@ test('a store that has moved with every sector is to be removed, and one that ha
 		]);
 		return pathAlarms('s1', new Map([[MINER, holdings]])).unavailable.get('/old').advice;
 	};
-	assert.match(adviceWith([1, 2, 70_000]), /remove the old path/);
+	assert.match(adviceWith([1, 2, 70_000]), /has moved, remove the path/);
 	assert.doesNotMatch(adviceWith([1, 2, 70_000]), /restore|give-up/);
 	assert.match(adviceWith([1, 70_000]), /restore the mount .*give-up/);
 });
