@@ -33,7 +33,9 @@ export function renderCompute(state: ComputeState, width?: number): string {
 	if (state.error !== null && !hasRows) return `${title} was not proven.\n\n${state.error}`;
 
 	const proven = partitions.filter(({ proof }) => proof !== null).length;
-	const progress = `${proven} of ${countOf(partitions.length, 'partition')} proven`;
+	const skipped = partitions.reduce((sum, one) => sum + one.skipped.length, 0);
+	const skips = skipped > 0 ? `, ${countOf(skipped, 'sector')} skipped` : '';
+	const progress = `${proven} of ${countOf(partitions.length, 'partition')} proven${skips}`;
 	const lines = [`${title}: ${progress}, ${duration(wallMs)} (${state.state})`, ''];
 	if (state.error !== null) lines.push(state.error, '');
 	lines.push(renderTable(columns, partitions, width), '');
