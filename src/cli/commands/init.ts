@@ -30,6 +30,7 @@ import { PROGRAMS } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	attachmentFor,
+	checkWallets,
 	type Draft,
 	draftConfig,
 	isBesideMiner,
@@ -76,6 +77,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	await surveySoftware(survey);
 	const attachment = attach && (await attachmentFor(attach, survey, root));
 	const miners = minersOf(survey);
+	await checkWallets(options, options.sender);
 	const network = survey.findings.get('network') ?? 'mainnet';
 	// No deadline depends on a node that is not attached and has no sender. On the miner's own machine, its prover must
 	// therefore give way to the miner software.

@@ -1,7 +1,9 @@
 /** The flags of `init` and `start` that stand for config options. */
 import { join, resolve } from 'node:path';
+import { PosterError } from '../../../domain/errors.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
+import { readKeyFiles } from '../../../io/chain/key-file-wallet.ts';
 import { compact, type Table } from '../../base/config/load/normalize.ts';
 import { gpuSlots, RESERVE_SLOT } from '../../base/config/resolve/gpus.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
@@ -46,6 +48,22 @@ export async function flagLayer(
 			sector_sizes: flags.sectorSize,
 		},
 	});
+}
+
+/**
+ * Reads the key files of --wallet now, because the node would otherwise refuse them only at its start. With `senders`,
+ * each file must hold the key of one. Rejects `wallet-key-file`, `wallet-key-mode`.
+ */
+export async function checkWallets({ wallet = [] }: MachineFlags, senders?: readonly string[]): Promise<void> {
+	for (const path of wallet.filter((one) => one !== 'node')) {
+		const { keys, errors, directory } = await readKeyFiles([resolve(path)]);
+		if (errors[0] !== undefined) throw errors[0];
+		// A directory may get its keys later.
+		if (directory !== undefined || (senders?.some((sender) => keys.has(sender)) ?? true)) continue;
+		throw new PosterError('wallet-key-file', `${path} holds the key of ${[...keys.keys()]}, which is no --sender`, {
+			advice: 'Nothing was changed. Correct --sender, or give a file from `lotus wallet export SENDER`.',
+		});
+	}
 }
 
 /** `flagLayer` leaves --wallet out while no miner has a sender. */

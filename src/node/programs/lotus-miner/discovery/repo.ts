@@ -91,7 +91,8 @@ async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignF
 			origin: repo,
 			repos: isMiner ? [repo] : undefined,
 			software: isMiner ? { program: 'lotus', repo, api: endpoint && [endpoint] } : undefined,
-			minerApis: endpoint && [endpoint],
+			// A lotus-worker's repo has a datastore too, but its API is the worker's own.
+			minerApis: endpoint && (isMiner || !existsSync(join(repo, 'datastore'))) ? [endpoint] : undefined,
 			maxFee: config.fees?.maxwindowpostgasfee,
 		};
 	}

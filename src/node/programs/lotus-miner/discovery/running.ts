@@ -21,7 +21,7 @@ import { LOTUS_MINER_REPO } from './repo.ts';
 
 /**
  * A lotus-miner's repo does not name its miner. So we ask its API, and if that fails, list its sector files. The API in
- * any other repo, such as a worker's, is asked only if no source is a miner's repo or names a miner.
+ * any other repo is asked only if no source is a miner's repo or names a miner.
  */
 export async function findMiners(sources: readonly Source[], findings: Findings): Promise<Source[]> {
 	const isMinerRepo = ({ software }: Source): boolean => software?.program === 'lotus';

@@ -12,6 +12,7 @@ import { probeProgram } from '../../../../../src/node/monitoring/observations/mi
 import { checkSoftware } from '../../../../../src/node/operations/doctor/software.ts';
 import { residentCliWith } from '../../../../support/cli.ts';
 import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
+import { SENDER } from '../../../../support/founder.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 import { startCurio } from '../../../../support/programs/curio/real/cluster.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
@@ -138,6 +139,33 @@ test('a lotus-miner is recognized whichever sections its config has, and a worke
 		const { config } = await machine.init(...flags, machine.at(repo));
 		assert.equal(config.miner_software?.[0].repo, isMiner ? machine.at(repo) : undefined, repo);
 	}
+	// The address in a worker's repo is its own, which knows none of the miner's methods.
+	await machine.write({ 'worker/api': '/ip4/127.0.0.1/tcp/1/http' });
+	const { notes } = await machine.init(...flags.toSpliced(2, 2), machine.at('worker'));
+	assert.doesNotMatch(notes, /Skipped/);
+});
+
+test('--wallet refuses a file that is no key, or the key of another address', async (t) => {
+	const machine = await openMachine(t);
+	const PrivateKey = Buffer.alloc(32, 1).toString('base64');
+	const key = Buffer.from(JSON.stringify({ Type: 'secp256k1', PrivateKey })).toString('hex');
+	const init = async (text, sender) => {
+		await machine.write({ wallet: text });
+		const flags = [
+			'--full-node',
+			await openFullNode(t),
+			'--miner',
+			'f01002',
+			'--sender',
+			sender,
+			'--wallet',
+			machine.at('wallet'),
+		];
+		return (await machine.run('init', '--home', machine.at('home'), ...flags)).error?.message;
+	};
+	assert.match(await init('notes', SENDER), /is not usable as a key file/);
+	const [, address] = /holds the key of (f1\w+), which is no --sender/.exec(await init(key, SENDER));
+	assert.equal(await init(key, address), undefined);
 });
 
 test("each lotus-miner's entry has its own daemon, whichever full node the mesh uses", async (t) => {
