@@ -22,6 +22,18 @@ export type MinerMode = (
 	readonly earlierEpochs?: number | undefined;
 };
 
+/** Whether the miner software may still send a miner's WindowPoSt. Without a [[miner_software]] entry, it is `unrecorded`. */
+export interface OldWindowPost {
+	readonly state: 'may-send' | 'off' | 'unrecorded';
+	/** With `may-send`: why it does not count as off, and what to do about that. */
+	readonly missing?: string;
+}
+
+/** True if the miner is active while its software may still send. A rescue is no change-over, because it must not wait. */
+export function isChangeOver(setting: MinerMode, old: OldWindowPost['state'] | undefined): boolean {
+	return setting.mode === 'active' && setting.rescuedFrom === undefined && old === 'may-send';
+}
+
 /** True for the modes in which only another system submits. They need no sender. */
 export function sendsNothing(mode: string | undefined): boolean {
 	return mode === 'watch' || mode === 'shadow';

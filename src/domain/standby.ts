@@ -7,6 +7,7 @@
  */
 import { CHAIN_TIMING } from './chain-timing.ts';
 import { limits } from './limits.ts';
+import { isChangeOver, type MinerMode, type OldWindowPost } from './mode.ts';
 
 /**
  * - `first`: the miner software may skip sectors that the mesh has proven. Or the mesh has already sent one partition
@@ -23,6 +24,15 @@ const FIRST_FROM_EPOCHS = CHAIN_TIMING.challengeWindow - 4;
 /** True if `--before-close` leaves the miner software no time to send a batch that the mesh has proven whole. */
 export function isSetToSendFirst(beforeCloseEpochs: number): boolean {
 	return beforeCloseEpochs >= FIRST_FROM_EPOCHS;
+}
+
+/**
+ * The `--before-close` that applies, or undefined if standby's rules do not. A change-over has the earliest setting, so
+ * the mesh sends each whole batch at once, and otherwise leaves the miner software its time.
+ */
+export function standbyEpochsOf(setting: MinerMode, old: OldWindowPost['state'] | undefined): number | undefined {
+	if (setting.mode === 'standby') return setting.beforeCloseEpochs;
+	return isChangeOver(setting, old) ? CHAIN_TIMING.challengeWindow - 1 : undefined;
 }
 
 /** The first epoch in which the mesh may send. */

@@ -76,6 +76,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		members,
 		miners,
 		modeOf: () => 'active',
+		oldWindowPost: () => 'unrecorded',
 		hasSender: () => true,
 		standbyEpochs: () => undefined,
 		isBorrowed: () => false,
@@ -96,10 +97,9 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 	};
 }
 
-/** The mesh sees that the miner software runs, and makes no WindowPoSt. */
+/** The mesh has seen that the miner software makes no WindowPoSt. */
 export function takenOver(situation: Situation): Situation {
-	const machine = { address: 'curio:12300', namedBy: situation.members[0], isUp: true, proves: false, stores: null };
-	return { ...situation, probedMachines: () => [machine] };
+	return { ...situation, oldWindowPost: () => 'off' };
 }
 
 export function historyRow(index: number, change: Partial<HistoryRow> = {}): HistoryRow {

@@ -116,7 +116,7 @@ async function openNode(options: StartOptions, stack: AsyncDisposableStack): Pro
 	const sample = (): Promise<never> => Promise.reject(new PosterError('prover-cancelled', 'evaluate proves no sample'));
 	const services = { ...opened, workers: { ...opened.workers, sample } };
 	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
-	const modes = new MinerModes(node.operator);
+	const modes = new MinerModes(node.operator, () => ({ state: 'unrecorded' }));
 	const chain = buildChain(node, modes);
 	assert(chain !== undefined && node.chain !== undefined, 'evaluate has a full node');
 	const proving = await buildProving(node, chain);

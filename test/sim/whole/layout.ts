@@ -13,6 +13,8 @@ export interface MinerLayout {
 	readonly id: number;
 	/** A miner has a sender in the roster if the mesh may submit for it. Default: active. */
 	readonly mode?: Mode;
+	/** It is active, but its miner software still has WindowPoSt on. */
+	readonly isChangingOver?: boolean;
 	/** Sector numbers by deadline. */
 	readonly deadlines: Readonly<Record<number, readonly number[]>>;
 	/** Default 0. */
@@ -75,7 +77,7 @@ export interface Layout {
 	/** The first machine holds the operator key. */
 	readonly machines: readonly MachineLayout[];
 	readonly miners: readonly MinerLayout[];
-	/** The system that makes the blocks, and proves the miners that are not active. */
+	/** The system that makes the blocks. It starts with WindowPoSt on unless the mesh has taken the miner over. */
 	readonly caller?: CallerKind;
 	/** All machines of Curio, or the workers of lotus-miner, which itself has the remaining disks. */
 	readonly softwareMachines?: readonly SoftwareMachine[];
@@ -98,6 +100,9 @@ export interface Layout {
 }
 
 export const submits = ({ mode = 'active' }: MinerLayout): boolean => mode === 'active' || mode === 'standby';
+
+export const isTakenOver = ({ mode = 'active', isChangingOver }: MinerLayout): boolean =>
+	mode === 'active' && !isChangingOver;
 
 export const serves = ({ miners }: MachineLayout, miner: number): boolean => miners?.includes(miner) ?? true;
 

@@ -125,9 +125,9 @@ function awaitsObjections(state: SubmissionContext, partition: Partition, view: 
 }
 
 function whyWrongEpoch(state: SubmissionContext, partition: Partition, view: ChainView): UnsentReason | null {
-	// Standby has its own epochs, because it may have to be faster than the miner software.
-	const isStandby = view.mode?.mode === 'standby';
-	if (!isStandby && view.epoch < partition.item.open + limits.submitDelayEpochs) return 'too-early';
+	// Miner software that still sends may skip sectors, so the mesh may have to be faster. Standby has its own epochs.
+	const delayEpochs = view.oldWindowPost === 'may-send' ? 1 : limits.submitDelayEpochs;
+	if (view.mode?.mode !== 'standby' && view.epoch < partition.item.open + delayEpochs) return 'too-early';
 	if (isClosedElsewhere(state, partition)) return 'closed';
 	return view.epoch < progressOf(state, partition).retryEpoch ? 'refused-lately' : null;
 }

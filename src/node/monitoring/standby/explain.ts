@@ -50,5 +50,6 @@ export function sendsFirstText({ values, members, health }: Sources, miner: Acto
 	}[cause];
 	const end = since === Infinity ? repair : `epoch ${since}`;
 	// With `--before-close 59` the usual timing still sends whole batches first, so the text must not promise a wait.
-	return `tries to send ${proofs} first, because ${reason}. Standby returns to its usual timing with the first challenge after ${end}`;
+	const condition = cause === 'unwatched' ? ' if it has proven the whole batch' : '';
+	return `tries to send ${proofs} first${condition}, because ${reason}. Standby returns to its usual timing with the first challenge after ${end}`;
 }

@@ -5,7 +5,7 @@
  *
  * Invariant: a step that the miner software tries only once counts as `start`, because a later repair saves nothing.
  *
- * Example: a disk is gone. In active mode the mesh waits for it, so the step is `reading`. A watched lotus-miner skips
+ * Example: a disk is gone. After a take-over the mesh waits for it, so the step is `reading`. A watched lotus-miner skips
  * its sectors at the challenge, so the step is `start`.
  */
 import { limits } from '../../../domain/limits.ts';
@@ -15,7 +15,7 @@ import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { dueSectors } from '../observations/sectors/chain/due-sectors.ts';
 import { makesSoftwareSkip } from './miner-software.ts';
-import { isSubmitting } from './path/situation.ts';
+import { isSubmitting, softwareSends } from './path/situation.ts';
 import { type Absence, NO_ABSENCE } from './planning/absence.ts';
 import type { Forecast, Step } from './planning/forecast.ts';
 import { stepWithoutAdapter, stepWithoutSectors, stepWithoutSlots } from './planning/needs.ts';
@@ -29,9 +29,8 @@ const NEEDS_NO_RESTART: readonly (Component | null)[] = ['caller-full-node', 'fu
 
 /** For a fault that hides sectors. The step depends on how many of them a window has. */
 export function readingStep(forecast: Forecast, path: PlannedPath, cause: Incident): (window: Window) => Step {
-	// A page assumes that a take-over is complete. Only planned work allows for the short time in which both send.
-	const isActive = path.situation.modeOf(path.miner) === 'active';
-	const step = isActive ? 'reading' : stepWithoutSectors(path, knownAbsences(forecast, path, cause));
+	const isTakenOver = !softwareSends(path.situation, path.miner);
+	const step = isTakenOver ? 'reading' : stepWithoutSectors(path, knownAbsences(forecast, path, cause));
 	return (window) => (step === 'reading' && isSentWithoutHold(path, cause, window) ? 'early-reading' : step);
 }
 

@@ -1,7 +1,7 @@
 /**
  * What a verdict requires of the miner software itself, with or without an adapter.
  *
- * Invariant: if a member is set up to probe the software of a miner that is not active, "safe" needs a passed probe
+ * Invariant: if a member is set up to probe miner software that may send proofs, "safe" needs a passed probe
  * from a member that is not down. A dead member raises no alarm, so its silence proves nothing.
  *
  * Example: f01000 is in standby mode, and only chain-1 probes its Curio. When chain-1 goes down, the verdict is
@@ -16,7 +16,7 @@ import type { Part } from '../observations/miner-software/probes/software-faults
 import type { Check } from './path/checks.ts';
 import { unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';
-import { isSubmitting } from './path/situation.ts';
+import { isSubmitting, softwareSends } from './path/situation.ts';
 
 /** An adapter notices the death of its program first, so its alarm can stand for the outage. */
 const OUTAGE: readonly (Component | null)[] = [...SOFTWARE, 'adapter'];
@@ -45,14 +45,14 @@ export function makesSoftwareSkip({ component, count }: Incident): boolean {
 /** True for an outage of the miner software while the mesh sends the proofs that it omits. */
 export function isCoveredOutage({ situation, miner }: MinerPath, incident: Incident): boolean {
 	if (!OUTAGE.includes(incident.component) || !isSubmitting(situation, miner)) return false;
-	// A program that still proves lands its skips, unless standby is faster.
-	return !(makesSoftwareSkip(incident) && situation.modeOf(miner) === 'standby' && situation.isMeshSlower(miner));
+	// A program that still proves lands its skips, unless the mesh is faster.
+	return !(makesSoftwareSkip(incident) && softwareSends(situation, miner) && situation.isMeshSlower(miner));
 }
 
-/** Undefined if each probed part has passed, if an alarm already reports an outage, or if the miner is active. */
+/** Undefined if each probed part has passed, if an alarm already reports an outage, or after a take-over. */
 export function probeDoubt(path: MinerPath): Check | undefined {
 	const { situation, miner } = path;
-	if (situation.modeOf(miner) === 'active' || hasSoftwareOutage(path)) return undefined;
+	if (!softwareSends(situation, miner) || hasSoftwareOutage(path)) return undefined;
 	for (const part of SOFTWARE) {
 		const probers = probersOf(path, part);
 		const running = probers.filter(({ state }) => state !== 'down');

@@ -80,6 +80,7 @@ export function situations(
 
 			// What the members have seen of the miner software.
 			setupOf: setupsIn(values),
+			oldWindowPost: memoize((miner) => modes.oldWindowPost(miner).state),
 			hasPassedProbe: passedProbesIn(values),
 			probedMachines: memoize((miner) => probedMachines(values, memberList, miner)),
 			skippedSectors: (miner) => outageOf(values, miner)?.count ?? 0,

@@ -25,6 +25,8 @@ export interface ApiAnswer {
 	readonly problem?: Problem;
 	/** Why it makes no WindowPoSt, although it runs. */
 	readonly idle?: Problem;
+	/** It runs without the task for WindowPoSt. Absent if it does not tell. */
+	readonly isOff?: boolean;
 	/** False for a machine of a cluster that has only other tasks. */
 	readonly minesBlocks?: boolean;
 	/** Whether it reaches its full node. Absent if it does not tell. */

@@ -107,6 +107,8 @@ export interface KnownProgram extends Program, SoftwareTexts {
 	readonly discovery: Discovery;
 	readonly adapter: ProgramAdapter;
 	readonly probe: ProbeApi;
+	/** How to switch its WindowPoSt off, which finishes a take-over. */
+	readonly takeOverAdvice: string;
 	/** The `api` line of an example for [[miner_software]]. */
 	readonly exampleApi: string;
 	/** The option of [storage] whose use shows that this program proves the node's miners. */

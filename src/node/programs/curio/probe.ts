@@ -25,8 +25,9 @@ export const probeCurio: ProbeApi = async (target, http, signal) => {
 	}
 	const { host } = new URL(target.label);
 	const session = info.StartupTime?.Time;
-	const work = { session, miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
-	if (!info.Tasks.includes('WdPost')) {
+	const isOff = !info.Tasks.includes('WdPost');
+	const work = { session, isOff, miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
+	if (isOff) {
 		const reason = `Curio on ${host} lacks the task WdPost.`;
 		const advice = `Give Curio on ${host} a layer with EnableWindowPost, and restart it.`;
 		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice, sparesBlocks: true } };

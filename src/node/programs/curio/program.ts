@@ -59,6 +59,7 @@ export const curio: KnownProgram = {
 	partitionsPerMessage: 1,
 	paymentFault,
 	feeSetting: 'Fees.MaxWindowPoStGasFee (and its copy, max_fee_fil in [[miner_software]] or [curio])',
+	takeOverAdvice: 'Once all its miners are active, set EnableWindowPost = false in every layer, and restart Curio.',
 	settingsAdvice: 'Copy its settings into max_fee_fil, maximize_fee_cap and addresses',
 	noRequestAdvice: (miner) =>
 		`Check that a Curio machine has EnableWindowPost for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,

@@ -63,6 +63,7 @@ export const damocles: KnownProgram = {
 		reason: 'Its sector-manager.cfg has Enabled = false under [Miners.PoSt].',
 		advice: 'Set Enabled = true there, and restart damocles-manager.',
 	},
+	takeOverAdvice: 'Set Enabled = false under [Miners.PoSt], and restart damocles-manager.',
 	settingsAdvice: 'Set config_file',
 	noRequestAdvice: (miner) =>
 		`Check that damocles-manager runs with --poster, with PoSt enabled and a sender for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,

@@ -10,17 +10,23 @@
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText, parseFil } from '../../../input/values.ts';
+import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import { lowerKeys } from '../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../mounts/index.ts';
+import type { MinerSoftware } from '../../base/config/resolve/miner-software.ts';
+import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import {
 	type ProgramSetup,
 	publishSetup,
 	recordsByMiner,
 	reportConfigError,
 	type SetupPorts,
+	setupsIn,
 } from '../common/setup.ts';
+import { MANAGER_API } from './manager-api.ts';
 
 /** Per unit of gas (config.go:345). */
 export const DEFAULT_FEE_CAP = parseFil('5 nanoFIL');
@@ -41,6 +47,7 @@ const Post = z.object({
 const ConfigFile = z.object({
 	miners: z.array(z.object({ actor: z.int().default(0), post: Post.prefault({}) })).default([]),
 });
+const RunningConfig = z.object({ PoSt: z.object({ Enabled: z.boolean() }) });
 
 interface Reading extends Pick<ProgramSetup, 'configError'> {
 	/** The last content that could be read. It stays while `configError` is set. */
@@ -50,10 +57,11 @@ interface Reading extends Pick<ProgramSetup, 'configError'> {
 export function shareDamoclesSetups(ports: SetupPorts): void {
 	// By path. Each round reads a file once, however many miners it has.
 	let readings = new Map<string, Reading>();
-	ports.tasks.every('damocles-setup', limits.healthPollMaxMs, async () => {
+	ports.tasks.every('damocles-setup', limits.healthPollMaxMs, async (signal) => {
 		const before = readings;
 		readings = new Map();
-		for (const [miner, { configFile, miners }] of recordsByMiner(ports, 'damocles')) {
+		const setups = new Map<ActorId, { readonly setup: Partial<ProgramSetup>; readonly api: MinerSoftware['api'] }>();
+		for (const [miner, { configFile, miners, api }] of recordsByMiner(ports, 'damocles')) {
 			if (configFile === undefined) continue;
 			const isImplied = miners === null;
 			if (isImplied && mayHaveOldCopy(ports)) continue;
@@ -62,9 +70,36 @@ export function shareDamoclesSetups(ports: SetupPorts): void {
 			const { config, ...unread } = reading;
 			const entry = config?.miners.find(({ actor }) => actor === miner);
 			// A miner that the file lacks may belong to another manager. So its settings are unknown, and not switched off.
-			publishSetup(ports.values, 'damocles', miner, entry === undefined ? unread : setupOf(entry.post));
+			setups.set(miner, { setup: entry === undefined ? unread : setupOf(entry.post), api });
 		}
+		const publishing = [...setups].map(async ([miner, { setup, api }]) => {
+			const awaitsRestart = setup.isOff ? await isStillEnabled(ports, api, miner, signal) : undefined;
+			publishSetup(ports.values, 'damocles', miner, {
+				...setup,
+				...(awaitsRestart !== undefined && { awaitsRestart }),
+			});
+		});
+		await Promise.all(publishing);
 	});
+}
+
+/**
+ * The manager reads its file only at its start or on a signal. `GetMinerConfig` gives the settings that its poster uses
+ * (../pkg/chain/miner_api.go:126, poster/poster.go:216). While a manager does not answer, the last answer holds.
+ */
+async function isStillEnabled(
+	{ http, values }: SetupPorts,
+	api: MinerSoftware['api'],
+	miner: ActorId,
+	signal: AbortSignal,
+): Promise<boolean | undefined> {
+	const calls = rpcTargets('miner_software.api', api).map((target) =>
+		new RpcClient(target, http, MANAGER_API).call('GetMinerConfig', [miner], RunningConfig, signal),
+	);
+	const configs = await Promise.all(calls).catch(() => []);
+	return configs.length > 0
+		? configs.some(({ PoSt }) => PoSt.Enabled)
+		: setupsIn(values)('damocles', miner).awaitsRestart;
 }
 
 /**

@@ -61,6 +61,7 @@ export const lotus: KnownProgram = {
 		advice:
 			'Set DisableWindowPoSt = false, and restart lotus-miner. If another program proves this miner, name that one in [[miner_software]] instead.',
 	},
+	takeOverAdvice: 'Set DisableWindowPoSt = true under [Subsystems], and restart lotus-miner.',
 	settingsAdvice: 'Set repo',
 	noRequestAdvice: () =>
 		'Check that lotus-miner runs without DisableWindowPoSt, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',

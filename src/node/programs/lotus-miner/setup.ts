@@ -134,9 +134,11 @@ class SetupReader {
 	/**
 	 * The running process. It is replaced when the session id changes, which shows a restart. `startedOff` records
 	 * DisableWindowPoSt as we first saw it: Lotus reads its config only at its start, so an edit does not switch proving
-	 * on.
+	 * on. Our first reading may have followed an edit, so only `isSurelyOff` is evidence for a take-over.
 	 */
-	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
+	#process:
+		| { readonly session: string; readonly miner: ActorId; startedOff?: boolean; isSurelyOff?: boolean }
+		| undefined;
 	/**
 	 * Whether to make the calls that need an admin token: those for the paths, the index and the workers. Lotus logs each
 	 * refused call, so one refusal clears this until lotus-miner restarts.
@@ -184,9 +186,13 @@ class SetupReader {
 		}
 		const { miner } = this.#process;
 		// If this node has restarted after an edit of the config, only the shared setup still knows how the process began.
-		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
+		const shared = setupsIn(this.#ports.values)('lotus', miner);
+		if (shared.offSession === session) this.#process.startedOff = true;
+		if (shared.offSession === session && shared.awaitsRestart === false) this.#process.isSurelyOff = true;
 		this.#config = (await this.#readConfig(miner)) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
+		if (this.#config?.subsystems.disablewindowpost)
+			this.#process.isSurelyOff ||= await this.#hasStartedWithConfig(signal).catch(() => false);
 		if (this.#hasAdminToken) {
 			const error = await this.#sharePaths(miner, signal).catch(expected);
 			this.#hasAdminToken = !isPosterError(error, 'adapter-token');
@@ -200,6 +206,16 @@ class SetupReader {
 		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
 		if (!this.#hasAdminToken) await this.#shareLocalStores(miner);
 		else if (isDue) await this.#shareWorkers(miner, signal);
+	}
+
+	/**
+	 * True if config.toml has not changed since the process started. Lotus notes that time before it reads the file
+	 * (node/builder.go:172,311), and its machine's clock gives both times. A renamed file keeps its mtime, so we use ctime.
+	 */
+	async #hasStartedWithConfig(signal: AbortSignal): Promise<boolean> {
+		const startTime = await this.#rpc.call('StartTime', [], z.string(), signal);
+		const { ctimeMs } = await mounts.stat(join(this.#repo as string, 'config.toml'));
+		return ctimeMs <= Date.parse(startTime);
 	}
 
 	/** Without an admin token, only its storage.json shows that lotus-miner has taken over the store of a worker. */
@@ -249,6 +265,8 @@ class SetupReader {
 	#setup(): Partial<ProgramSetup> {
 		const config = this.#config;
 		const { hasRemoteSectors } = this.#index;
+		const { startedOff = false, isSurelyOff = false } = this.#process ?? {};
+		const isSetOff = config?.subsystems.disablewindowpost ?? false;
 		const hasBuiltin = (kind: 'window' | 'winning'): boolean | null => {
 			if (hasRemoteSectors) return false;
 			if (config === undefined) return null;
@@ -264,8 +282,7 @@ class SetupReader {
 			...(hasRemoteSectors && { hasRemoteSectors }),
 			...(hasRemoteSectors && this.#workers?.window.otherWorkers === 0 && { remoteSectors: this.#index.remoteSectors }),
 			...(this.#configError !== undefined && { configError: this.#configError }),
-			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
-			...(config && this.#process?.startedOff !== config.subsystems.disablewindowpost && { awaitsRestart: true }),
+			...(config && { isOff: startedOff || isSetOff, awaitsRestart: isSetOff ? !isSurelyOff : startedOff }),
 			...(this.#process && { session: this.#process.session }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),
 			...(config?.subsystems.disablewinningpost && { isMiningOff: true }),

@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SoftwareView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { MinerMode } from '../../../domain/mode.ts';
+import { isChangeOver, type MinerMode, type OldWindowPost } from '../../../domain/mode.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
@@ -59,18 +59,23 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	 * completes a sentence that starts with "the mesh", and says why and until when.
 	 */
 	readonly sendsFirst?: string | undefined;
+	/** In active mode, the take-over is finished once its state is `off`. */
+	readonly oldWindowPost?: OldWindowPost;
 	/** Set by `GET /modes` if the mesh has sent part of the open deadline, and so may have voided the software's batch. */
 	readonly isPartlySent?: true;
 }
 
 export class MinerModes {
-	/** What monitoring has found out about the software of each miner in standby mode. */
+	/** What monitoring has found out about the software of each miner in standby mode or in a change-over. */
 	readonly software = new Map<ActorId, SoftwareView>();
+	/** It is asked anew each time, so that the first view after a change of mode already has the answer. */
+	readonly oldWindowPost: (miner: ActorId) => OldWindowPost;
 	readonly #settings = new Map<string, MinerMode>();
 	readonly #listeners = new Set<() => void>();
 	#isKnown = false;
 
-	constructor(operator: Pick<OperatorCommands, 'handle' | 'known'>) {
+	constructor(operator: Pick<OperatorCommands, 'handle' | 'known'>, oldWindowPost: MinerModes['oldWindowPost']) {
+		this.oldWindowPost = oldWindowPost;
 		const changed = (): void => {
 			for (const listener of this.#listeners) listener();
 		};
@@ -104,6 +109,11 @@ export class MinerModes {
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 
+	isChangingOver(entry: RosterMiner): boolean {
+		const setting = this.of(entry);
+		return setting.mode === 'active' && isChangeOver(setting, this.oldWindowPost(entry.miner).state);
+	}
+
 	minersIn(mode: MinerMode['mode'], roster: Roster): readonly ActorId[] {
 		return roster.miners.filter((entry) => this.#inEffect(entry, roster) === mode).map(({ miner }) => miner);
 	}
@@ -129,6 +139,7 @@ export class MinerModes {
 			beforeCloseEpochs: null,
 			...setting,
 			...(this.#inEffect(entry, roster) !== setting.mode && { onlyWatched: true }),
+			oldWindowPost: this.oldWindowPost(entry.miner),
 			sender,
 			known: this.#isKnown,
 		};

@@ -35,9 +35,13 @@ export class Curio extends Caller {
 	#machinesOfLayout(): CurioMachine[] {
 		const { layout } = this.world;
 		const ids = this.miners.map(({ id }) => id);
-		if (layout.softwareMachines) return layout.softwareMachines.map((one) => CurioMachine.of(this, one, ids));
 		const hosts = [this.host, ...(hostOf(layout, 'miner-software') ? [] : ['curio-2.invalid'])];
-		return hosts.map((host) => new CurioMachine(this, host, ids));
+		const machines =
+			layout.softwareMachines?.map((one) => CurioMachine.of(this, one, ids)) ??
+			hosts.map((host) => new CurioMachine(this, host, ids));
+		// The setting covers all miners of the cluster.
+		if (this.enabledAtFirst.length === 0) for (const machine of machines) machine.enablesWindowPost = false;
+		return machines;
 	}
 
 	/** As after `init --attach`, which copies these settings from Curio's layers. */
@@ -102,7 +106,7 @@ export class Curio extends Caller {
 
 	protected onHead(): void {
 		if (!this.database.isRunning) return;
-		this.#tasks.onHead(...this.attached);
+		this.#tasks.onHead(...this.miners.map(({ id }) => id));
 		this.#sender.replaceStuck(this.height).catch(this.warn);
 	}
 

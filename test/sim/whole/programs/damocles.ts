@@ -36,7 +36,9 @@ export abstract class Damocles extends Caller {
 		]),
 	);
 	/** The miners with `Enabled = false`, which a take-over sets. */
-	readonly disabled = new Set(this.miners.map(({ id }) => id)).difference(new Set(this.attached));
+	readonly disabled = new Set(this.miners.map(({ id }) => id)).difference(new Set(this.enabledAtFirst));
+	/** Those that its process has read at its start. */
+	#disabledAtStart = new Set(this.disabled);
 	/** False if it runs with neither `--worker-prover` nor `--ext-prover`. A change needs a restart. */
 	isAttached = true;
 	isMessagerDown = false;
@@ -66,6 +68,13 @@ export abstract class Damocles extends Caller {
 		return file;
 	}
 
+	override start(): Promise<void> {
+		this.#disabledAtStart = new Set(this.disabled);
+		return super.start();
+	}
+
+	protected readonly isEnabled = (miner: number): boolean => !this.#disabledAtStart.has(miner);
+
 	override kill(): void {
 		super.kill();
 		this.#poster = new DamoclesPoster(this);
@@ -78,7 +87,7 @@ export abstract class Damocles extends Caller {
 
 	/** A miner needs `Enabled` and a valid sender (poster/poster.go:216-220). */
 	protected onHead(): void {
-		const enabled = this.miners.filter(({ id }) => !this.disabled.has(id) && this.#senderOf(id) !== undefined);
+		const enabled = this.miners.filter(({ id }) => this.isEnabled(id) && this.#senderOf(id) !== undefined);
 		for (const { id } of enabled) this.#poster.onHead(id);
 		if (!this.isMessagerDown) this.#messager.select(this.maxFee);
 	}
@@ -114,7 +123,7 @@ export class WorkerProver extends Damocles {
 	}
 
 	protected async open(): Promise<void> {
-		const state = { jobs: this.jobs, hasWorkerProver: this.isAttached };
+		const state = { jobs: this.jobs, hasWorkerProver: this.isAttached, isEnabled: this.isEnabled };
 		this.server = await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now(), ...state });
 		this.clock.every(SWEEP_MS, this.server.sweep);
 	}
@@ -145,7 +154,7 @@ export class WorkerProver extends Damocles {
 /** The manager runs `poster-node ext-prover` on the adapter's machine, and that program uses the control API. */
 export class ExtProver extends Damocles {
 	protected async open(): Promise<void> {
-		await fakeDamoclesManager({ serve: this.serveAt(PORT), hasWorkerProver: false });
+		await fakeDamoclesManager({ serve: this.serveAt(PORT), hasWorkerProver: false, isEnabled: this.isEnabled });
 		if (this.adapter === undefined || !this.isAttached) return;
 		for (const kind of this.world.layout.hasWinning ? ['window', 'winning'] : ['window'])
 			this.clock.every(limits.extProverAnnounceMs, () => this.#post('/ext-prover', { kind }).catch(() => undefined));

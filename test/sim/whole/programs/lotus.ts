@@ -3,7 +3,7 @@
  * are those of Lotus at commit b835fab70.
  */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import { leafChallenges } from '../../../../src/miner-protocols/storage/wire.ts';
@@ -32,11 +32,13 @@ export class LotusMiner extends Caller {
 	maxFee = 5n * FIL;
 	maximizesCap = true;
 	/** `DisableWindowPoSt`, which a take-over sets. Only a start reads it (node/builder_miner.go:99). */
-	disablesWindowPost = this.attached.length === 0;
+	disablesWindowPost = this.enabledAtFirst.length === 0;
 	/** They outlive its process. */
 	readonly workers = this.#workersOfLayout();
 	/** The paths of its workers, which its own prover does not read (storage/sealer/manager.go:103). */
 	#workerStores: readonly string[] = this.workers.flatMap(({ stores }) => stores);
+	/** What `writeRepo` last wrote. An unchanged file keeps its time. */
+	#files: Record<string, string> = {};
 	#windowPost: LotusWindowPost | undefined;
 	server: Awaited<ReturnType<typeof fakeLotusMiner>>;
 	/** The proofs that it waits for. */
@@ -100,7 +102,9 @@ export class LotusMiner extends Caller {
 			'storage.json': JSON.stringify({ StoragePaths: paths }),
 		};
 		mkdirSync(this.repo, { recursive: true });
-		for (const [name, text] of Object.entries(files)) writeFileSync(join(this.repo, name), text);
+		for (const [name, text] of Object.entries(files))
+			if (text !== this.#files[name]) writeFileSync(join(this.repo, name), text);
+		this.#files = files;
 	}
 
 	/** `storage redeclare`, which by default also drops the entries without files (storage/paths/local.go:306-355). */
@@ -141,10 +145,14 @@ export class LotusMiner extends Caller {
 	protected async open(): Promise<void> {
 		this.#windowPost = this.disablesWindowPost ? undefined : new LotusWindowPost(this);
 		const [{ id }] = this.miners;
+		// The repo's files have real times, so its clock stands at that of its config.
+		if (this.#files.token === undefined) this.writeRepo();
+		const startTime = new Date(Math.ceil(statSync(join(this.repo, 'config.toml')).ctimeMs));
 		const call = (url: string, method: string) => this.#call(url, method, [], HEARTBEAT_MS / 2);
 		const server = await fakeLotusMiner({ serve: this.serveAt(this.#port), call });
 		this.server = Object.assign(server, { token: this.token, vanilla: (body) => this.#vanilla(body) });
 		Object.assign(server.methods, {
+			StartTime: () => startTime.toISOString(),
 			ActorAddress: () => `f0${id}`,
 			ActorSectorSize: (_address) => {
 				if (!this.hasFullNode) throw new Error('RPCConnectionError');

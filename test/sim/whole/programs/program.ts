@@ -19,7 +19,7 @@ import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts'
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
 import type { DrawProofMs } from '../fakes/worker.ts';
-import type { MinerLayout } from '../layout.ts';
+import { isTakenOver, type MinerLayout } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { SimDaemon } from './full-node.ts';
@@ -124,9 +124,9 @@ export abstract class Caller extends Site implements Process {
 		return this.world.machines.find(({ layout }) => layout.hasAdapter);
 	}
 
-	/** The miners that the mesh has not taken over. */
-	protected get attached(): number[] {
-		return this.miners.flatMap(({ id, mode = 'active' }) => (mode === 'active' ? [] : id));
+	/** The miners for which its WindowPoSt is on at first. From then on, only its own setting decides. */
+	get enabledAtFirst(): number[] {
+		return this.miners.flatMap((miner) => (isTakenOver(miner) ? [] : miner.id));
 	}
 
 	protected get stores(): Disk[] {

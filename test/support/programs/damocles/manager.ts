@@ -41,12 +41,14 @@ export async function fakeDamoclesManager({
 	now = () => performance.now(),
 	jobs = new Map(),
 	hasWorkerProver = true,
+	isEnabled = (_miner: number) => true,
 } = {}) {
 	let count = jobs.size;
 	const find = (id: string) => jobs.get(id) ?? assert.fail('key not found');
 	const allows = (list, value) => list.length === 0 || list.includes(value);
 	const methods = {
 		Version: () => 'v0.13.0',
+		GetMinerConfig: (miner) => ({ Actor: miner, PoSt: { Enabled: isEnabled(miner) } }),
 		WdPoStAllocateJobs: ({ AllowedMiners, AllowedProofTypes }, most, worker) =>
 			[...jobs.values()]
 				.filter(
@@ -73,7 +75,7 @@ export async function fakeDamoclesManager({
 		},
 		WdPoStFinishJob: (id, output, error) => void Object.assign(find(id), { state: 'finished', output, error }),
 	};
-	const served = hasWorkerProver ? methods : { Version: methods.Version };
+	const served = hasWorkerProver ? methods : { Version: methods.Version, GetMinerConfig: methods.GetMinerConfig };
 	const server = await serve((body, { url }) =>
 		url === '/rpc/v0' ? dispatch('Venus', served, body) : { status: 404, text: '' },
 	);

@@ -31,7 +31,7 @@ export const callWorker = workerClient(CALLBACK_TOKEN, (url, { body, ...options 
 /** A call without a token has read permission (api/permissioned.go:17). */
 function withoutToken(methods, body) {
 	const name = body.method.replace('Filecoin.', '');
-	if (/^(Session|Actor|AuthVerify)/.test(name)) return dispatch('Filecoin', methods, body);
+	if (/^(Session|StartTime|Actor|AuthVerify)/.test(name)) return dispatch('Filecoin', methods, body);
 	const error = { code: 1, message: `missing permission to invoke '${name}' (need 'admin')` };
 	return { status: 200, json: { jsonrpc: '2.0', id: body.id, error } };
 }

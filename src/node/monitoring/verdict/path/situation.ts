@@ -3,7 +3,7 @@
  */
 
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
-import type { MinerMode } from '../../../../domain/mode.ts';
+import type { MinerMode, OldWindowPost } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
@@ -32,6 +32,7 @@ export interface Situation {
 	modeOf(miner: ActorId): MinerMode['mode'];
 	/** How long before the close the miner's standby mode sends. Undefined in the other modes. */
 	standbyEpochs(miner: ActorId): number | undefined;
+	oldWindowPost(miner: ActorId): OldWindowPost['state'];
 	hasSender(miner: ActorId): boolean;
 	isBorrowed(miner: ActorId): boolean;
 	readonly rescueMeansOf: RescueMeansOf;
@@ -59,6 +60,11 @@ export interface Situation {
  */
 export function isSubmitting(situation: Situation, miner: ActorId): boolean {
 	return ['active', 'standby'].includes(situation.modeOf(miner));
+}
+
+/** True if the miner software may land proofs, and with them its skips. In active mode that lasts until a take-over ends. */
+export function softwareSends(situation: Situation, miner: ActorId): boolean {
+	return situation.modeOf(miner) !== 'active' || situation.oldWindowPost(miner) === 'may-send';
 }
 
 /** True if no chain node follows the miner, so the mesh knows neither its deadlines nor its sectors. */

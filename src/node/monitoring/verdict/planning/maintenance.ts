@@ -171,7 +171,7 @@ function notesOf(
 	if (affected.length > 0) notes.push(`${minersText(affected)} may lose a block that is won during the downtime.`);
 	if (needs.some(({ step, window }) => step === 'start' && forecast.situation.modeOf(window.miner) === 'active'))
 		notes.push(
-			'This assumes that your miner software may send proofs too. If its WindowPoSt is off for good, see docs/guides/take-over.md#longer-intervals.',
+			'This assumes that your miner software may send proofs too. `poster-node mode` says whether the take-over is finished.',
 		);
 	if (paths.some(needsRestartOrder))
 		notes.push(

@@ -57,23 +57,15 @@ export class PlannedPath extends MinerPath {
 	}
 
 	/**
-	 * True if the miner software may send proofs during the absence, or right after it. Active mode does not rule that
-	 * out: on the way to a take-over and back, both send. If the software is faster, the chain keeps its skips.
-	 *
-	 * So we must see that its WindowPoSt is off. Even that is not enough if the operator asks to restart the software
-	 * itself, and it cannot start safely. The way back begins with such a restart.
+	 * True if the miner software may send proofs during the absence, or right after it. Planned work needs evidence
+	 * that its WindowPoSt is off. Even that is not enough if the operator asks to restart the software itself, and it
+	 * cannot start safely. The way back begins with such a restart.
 	 */
 	softwareMaySend(): boolean {
 		const { situation, miner, absence } = this;
 		const { losesAllProvers, isStopped } = absence.software(miner);
 		const isUnsafeRestart = absence.member === undefined && losesAllProvers && !isStopped;
-		if (situation.modeOf(miner) !== 'active' || isUnsafeRestart) return true;
-		const { program, setup } = this.software();
-		// Damocles does not report a restart, so its file is all that we know of it.
-		if (program.off !== undefined) return !setup.isOff || setup.awaitsRestart === true;
-		// We cannot read Curio's setting, but each machine lists its tasks.
-		const machines = situation.probedMachines(miner);
-		return machines.some(({ proves }) => proves) || !machines.some(({ isUp }) => isUp);
+		return situation.modeOf(miner) !== 'active' || situation.oldWindowPost(miner) !== 'off' || isUnsafeRestart;
 	}
 
 	usesSlots(): boolean {

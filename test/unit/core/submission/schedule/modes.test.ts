@@ -149,6 +149,19 @@ test('standby mode waits only for software that was sound before the challenge',
 	assert.deepEqual(submitter()(NOW, software(3, { soundSince: challenge })), [0]);
 });
 
+test('after a gap in our own probes, only a whole batch goes first', () => {
+	const unwatched = software(3, { watchedSince: challenge, comingProofs: [{ work: workOf(1).id, mostSkips: 0 }] });
+	assert.deepEqual([submitter([0])(NOW, unwatched), submitter([0, 1])(NOW, unwatched)], [[], [0]]);
+});
+
+test('a change-over waits for the whole batch, and a rescue or a finished take-over does not', () => {
+	const active = (oldWindowPost, more = {}) => ({ ...software(3), oldWindowPost, mode: { mode: 'active', ...more } });
+	assert.deepEqual(submitter([0, 1])(NOW, active('may-send')), [0]);
+	assert.deepEqual(submitter([0])(NOW, active('may-send')), []);
+	for (const view of [active('may-send', { rescuedFrom: 'shadow' }), active('off'), active('unrecorded')])
+		assert.deepEqual(submitter([0])(NOW, view), [0]);
+});
+
 test('an unproven neighbour holds a proof back, unless the mesh will prove it in time and can read it', () => {
 	const { id } = workOf(1);
 	const prepared = (...skips) =>

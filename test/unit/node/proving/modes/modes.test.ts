@@ -40,6 +40,8 @@ test("every partition of the miner's own pending message counts, until the state
 	assert.deepEqual([...(await read(14))], []);
 });
 
+const unrecorded = () => ({ state: 'unrecorded' });
+
 test('a miner is active by default, and always in shadow mode without a sender', () => {
 	const modes = new MinerModes({
 		handle: (_command, apply) => apply({ mode: 'standby', beforeCloseEpochs: 9 }, 'f01000'),
@@ -62,7 +64,7 @@ test('watch mode needs no sender, and outlasts the addition of one', () => {
 });
 
 test('a miner without a sender is reported as only watched until the mesh has a prover', () => {
-	const modes = new MinerModes({ handle: () => undefined, known: Promise.resolve() });
+	const modes = new MinerModes({ handle: () => undefined, known: Promise.resolve() }, unrecorded);
 	const rowWith = (...roles: string[]) =>
 		modes.rows({ miners: [withoutSender(MINER)], peers: [{ roles, miners: [], slots: 1 }] })[0];
 	assert.partialDeepStrictEqual(rowWith('chain', 'storage'), { mode: 'shadow', onlyWatched: true });
@@ -71,7 +73,7 @@ test('a miner without a sender is reported as only watched until the mesh has a 
 
 test('a view has no mode until the settings are known', async () => {
 	const known = Promise.withResolvers();
-	const modes = new MinerModes({ handle: () => undefined, known: known.promise });
+	const modes = new MinerModes({ handle: () => undefined, known: known.promise }, unrecorded);
 	const views = withModes({ read: async () => ({}) }, modes, undefined);
 	const mode = async () => (await views.read({ miner: MINER, sender: 'f1a' })).mode.mode;
 	assert.equal(await mode(), 'unknown');

@@ -57,16 +57,19 @@ export class MachineWatch {
 		);
 		const targets = targetsOf(record).machines;
 		const describeServer = async (server: Server, index: number): Promise<SharedMachine> => {
-			const { host, problem, isRefusing = false, idle, miners, session } = server;
+			const { host, problem, isRefusing = false, idle, isOff, miners, session } = server;
 			const before = previousByAddress.get(host) ?? newMachine(host);
 			// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
 			if (problem !== undefined || hasRestarted(before, session)) this.#scheduleStoreReading(host, FIRST_PAUSE_MS);
-			// A machine that only refuses our token is up.
-			if (problem !== undefined) return this.#withState(before, isRefusing);
+			// A machine that only refuses our token is up, and may have got other tasks.
+			const { isOff: _, ...withoutTasks } = before;
+			if (isRefusing) return this.#withState(withoutTasks, true);
+			if (problem !== undefined) return this.#withState(before, false);
 			const proves = (miner: ActorId): boolean => idle === undefined && (miners?.includes(miner) ?? true);
 			const stores = await this.#storesIfDue(record, host, targets[index] as RpcTarget, signal);
 			return {
-				...this.#withState(before, true, session),
+				...this.#withState(withoutTasks, true, session),
+				...(isOff !== undefined && { isOff }),
 				provesFor: record.miners?.filter(proves) ?? [],
 				stores: stores ?? localStores ?? before.stores,
 			};
@@ -82,12 +85,12 @@ export class MachineWatch {
 
 	publish(found: readonly Cluster[]): void {
 		const redate = this.#nextRedate();
-		const clusters = found.map(({ miners, machines }) => ({
-			miners,
+		const clusters = found.map(({ machines, ...cluster }) => ({
+			...cluster,
 			machines: machines.map((one) => redated(one, redate)),
 		}));
-		const parts = clusters.flatMap(({ miners, machines }) =>
-			pagesOf(machines).map((page) => ({ miners, machines: page })),
+		const parts = clusters.flatMap((cluster) =>
+			pagesOf(cluster.machines).map((machines) => ({ ...cluster, machines })),
 		);
 		if (clusters.length + this.#previous().length > 0) this.#ports.values.publishPages(MACHINES, '', pagesOf(parts));
 		this.#clusters = clusters;

@@ -30,8 +30,8 @@ export interface Result extends PartState {
 	readonly subject: string;
 	readonly part: Part;
 	readonly miner: ActorId;
-	/** False in active mode, where the program only mines blocks. */
-	readonly needsWindow: boolean;
+	/** False after a take-over, when the program only mines blocks. */
+	readonly maySend: boolean;
 	/** The sectors that the working program cannot read, and the failed machines that served them. */
 	readonly unserved?: { readonly skips: Skips; readonly hosts: readonly string[] };
 	/** A storage node that has those sectors and is absent too. Their whole machine is then off, which is one fault. */

@@ -56,12 +56,12 @@ function withMissingWorkers(
 	result: Result,
 	probedHere: readonly SharedMachine[],
 ): Result {
-	const { record, miner, state, needsWindow } = result;
+	const { record, miner, state, maySend } = result;
 	const { missingWorker } = PROGRAMS[record.program];
 	if (missingWorker === undefined || state !== 'works') return result;
 	const setups = setupsIn(values);
 	const adapters = offersFor(members.list(), setups, miner);
-	const kinds = needsWindow ? (['window', 'winning'] as const) : (['winning'] as const);
+	const kinds = maySend ? (['window', 'winning'] as const) : (['winning'] as const);
 	const kindsWithoutAdapter = kinds.filter((kind) => !adapters.some((adapter) => adapter[kind]));
 	const probedElsewhere = probedMachines(values, members.list(), miner).filter(({ namedBy }) => !namedBy.self);
 	const sectors = health.summaries().find(({ minerId }) => minerId === miner);

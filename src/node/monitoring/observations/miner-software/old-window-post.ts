@@ -1,0 +1,87 @@
+/**
+ * Says whether the miner software may still send a miner's WindowPoSt. Active mode does not stop it: only its own setting
+ * does. The time in between is a change-over, in which the core protects that software's proofs as standby does. The
+ * verdict, the pages and `maintenance` then expect its skips to land.
+ *
+ * Invariant: the WindowPoSt counts as off only on evidence from the running process. A refused token, a cordon, or a
+ * file that the process may not have read is none. The last evidence holds while that process or our node is down.
+ *
+ * Example: the operator sets DisableWindowPoSt in lotus-miner's config.toml. The state stays `may-send` until
+ * lotus-miner has started after that edit.
+ */
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { OldWindowPost } from '../../../../domain/mode.ts';
+import type { ProgramKind } from '../../../../domain/program-kinds.ts';
+import { listText } from '../../../../text/lists.ts';
+import type { SharedValues } from '../../../base/messaging/shared-values.ts';
+import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
+import { PROGRAMS } from '../../../programs/index.ts';
+import type { Member } from '../members/members.ts';
+import { findSoftware } from './find-software.ts';
+import { MACHINES } from './probes/machines.ts';
+
+type Values = Pick<SharedValues, 'list'>;
+
+/** It uses only what the members publish, so they all agree. */
+export function oldWindowPostOf(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
+	const entries = members.flatMap(({ profile }) => profile?.software ?? []);
+	const recorded = new Set(entries.flatMap(({ program, miners }) => (miners.includes(miner) ? program : [])));
+	const missingFor = (kind: ProgramKind): string | undefined =>
+		PROGRAMS[kind].off === undefined
+			? missingInMachines(values, members, miner, kind)
+			: missingInSetup(values, miner, kind);
+	if (recorded.size === 0) {
+		// An adapter's section can also give us the program's settings.
+		const { kind } = findSoftware(members, setupsIn(values), miner);
+		return { state: kind !== undefined && missingFor(kind) === undefined ? 'off' : 'unrecorded' };
+	}
+	const missing = [...recorded].flatMap((kind) => missingFor(kind) ?? []);
+	return missing.length === 0 ? { state: 'off' } : { state: 'may-send', missing: missing.join(' ') };
+}
+
+/** For a program whose config file has the setting. */
+function missingInSetup(values: Values, miner: ActorId, kind: ProgramKind): string | undefined {
+	const { name, settingsAdvice, takeOverAdvice } = PROGRAMS[kind];
+	const setup = setupsIn(values)(kind, miner);
+	if (setup.isOff === undefined)
+		return `The mesh cannot read the settings of ${name}.${unreadText(setup)} ${settingsAdvice} and api in its [[miner_software]] entry.`;
+	if (!setup.isOff) return `${name} still has its WindowPoSt on. ${takeOverAdvice}`;
+	if (setup.awaitsRestart) return `The config of ${name} has changed since its start. Restart it.`;
+	return setup.awaitsRestart === false ? undefined : unconfirmed(name);
+}
+
+/** For a program whose machines each list their tasks. */
+function missingInMachines(
+	values: Values,
+	members: readonly Member[],
+	miner: ActorId,
+	kind: ProgramKind,
+): string | undefined {
+	const { name, takeOverAdvice } = PROGRAMS[kind];
+	const running = new Set(members.flatMap(({ id, state }) => (state === 'down' ? [] : id)));
+	const reports = values
+		.list(MACHINES)
+		.flatMap(({ author, value }) =>
+			value
+				.filter(({ program, miners }) => program === kind && miners.includes(miner))
+				.flatMap(({ machines }) =>
+					machines.map((machine) => ({ ...machine, isFresh: machine.isUp && running.has(author) })),
+				),
+		);
+	if (reports.length === 0) return unconfirmed(name);
+	const on: string[] = [];
+	const unknown: string[] = [];
+	for (const [address, all] of Map.groupBy(reports, (report) => report.address)) {
+		// A member that is down, or that cannot reach the machine, knows only an earlier answer.
+		const best = all.some(({ isFresh }) => isFresh) ? all.filter(({ isFresh }) => isFresh) : all;
+		if (best.some(({ isOff }) => isOff === false)) on.push(address);
+		else if (!best.some(({ isOff }) => isOff)) unknown.push(address);
+	}
+	if (on.length > 0) return `${name} still has its WindowPoSt on, on ${listText(on, 'machines')}. ${takeOverAdvice}`;
+	if (unknown.length === 0) return undefined;
+	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, or remove a retired machine from [[miner_software]].`;
+}
+
+function unconfirmed(name: string): string {
+	return `${name} has not confirmed that its WindowPoSt is off. A member with release 0.16 or later must reach the api in its [[miner_software]] entry.`;
+}
