@@ -15,8 +15,10 @@
  * - a dead worker: adds PoSt workers, and a storage server with a worker and a second node; kills that worker, which
  *   the page must name. From the mesh.
  * - sending first: sets `--before-close 59`, and detaches the storage server's disk from its worker. From the mesh.
+ * - a change-over: sets active mode, edits lotus-miner's config without a restart, restarts our node, and kills the
+ *   storage worker. From the mesh.
  * - attach: adds the adapter, and stops the WindowPoSt worker. From lotus-miner, which can get them only from the mesh.
- * - take over: sets active mode, and turns off lotus-miner's WindowPoSt. From the mesh.
+ * - take over: sets active mode, and turns off lotus-miner's WindowPoSt, which `status` must see. From the mesh.
  */
 import assert from 'node:assert/strict';
 import { copyFile, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
@@ -80,6 +82,7 @@ export const LADDER: readonly Step[] = [
 	{ name: 'standby beside a healthy lotus-miner', run: standByIdle },
 	{ name: 'standby beside a dead storage worker', mayPage: ['miner-software-down'], run: standByDeadWorker },
 	{ name: 'standby that sends first, with a store that Lotus cannot read', run: standByFirst },
+	{ name: 'a change-over beside a dead storage worker', mayPage: ['miner-software-down'], run: changeOverDeadWorker },
 	{ name: 'attach', run: attach },
 	{ name: 'take over', run: takeOver },
 ];
@@ -262,6 +265,38 @@ async function standByFirst(site: Site, notes: Notes): Promise<Deadline> {
 	return deadline;
 }
 
+/**
+ * lotus-miner's config has WindowPoSt off, but its process still has it on. It would skip the worker's sector, and send
+ * four epochs after the opening. The step ends in standby mode, with the config as it was.
+ */
+async function changeOverDeadWorker(site: Site, notes: Notes): Promise<Deadline> {
+	const { miner, operator, storageWorker } = site;
+	assert.match(await type(site, fromGuide('take-over', 'mode f01000 active')), /take-over is not finished/);
+	await miner.configure('DisableWindowPoSt = true');
+	await operator.restartService();
+	await untilTakeOver(site, /not finished.*has changed since its start/);
+	await untilSafe(site);
+	const deadline = await nextDeadline(site);
+	await storageWorker.kill();
+
+	await landedBy(site, deadline, notes.sender);
+	await waitFor(site, 'a page names the worker', () =>
+		notifications(site).some((one) => isPage(one) && one.text.includes(storageWorker.hostPort)),
+	);
+	await storageWorker.start();
+	await miner.configure('');
+	await untilTakeOver(site, /not finished.*still has its WindowPoSt on/);
+	await type(site, `poster-node mode f01000 standby --before-close ${STANDBY_EPOCHS}`);
+	await untilSafe(site);
+	return deadline;
+}
+
+function untilTakeOver(site: Site, state: RegExp): Promise<void> {
+	return waitFor(site, `the take-over is ${state}`, async () =>
+		state.test(await site.operator.type('poster-node status')),
+	);
+}
+
 /** Once the other WindowPoSt worker has stopped, only the mesh can make a proof with the sector on the storage server. */
 async function attach(site: Site, notes: Notes): Promise<Deadline> {
 	const { miner, operator, programs } = site;
@@ -293,6 +328,7 @@ async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
 	await miner.start();
 	await untilSafe(site);
 	await landedBy(site, deadline, notes.sender);
+	await untilTakeOver(site, /: finished/);
 	return deadline;
 }
 

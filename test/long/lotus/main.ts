@@ -7,7 +7,7 @@
  *
  * The chain judges each deadline: every partition lands, no sector is skipped or faulty, and every proof survives a
  * dispute. As a control, a second miner sends a well-formed proof of something else, which must lose its dispute.
- * Only the five steps in which lotus-miner or its worker is down for long may page, and only about that outage or the
+ * Only the six steps in which lotus-miner or its worker is down for long may page, and only about that outage or the
  * hidden sectors. A failed run keeps the repos and logs.
  *
  * The stage differs from a provider's site in these ways:

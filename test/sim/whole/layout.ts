@@ -104,6 +104,10 @@ export const submits = ({ mode = 'active' }: MinerLayout): boolean => mode === '
 export const isTakenOver = ({ mode = 'active', isChangingOver }: MinerLayout): boolean =>
 	mode === 'active' && !isChangingOver;
 
+/** Whether the miner software starts with WindowPoSt on for this miner. Curio's setting covers all its miners. */
+export const provesToo = ({ caller, miners }: Layout, miner: MinerLayout): boolean =>
+	caller !== undefined && (caller === 'curio' ? miners : [miner]).some((one) => !isTakenOver(one));
+
 export const serves = ({ miners }: MachineLayout, miner: number): boolean => miners?.includes(miner) ?? true;
 
 /** Undefined if the program runs on no member's machine. */

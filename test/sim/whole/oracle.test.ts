@@ -52,11 +52,17 @@ test('a miner that came to no harm was not at risk, unless the harm comes later 
 	assert.deepEqual(rulesOf({ verdicts, savedByCaller: ['f01001'] }), []);
 });
 
-test('a fault of the mesh must cost no power of a lotus-miner that has its own prover', () => {
-	const layout = { caller: 'lotus', miners: [{ id: 1000, mode: 'watch' }] };
+test('a fault of the mesh must cost no power of miner software that can prove by itself', () => {
+	const layout = { caller: 'lotus', machines: [{ hasAdapter: true }], miners: [{ id: 1000, mode: 'watch' }] };
 	const rules = (kind, more = {}) => rulesOf({}, { ...planOf(kind), layout: { ...layout, ...more } });
 	assert.deepEqual(rules('params-damaged'), ['worseThanAlone']);
 	assert.deepEqual([rules('disk-unmounted'), rules('params-damaged', { hasNoBuiltin: true })], [[], []]);
+	const count = (more) => rules('params-damaged', more).length;
+	const active = (isChangingOver: boolean) => ({ miners: [{ id: 1000, isChangingOver }] });
+	assert.deepEqual(
+		[{ caller: 'curio' }, { caller: 'curio', machines: [] }, active(false), active(true)].map(count),
+		[0, 1, 0, 1],
+	);
 });
 
 test('a fault that passes in time must cost no power, however well it was reported', () => {

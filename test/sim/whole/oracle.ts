@@ -12,7 +12,8 @@
  *   that fault.
  * - `falseTimeLeft`: power was lost before the printed time ran out, or despite a repair within that time.
  * - `needlessLoss`: a fault passed by itself with enough time left, and a miner still lost power.
- * - `worseThanAlone`: all faults were in the mesh, and a lotus-miner with its own prover lost power.
+ * - `worseThanAlone`: all faults were in the mesh, and a sector was lost whose miner software has WindowPoSt on, in any
+ *   mode. That software would have proven every sector alone. Attached software without a prover of its own is excused.
  * - `needlessPage`: a page came although nothing was wrong.
  * - `repeatedPage`: a fault sent more than one further page, in its first 20 epochs or after it was acknowledged.
  * - `unannouncedLoss`: a sector became faulty, and no page told of it beforehand or within 10 epochs.
@@ -26,7 +27,7 @@
  *
  * The rules have these exceptions:
  * - "At risk" can be right although nothing was lost. A fault may do its damage only later, for example at a restart.
- *   Or the miner software may have saved the miner by proving without the mesh or in standby mode.
+ *   Or the miner software may have saved the miner by proving without the mesh, in standby mode or in a change-over.
  * - A member cannot know the outcome if it does not reach every running member, if half of the mesh or both the
  *   adapter and a prover are down, or if it cannot see what the miner software sees.
  * - A mesh without a chain node cannot see a loss. If a fault hits a full node, or keeps a chain node from knowing the
@@ -52,6 +53,7 @@
 import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
 import type { FaultKind } from './faults/fault.ts';
 import { FAULTS, isOnlyInMesh } from './faults/index.ts';
+import { provesToo } from './layout.ts';
 import { type Loss, lossText, unannounced } from './lost-power.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan.ts';
@@ -174,16 +176,20 @@ export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
 		plan.repair === 'by itself'
 			? [judgeRecovery]
 			: [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount];
-	return [...judges, judgeAttaching, judgeCalm].flatMap((judge) => judge(plan, harm));
+	return [...judges, judgeAlone, judgeCalm].flatMap((judge) => judge(plan, harm));
 }
 
-/** A lotus-miner with its own prover lands every deadline alone, so no fault of the mesh may cost it one. */
-function judgeAttaching({ layout, faults }: Plan, { lostPower }: Harm): Finding[] {
-	if (layout.caller !== 'lotus' || layout.hasNoBuiltin) return [];
+/** Of the attached programs, only lotus-miner falls back to its own prover. standby/oracle.ts adds faults of the program. */
+function judgeAlone({ layout, faults }: Plan, { lostPower }: Harm): Finding[] {
+	const isAttached = layout.machines.some(({ hasAdapter }) => hasAdapter);
+	if (isAttached && (layout.caller !== 'lotus' || layout.hasNoBuiltin)) return [];
 	if (!faults.every(({ kind, place }) => isOnlyInMesh(layout, kind, place))) return [];
 	return layout.miners
-		.filter(({ id, mode = 'active' }) => mode !== 'active' && lostPower.includes(`f0${id}`))
-		.map(({ id }) => ({ rule: 'worseThanAlone', detail: `f0${id} lost power that lotus-miner alone would have kept` }));
+		.filter((miner) => provesToo(layout, miner) && lostPower.includes(`f0${miner.id}`))
+		.map(({ id }) => ({
+			rule: 'worseThanAlone',
+			detail: `f0${id} lost power that its software alone would have kept`,
+		}));
 }
 
 function judgeRecovery({ passEpoch }: Plan, { lostPower, close }: Harm): Finding[] {

@@ -20,10 +20,19 @@ import { Random } from '../common/random.ts';
 import { ENGINE_FAULTS } from './faults/engines.ts';
 import { FAULTS, STANDBY_KIND } from './faults/index.ts';
 import { WORKER_FAULTS } from './faults/workers.ts';
-import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
+import {
+	CALLER_KINDS,
+	type Layout,
+	type MachineLayout,
+	type MinerLayout,
+	type Mode,
+	range,
+	serves,
+	submits,
+} from './layout.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 import { withSoftwareMachines } from './software-machines.ts';
-import { drawStandbyPlan } from './standby/plan.ts';
+import { drawStandbyPlan, withSteps } from './standby/plan.ts';
 
 export interface PlannedFault {
 	readonly kind: string;
@@ -48,6 +57,8 @@ export interface Plan {
 	readonly passEpoch?: number;
 	/** The `--before-close` of a standby plan, unless it is the default. */
 	readonly beforeCloseEpochs?: number;
+	/** What the operator of a standby plan does meanwhile: an `upgrade`, or a change to that mode. */
+	readonly steps?: readonly { readonly step: 'upgrade' | Mode; readonly epoch: number }[];
 }
 
 /** The index of every miner's next deadline. Its challenge follows the verdicts. */
@@ -77,7 +88,7 @@ export function drawPlan(seed: number): Plan {
 	const kinds = Object.keys(FAULTS);
 	// Consecutive seeds take the kinds in turn, so that one turn of seeds has them all.
 	const kind = kinds[seed % kinds.length];
-	if (kind === STANDBY_KIND) return drawStandbyPlan(seed);
+	if (kind === STANDBY_KIND) return withSteps(drawStandbyPlan(seed));
 	const hasOld = seed % 5 < 3;
 	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
 	const gap = !hasOld && random.chance(500) ? random.pick([0, 3, 10]) : undefined;
@@ -89,6 +100,7 @@ export function drawPlan(seed: number): Plan {
 		layout = perhapsDetached(software, drawLayout(random, mainnet));
 		if (FAULTS[kind].needsParts) layout = withSoftwareMachines(software, layout);
 	} while (FAULTS[kind].places(layout).length === 0 || (hasOld && !hasChainNode(layout)));
+	layout = perhapsChangingOver(Random.of(seed, 'change-over'), layout);
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
 	while (gap !== undefined && faults.length < 2) {
@@ -164,6 +176,13 @@ function perhapsDetached(random: Random, layout: Layout): Layout {
 	const machines = layout.machines.map((one) => ({ ...one, hasAdapter: false, hasRecord: one.hasAdapter }));
 	const miners = layout.miners.map((one): MinerLayout => (one.mode === 'watch' ? { ...one, mode: 'shadow' } : one));
 	return { ...layout, machines, miners, hasWinning: false, hasNoBuiltin: false };
+}
+
+/** The operator has made these miners active, and has yet to turn the old WindowPoSt off. */
+function perhapsChangingOver(random: Random, layout: Layout): Layout {
+	if (!layout.machines.some(({ hasRecord }) => hasRecord) || !random.chance(700)) return layout;
+	const changed = (one: MinerLayout): MinerLayout => ({ ...one, mode: 'active', isChangingOver: true });
+	return { ...layout, miners: layout.miners.map((one) => (submits(one) ? changed(one) : one)) };
 }
 
 const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
@@ -284,11 +303,13 @@ export function describeLayout(layout: Layout): string {
 	return [modes.join(' + '), ...traits, ...parts].join('; ');
 }
 
-export function describeFaults({ layout, old, sealEpoch, faults, repair, passEpoch, beforeCloseEpochs }: Plan): string {
+export function describeFaults(plan: Plan): string {
+	const { layout, old, sealEpoch, faults, repair, passEpoch, beforeCloseEpochs } = plan;
 	const describe = ({ kind, place, epoch, endEpoch }: PlannedFault): string =>
 		`${kind} (${place}) at ${epoch}${endEpoch ? ` until ${endEpoch}` : ''}`;
 	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
 	if (beforeCloseEpochs) before.push(`--before-close ${beforeCloseEpochs}`);
+	before.push(...(plan.steps ?? []).map(({ step, epoch }) => `${step} at ${epoch}`));
 	const steps = [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`];
 	return `${steps.join(', then ')}; null rounds: ${layout.nullRounds?.join(', ') || 'none'}`;
 }

@@ -24,7 +24,7 @@ import { Random } from '../common/random.ts';
 import { endDoubt } from './end-doubt.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS, STANDBY_KIND } from './faults/index.ts';
-import { unusedNumber } from './layout.ts';
+import { provesToo, submits, unusedNumber } from './layout.ts';
 import { ANNOUNCE_EPOCHS, recordLosses } from './lost-power.ts';
 import type { Machine } from './machine.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
@@ -199,9 +199,9 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 		repairEpoch = chain.height;
 		await repair();
 	}
-	// The mesh of a standby miner cannot rely on the caller, which nevertheless sends first.
-	const isSaved = ({ id, mode }): boolean =>
-		callers.some(({ provedAlone }) => provedAlone.has(id) || mode === 'standby');
+	// A mesh that sends cannot rely on the caller, which may nevertheless land the proofs.
+	const isSaved = (miner): boolean =>
+		callers.some(({ provedAlone }) => provedAlone.has(miner.id)) || (submits(miner) && provesToo(plan.layout, miner));
 	return {
 		verdicts,
 		laterVerdicts,

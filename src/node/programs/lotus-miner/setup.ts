@@ -187,7 +187,8 @@ class SetupReader {
 		const { miner } = this.#process;
 		// If this node has restarted after an edit of the config, only the shared setup still knows how the process began.
 		const shared = setupsIn(this.#ports.values)('lotus', miner);
-		if (shared.offSession === session) this.#process.startedOff = true;
+		if (shared.session === session && shared.isOff !== undefined)
+			this.#process.startedOff ??= shared.offSession === session;
 		if (shared.offSession === session && shared.awaitsRestart === false) this.#process.isSurelyOff = true;
 		this.#config = (await this.#readConfig(miner)) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;

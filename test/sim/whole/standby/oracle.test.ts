@@ -14,7 +14,16 @@ function roundOf(deadline: number, { late = [], hasLanded = true, ...changes } =
 		return { sectors: [index], provenEpoch, wholeEpoch: provenEpoch, hasLanded };
 	});
 	const epochs = { challenge: open - 20, open, close: open + 60, blindEpochs: [] };
-	return { miner: 'f01000', deadline, ...epochs, partitions, meshMessages: 0, unread: new Set(), ...changes };
+	return {
+		miner: 'f01000',
+		deadline,
+		...epochs,
+		partitions,
+		meshMessages: 0,
+		unread: new Set(),
+		offered: new Set(),
+		...changes,
+	};
 }
 
 /** The fault begins after the first of four deadlines, and ends before the last. `lost` is lost at the opening + 5. */
@@ -43,8 +52,20 @@ test('only `--before-close 59` promises a batch, and only one that is whole at t
 
 test('beside a sound program, only a sector that it could not read may be lost', () => {
 	const rounds = [roundOf(1), roundOf(1, { unread: new Set([1]) }), roundOf(2)];
-	const lost = (round: Round) => breaks('soundButLost', round, 1);
+	const lost = (round: Round) => breaks('worseThanAlone', round, 1);
 	assert.deepEqual(rounds.map(lost), [true, false, false]);
+});
+
+test("after a fault, a sector that the program has proven may be lost only in the manual's cases", () => {
+	const fault = { kind: STANDBY_KIND, place: 'stopped caller', epoch: 170, endEpoch: 171 };
+	const lost = ([place, changes]) =>
+		breaks('worseThanAlone', roundOf(2, { offered: new Set([1]), meshMessages: 1, ...changes }), 1, {
+			faults: [fault, { ...fault, place }],
+		});
+	const missed = { hasLanded: false };
+	const excused = [['denied-sector 1'], ['dead-prover 0', missed], ['power-cut', { ...missed, blindEpochs: [258] }]];
+	const others = [['denied-sector 2'], ['denied-sector 1', missed], ['dead-prover 0', { ...missed, meshMessages: 0 }]];
+	assert.deepEqual([excused.some(lost), others.every(lost)], [false, true]);
 });
 
 test('by default, the mesh may send only between a fault and the calm after it', () => {

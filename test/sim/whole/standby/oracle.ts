@@ -3,10 +3,11 @@
  * operator's webhook and the last incidents.
  *
  * - `provenButMissed`: the mesh had a proof in time, and the partition got none on chain.
- * - `wholeButLost`: with `--before-close 59`, a batch lost a sector although the mesh had proven it whole by the opening.
- * - `soundButLost`: before the program's first fault, a sector was lost that it had not failed to read.
+ * - `wholeButLost`: with `--before-close 59` or in a change-over, a batch lost a sector although the mesh had proven it
+ *   whole by the opening.
+ * - `worseThanAlone`: a sector was lost that the program alone would have kept. `isExcused` has the manual's exceptions.
  * - `needlessSend`: the mesh notified before the first fault. Or, with the default time, it sent a proof before the first
- *   fault or after the last.
+ *   fault or after the last, in a deadline without a step of the operator.
  *
  * Going first after a fault is only a best effort, so any other loss fails no seed. It must still be announced.
  */
@@ -23,6 +24,8 @@ import type { Round } from './rounds.ts';
 const MARGIN_EPOCHS = 8;
 /** From the return of a submitter or its full node until its messages are on chain. */
 const SEND_EPOCHS = 6;
+/** From the start of an upgrade until the restarted node has probed the program. */
+const UPGRADE_EPOCHS = 2;
 /** Ten minutes. */
 const NOTICE_EPOCHS = 20;
 
@@ -38,13 +41,20 @@ export interface Outcome {
 }
 
 export function judgeStandby(plan: Plan, outcome: Outcome): Finding[] {
-	return [judgeLanding, judgeWhole, judgeSound, judgeQuiet, judgeNotice, judgeEnd].flatMap((judge) =>
+	return [judgeLanding, judgeWhole, judgeAlone, judgeQuiet, judgeNotice, judgeEnd].flatMap((judge) =>
 		judge(plan, outcome),
 	);
 }
 
 function roundOf(rounds: readonly Round[], loss: Loss): Round {
 	return rounds.find(({ miner, deadline }) => miner === loss.miner && deadline === loss.deadline);
+}
+
+/** The modes that the operator has asked for between the round's challenge and its close. */
+function modesIn({ steps = [] }: Plan, { challenge, close }: Round): string[] {
+	const changes = steps.filter(({ step }) => step !== 'upgrade');
+	const first = changes.findLast(({ epoch }) => epoch < challenge)?.step ?? 'standby';
+	return [first, ...changes.flatMap(({ step, epoch }) => (challenge <= epoch && epoch < close ? step : []))];
 }
 
 function couldLandBy({ blindEpochs }: Round, epoch: number): boolean {
@@ -68,7 +78,8 @@ function judgeLanding(_plan: Plan, { rounds, endEpoch }: Outcome): Finding[] {
  * The mesh cannot know where the program's batches begin. So the guide promises a batch only if one of its partitions is
  * whole together with the two on either side.
  */
-function judgeWhole({ layout, beforeCloseEpochs }: Plan, { rounds, losses }: Outcome): Finding[] {
+function judgeWhole(plan: Plan, { rounds, losses }: Outcome): Finding[] {
+	const { layout, beforeCloseEpochs } = plan;
 	const batchSize = layout.caller === 'curio' ? 1 : 3;
 	const isPromised = (loss: Loss): boolean => {
 		const round = roundOf(rounds, loss);
@@ -77,23 +88,49 @@ function judgeWhole({ layout, beforeCloseEpochs }: Plan, { rounds, losses }: Out
 			partitions.every(({ wholeEpoch }, other) => Math.abs(other - index) >= batchSize || wholeEpoch <= open);
 		const lostIndex = partitions.findIndex(({ sectors }) => sectors.includes(loss.sector));
 		const batch = chunksOf([...partitions.keys()], batchSize).find((indexes) => indexes.includes(lostIndex));
-		return batch.some(isWholeAround) && couldLandBy(round, loss.epoch);
+		const modes = modesIn(plan, round);
+		const sendsFirst = modes.every(
+			(mode) => mode === 'active' || (mode === 'standby' && beforeCloseEpochs === SENDS_FIRST),
+		);
+		return sendsFirst && batch.some(isWholeAround) && couldLandBy(round, loss.epoch);
 	};
-	return lossFindings('wholeButLost', beforeCloseEpochs === SENDS_FIRST ? losses.filter(isPromised) : []);
+	return lossFindings('wholeButLost', losses.filter(isPromised));
 }
 
-/** A plan has only one gap. Two could cost a sector: one makes the mesh doubt the program, and the other is skipped. */
-function judgeSound({ faults }: Plan, { rounds, losses }: Outcome): Finding[] {
+/** Until its first fault, the program alone keeps every sector that it can read. After that, its own proofs tell. */
+function judgeAlone({ faults }: Plan, { rounds, losses }: Outcome): Finding[] {
 	const soundUntil = faults.find((fault) => !isGap(fault))?.epoch ?? Infinity;
-	const lost = losses.filter((loss) => loss.epoch < soundUntil && !roundOf(rounds, loss).unread.has(loss.sector));
-	return lossFindings('soundButLost', lost);
+	const lost = losses.filter((loss) => {
+		const round = roundOf(rounds, loss);
+		const isSound = loss.epoch < soundUntil;
+		const isKeptAlone = round.offered.has(loss.sector) || (isSound && !round.unread.has(loss.sector));
+		return isKeptAlone && !isExcused(faults, round, loss, isSound);
+	});
+	return lossFindings('worseThanAlone', lost);
+}
+
+/** The losses under "What no default can remove" in docs/guides/stand-by.md that these plans can cause. */
+function isExcused(faults: Plan['faults'], round: Round, { sector }: Loss, isSound: boolean): boolean {
+	if (round.meshMessages === 0) return false;
+	const gap = faults.find(isGap)?.place ?? '';
+	// After a fault of the program, our first proof skips the few sectors that only the mesh cannot read.
+	if (round.partitions.find(({ sectors }) => sectors.includes(sector)).hasLanded)
+		return !isSound && gap.endsWith(`sector ${sector}`);
+	// A batch that the mesh has begun needs a submitter. After a fault of the program, it may also need a prover.
+	return !couldLandBy(round, round.close) || (!isSound && gap.includes('prover'));
 }
 
 /** Before the first fault and after the last, the program's proofs land, and by default the mesh pays nothing. */
-function judgeQuiet({ faults, beforeCloseEpochs }: Plan, { rounds, notifications, calmEpoch }: Outcome): Finding[] {
+function judgeQuiet(plan: Plan, { rounds, notifications, calmEpoch }: Outcome): Finding[] {
+	const { faults, beforeCloseEpochs, steps = [] } = plan;
+	const isDisturbed = (round: Round): boolean =>
+		modesIn(plan, round).includes('active') ||
+		steps.some(
+			({ step, epoch }) => step === 'upgrade' && round.challenge - UPGRADE_EPOCHS <= epoch && epoch < round.close,
+		);
 	const sent = rounds
 		.filter(({ challenge, close }) => close <= faults[0].epoch || challenge >= calmEpoch)
-		.filter(({ meshMessages }) => meshMessages > 0 && beforeCloseEpochs !== SENDS_FIRST)
+		.filter((round) => round.meshMessages > 0 && beforeCloseEpochs !== SENDS_FIRST && !isDisturbed(round))
 		.map(({ miner, deadline }) => `the mesh sent deadline ${deadline} of ${miner} for a healthy program`);
 	const early = notifications.filter(({ epoch }) => epoch < Math.floor(faults[0].epoch)).map(headline);
 	return [...sent, ...early].map((detail) => ({ rule: 'needlessSend', detail }));

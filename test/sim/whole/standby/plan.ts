@@ -5,7 +5,7 @@ import { WAYS } from '../faults/parts.ts';
 import { type Layout, type MachineLayout, type MinerLayout, range } from '../layout.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import { withSoftwareMachines } from '../software-machines.ts';
-import { GAPS } from './gaps.ts';
+import { GAPS, isGap } from './gaps.ts';
 
 export const DEADLINES = range(7, 1);
 export const FIRST_CHALLENGE = 2880 + 60 - 20;
@@ -38,6 +38,27 @@ export function drawStandbyPlan(seed: number): Plan {
 	if (way === undefined) return { ...plan, layout, beforeCloseEpochs };
 	const faults = [drawGap(random, plan, way), ...(random.chance(500) ? plan.faults : [])];
 	return { ...planOf(seed, layout, faults), beforeCloseEpochs };
+}
+
+/**
+ * Adds what the operator does in the deadline of the first fault: an upgrade, a change of mode and perhaps the way back,
+ * or both. The mesh sends nothing in watch and shadow mode, so those are drawn only beside a healthy program.
+ */
+export function withSteps(plan: Plan): Plan {
+	const random = Random.of(plan.seed, 'standby-steps');
+	const { layout, faults } = plan;
+	const challenge = FIRST_CHALLENGE + (faults[0].epoch < FIRST_CHALLENGE + 40 ? 0 : 60);
+	const moment = (): number => challenge + random.pick([-5, 2, 12, 21, 24, 45]);
+	const steps = [];
+	// An attached program depends on its adapter's node.
+	if (!layout.machines[0].hasAdapter && random.chance(400)) steps.push({ step: 'upgrade', epoch: moment() });
+	if (random.chance(600)) {
+		const step = faults.every(isGap) ? random.pick(['active', 'active', 'shadow', 'watch']) : 'active';
+		const epoch = moment();
+		steps.push({ step, epoch });
+		if (step !== 'active' || random.chance(300)) steps.push({ step: 'standby', epoch: epoch + random.pick([30, 60]) });
+	}
+	return { ...plan, steps };
 }
 
 /** The gap strikes the same deadline as the program's first fault. */

@@ -46,18 +46,30 @@ export async function playStandby(world: World, plan: Plan): Promise<{ findings:
 	return { findings: await judge(), summary: `${losses.length} sectors lost` };
 }
 
-async function playFaults(world: World, { faults }: Plan): Promise<void> {
+async function playFaults(world: World, { faults, steps = [] }: Plan): Promise<void> {
 	const { startEpoch, epochMs } = world.layout;
 	const repairs = new Map<object, Repair>();
 	const events = faults.flatMap((fault) => [fault.epoch, fault.endEpoch].map((epoch) => ({ fault, epoch })));
-	for (const { fault, epoch } of events.sort((a, b) => a.epoch - b.epoch)) {
+	for (const { fault, step, epoch } of [...events, ...steps].sort((a, b) => a.epoch - b.epoch)) {
 		await world.time.run(Math.max(0, (epoch - startEpoch) * epochMs - world.time.now));
+		if (step !== undefined) {
+			await takeStep(world, step);
+			continue;
+		}
 		world.logOf('fault').warn({ place: fault.place }, repairs.has(fault) ? 'repair' : fault.kind);
 		const [way, target] = fault.place.split(' ');
 		if (repairs.has(fault)) await repairs.get(fault)();
 		else if (isGap(fault)) repairs.set(fault, GAPS[way](world, Number(target)));
 		else repairs.set(fault, await FAULTS[fault.kind].inject(world, way, target));
 	}
+}
+
+/** A command may wait or refuse, and the operator does not force it. A machine without power gets no step. */
+async function takeStep(world: World, step: string): Promise<void> {
+	world.logOf('operator').warn({}, step);
+	const [main] = world.machines;
+	if (step === 'upgrade') for (const machine of world.running) await machine.restart();
+	else if (main.isRunning) await main.cli('mode', 'all', step);
 }
 
 /** Waits for the proofs that the program may have begun during a fault, and for the messages about them. */

@@ -25,6 +25,8 @@ export interface Round {
 	meshMessages: number;
 	/** The sectors that the miner software has tried to read, in vain. */
 	readonly unread: Set<number>;
+	/** The sectors whose proof it has begun to send in time. Without the mesh, they would have landed. */
+	readonly offered: Set<number>;
 	/** The epochs in which no submitter was running with a working full node. */
 	readonly blindEpochs: number[];
 }
@@ -37,7 +39,7 @@ export function recordRounds(world: World): readonly Round[] {
 			const { challenge, open, close } = chain.deadline(id, Number(index));
 			const unproven = { provenEpoch: Infinity, wholeEpoch: Infinity, hasLanded: false };
 			const partitions = chunksOf(all, chain.miner(id).partitionSectors).map((sectors) => ({ sectors, ...unproven }));
-			const nothingYet = { meshMessages: 0, unread: new Set<number>(), blindEpochs: [] };
+			const nothingYet = { meshMessages: 0, unread: new Set<number>(), offered: new Set<number>(), blindEpochs: [] };
 			return { miner: `f0${id}`, deadline: Number(index), challenge, open, close, partitions, ...nothingYet };
 		}),
 	);
@@ -48,6 +50,13 @@ export function recordRounds(world: World): readonly Round[] {
 			if (canRead(miner, sector)) return true;
 			for (const round of challenged()) if (round.miner === `f0${miner}`) round.unread.add(sector);
 			return false;
+		};
+		const send = caller.send.bind(caller);
+		caller.send = (post) => {
+			const round = rounds.find(({ miner, close }) => miner === `f0${post.miner}` && close === post.info.close);
+			for (const { index, skipped } of chain.height < round.close - 1 ? post.partitions : [])
+				for (const sector of round.partitions[index].sectors) if (!skipped.has(sector)) round.offered.add(sector);
+			return send(post);
 		};
 	}
 	let readHeight = chain.height;

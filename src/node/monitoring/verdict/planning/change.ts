@@ -156,6 +156,8 @@ function softwareFailure(path: PlannedPath, before: PlannedPath, misfit: string 
 	const off = provingOff(path.software());
 	const fault = off ? `${off.reason} ${off.advice}`.replace(/\.$/, '') : faultOf(path, SOFTWARE_PATH);
 	if (fault !== undefined) return failureOf(fault);
+	if (path.situation.oldWindowPost(path.miner) === 'off')
+		return failureOf(`WindowPoSt is switched off in ${path.software().program.name}`);
 	// The change may remove the last adapter, while the software is still set to call it.
 	const requesters = [...before.requesters(), ...path.requesters()];
 	if (requesters.length === 0) return undefined;

@@ -7,7 +7,7 @@ import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { expectAmong, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
 import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
-import { SWEPT, sweep } from '../../../../support/sweep.ts';
+import { LONG, SWEPT, sweep } from '../../../../support/sweep.ts';
 
 const { challenge, open, close } = epochsOf(1);
 const EPOCH_MS = 10_000;
@@ -84,7 +84,7 @@ test('a restart of our own node does not make standby send a part of a batch', a
 	assert.deepEqual(await faultsAfterDeadline(world), []);
 });
 
-test('a dead storage server puts the miner at risk if the old WindowPoSt is faster than the mesh', async () => {
+test('a dead storage server puts the miner at risk if the old WindowPoSt is faster than the mesh', LONG, async () => {
 	using world = await start('lotus', { meshEpochs: 28 });
 	await faultsAfterDeadline(world);
 	await world.runTo(close + 3);
@@ -121,12 +121,14 @@ test('a Curio that is cordoned or refuses our token may still send', async () =>
 	const [curio] = world.callers;
 	const post = curio.part('post');
 	const stateOf = async () => (await json(world.machine('main'), 'mode')).miners[0].oldWindowPost.state;
+	assert.match(await run(world.machine('main'), 'mode'), /The take-over is not finished.*EnableWindowPost = false/);
 	post.isCordoned = true;
 	assert.match(await takeOverOf(world), /^not finished.*post\.invalid/);
 	post.isCordoned = false;
 	setWindowPost(curio, false);
 	await curio.restart();
 	assert.match(await takeOverOf(world), /^finished/);
+	assert.match(await run(world.machine('main'), 'mode shadow', 5), /WindowPoSt\s+is\s+switched\s+off\s+in\s+Curio/);
 	post.kill();
 	assert.match(await takeOverOf(world), /^finished/);
 	assert.equal(await stateOf(), 'off');

@@ -68,8 +68,8 @@ export function skipAlarm(situation: SkipSituation): Alarm<'sectors-at-risk'> {
 
 const CONSEQUENCES = {
 	off: 'Until the cause is repaired, it may skip sectors in every deadline.',
-	'in-time': 'The cause may remain, so standby now sends every proof first.',
-	'too-late': 'Standby now tries to send every proof first, but in the last deadline it had none ready in time.',
+	'in-time': 'The cause may remain, so the mesh now sends every proof first.',
+	'too-late': 'The mesh now tries to send every proof first, but in the last deadline it had none ready in time.',
 };
 
 function placeSentences(
