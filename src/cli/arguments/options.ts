@@ -159,7 +159,7 @@ export function nameText(text: string): string {
 	const name = unquote(text);
 	if (NAME.test(name) && name.length <= limits.rosterNameChars) return name;
 	throw new InvalidArgumentError(
-		`Expected 1 to ${limits.rosterNameChars} letters, digits, dots, dashes or underscores.`,
+		`Expected 1 to ${limits.rosterNameChars} characters: the letters a to z and A to Z, digits, and after the first one also . - and _.`,
 	);
 }
 

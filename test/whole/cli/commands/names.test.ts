@@ -3,7 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../src/domain/limits.ts';
 import { range } from '../../../sim/whole/layout.ts';
-import { CHAIN, complete, DUE, PROVER, startHealthy, statesOf } from '../../../sim/whole/steps/monitored.ts';
+import {
+	CHAIN,
+	complete,
+	DUE,
+	minersOf,
+	PROVER,
+	startHealthy,
+	statesOf,
+	storage,
+} from '../../../sim/whole/steps/monitored.ts';
 import { LONG } from '../../../support/sweep.ts';
 
 test('members, sites, receivers and paths may have the names of what every object inherits', async () => {
@@ -15,7 +24,10 @@ test('members, sites, receivers and paths may have the names of what every objec
 	});
 	// Each holder has no sector in most deadlines, and "valueOf" has none of its own.
 	const holders = [holder('constructor', [1, 2]), holder('hasOwnProperty', [3, 4]), holder('valueOf', [1])];
-	using world = await startHealthy([{ ...CHAIN, name: 'toString', receivers: ['constructor'] }, ...holders, PROVER]);
+	using world = await startHealthy(
+		[{ ...CHAIN, name: 'toString', receivers: ['constructor'] }, ...holders, storage('other', [1001]), PROVER],
+		{ miners: minersOf(1000, 1001) },
+	);
 	assert.deepEqual(await statesOf(world), ['safe']);
 	const [{ lostWith }] = (await world.machine('prover').get('/miners')).miners;
 	assert.deepEqual(lostWith, { constructor: 1, hasOwnProperty: 2 });
@@ -25,6 +37,9 @@ test('members, sites, receivers and paths may have the names of what every objec
 		const { stdout, stderr } = await world.machine('toString').cli(...words.split(' '));
 		assert.doesNotMatch(stdout + stderr, /NaN|native code|\[object |undefined|internal/, words);
 	}
+	// It has no sector of the second miner.
+	const { stdout, stderr } = await world.machine('toString').cli('roster', 'remove', 'constructor', '--force');
+	assert.match(stdout + stderr, /only constructor holds 1 sector of f01000/);
 });
 
 test('each command takes as many scattered sectors as its limit says', LONG, async () => {
