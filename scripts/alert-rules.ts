@@ -33,7 +33,7 @@ const coverable = critical.filter(mayBeCovered);
 const alwaysCritical = critical.filter((code) => !mayBeCovered(code));
 const anyOf = (codes: readonly Code[]): string => `"${codes.toSorted().join('|')}"`;
 
-/** The rule is silent while a node of its mesh reports the incidents. Such a node knows those of older nodes too. */
+/** The rule is silent while a node of its mesh reports the incidents. */
 function fallback(rule: Rule): Rule {
 	return { ...rule, expr: `(${rule.expr}) unless on (${MESH}) (poster_incidents_known == 1)` };
 }
@@ -90,7 +90,7 @@ const FALLBACKS: readonly Rule[] = [
 	},
 	{
 		alert: 'PosterDeadlineNear',
-		// The oldest nodes export only the last of the three metrics.
+		// A node without the first metric falls back to the others.
 		expr: `((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds or on (instance) poster_unproven_left_seconds) <= on (instance) group_left () (${limits.atRiskEpochs} * poster_epoch_seconds)) and on (instance) (poster_chain_following == 1)`,
 		for: '30s',
 		severity: 'critical',

@@ -126,11 +126,9 @@
       retries: 60
       changed_when: false
 
-    # Release 0.8 has no /healthz, and answers 401.
     - name: Wait until the node is healthy (`poster-node status` shows why it is not)
       ansible.builtin.uri:
         url: "{{ fleet_url.stdout }}/healthz"
-        status_code: [200, 401]
         use_proxy: false
       register: fleet_health
       until: fleet_health is success

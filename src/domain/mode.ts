@@ -12,13 +12,13 @@ export type MinerMode = (
 	| { readonly mode: 'watch' | 'shadow' | 'active' }
 	| { readonly mode: 'standby'; readonly beforeCloseEpochs: number }
 ) & {
-	/** The sender's address, if the mesh signs with a key that the miner software uses too. Release 0.6 ignores this. */
+	/** The sender's address, if the mesh signs with a key that the miner software uses too. */
 	readonly borrowed?: string | undefined;
 	/** The mesh's own sender, if a borrowed key has replaced it because it could not send. It is restored afterwards. */
 	readonly ownSender?: string | undefined;
 	/** The mode to return to, if the mesh only stands in for miner software that has failed (rescue.ts). */
 	readonly rescuedFrom?: 'watch' | 'shadow' | 'standby' | undefined;
-	/** In active mode: the `beforeCloseEpochs` that standby had, unless it was the default. Release 0.13 ignores this. */
+	/** In active mode: the `beforeCloseEpochs` that standby had, unless it was the default. */
 	readonly earlierEpochs?: number | undefined;
 };
 

@@ -10,11 +10,11 @@ import { type FullNodeProgram, tokenCommand } from './setup.ts';
 export interface RescueState {
 	/** False without a sender that can send now. The rescue then borrows a key. */
 	readonly hasSender: boolean;
-	/** The proofs that the open deadline still lacks on chain. Absent if no open deadline lacks a proof, and before release 0.10. */
+	/** The proofs that the open deadline still lacks on chain. Absent if no open deadline lacks a proof. */
 	readonly proofs?: { readonly ready: number; readonly due: number };
 	/** True if the mesh cannot finish all those proofs before the close. */
 	readonly isLate?: boolean;
-	/** A running member that has an operator key, or null. This and the next two are absent before release 0.11. */
+	/** A running member that has an operator key, or null. */
 	readonly member?: string | null;
 	/** A member that can sign. If `member` is null, the command must run there, with a spare operator key. */
 	readonly signer?: string;

@@ -11,7 +11,7 @@ export interface RosterMiner {
 }
 
 /**
- * The entry of a miner for which the mesh sends nothing. Release 0.1 requires a unique address as the sender, so the
+ * The entry of a miner for which the mesh sends nothing. The format requires a unique address as the sender, so the
  * entry holds the miner's own address, which cannot sign.
  */
 export function withoutSender(miner: ActorId): RosterMiner {
@@ -74,7 +74,7 @@ export interface Roster {
 	readonly meshKey?: RosterMeshKey;
 }
 
-/** Releases before 0.5 read only format 1, so a roster keeps that format until it needs a field of format 2. */
+/** A roster has format 1 until it needs a field of format 2. */
 export function rosterFormat({ keyChanges, meshKey }: Roster): 1 | 2 {
 	return keyChanges === undefined && meshKey === undefined ? 1 : 2;
 }

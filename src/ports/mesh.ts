@@ -11,7 +11,7 @@ export type GossipVerdict = 'accept' | 'ignore' | 'reject' | 'flood';
 /** `reset`: the connection broke, as when a process is killed. `closed`: either side closed it gracefully. */
 export type DisconnectCause = 'reset' | 'closed';
 
-/** `base` is the default. Release 0.1 nodes do not subscribe to `extensions`. */
+/** `base` is the default. */
 export type Topic = 'base' | 'extensions';
 
 export interface MeshMember {

@@ -54,7 +54,7 @@ export interface GpuInfo {
 	readonly memoryBytes: number;
 	/** The kernels that the worker can run on this device. */
 	readonly kernels: readonly GpuKernels[];
-	/** Absent with OpenCL, and for a worker before release 0.10. */
+	/** Absent with OpenCL. */
 	readonly cuda?: CudaVersions;
 }
 
@@ -91,7 +91,7 @@ export interface BuiltInWorker {
 	readonly identity: { readonly version: string; readonly device: string } | undefined;
 	readonly memory: MemoryMode | undefined;
 	readonly gpu: GpuInfo | undefined;
-	/** `ifma`, `avx512`, `avx2` or `blst`. Undefined on a GPU, and for a worker before release 0.6. */
+	/** `ifma`, `avx512`, `avx2` or `blst`. Undefined on a GPU. */
 	readonly arithmetic: string | undefined;
 	readonly deaths: number;
 }

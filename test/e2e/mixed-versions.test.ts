@@ -1,4 +1,4 @@
-/** Nodes of earlier releases prove a deadline in one mesh with current nodes. All use the current native worker. */
+/** Nodes of release 0.15 prove a deadline in one mesh with current nodes. All use the current native worker. */
 import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,61 +9,25 @@ import { openStore } from '../../src/io/level/store.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { releasedSource } from '../support/released-source.ts';
-import { SWEPT, sweep } from '../support/sweep.ts';
 
-/**
- * Each mesh has two releases, because the nodes of all releases would overload two cores. The tests run the first mesh,
- * with the oldest release and the latest, and the gate runs them all.
- */
-const MESHES = [
-	['0.1', '0.14'],
-	['0.2', '0.10'],
-	['0.5', '0.9'],
-	['0.6', '0.8'],
-	['0.7', '0.11'],
-	['0.12', '0.13'],
-] as const;
-
-/** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */
+const RELEASE = releasedSource('0.15');
+/** Only the current prover serves this miner, and only the released prover the other. Both storage nodes have a sector of each. */
 const NEW_MINER = 1100;
+const OLD_MINER = 1101;
 const DEADLINE = 1;
-const partitionsOf = ({ deadlines }) => Math.ceil(deadlines[DEADLINE].length / 2);
+const MINERS = [NEW_MINER, OLD_MINER].map((id) => ({ id, deadlines: { [DEADLINE]: [0, 1] } }));
 
-for (const versions of sweep(1, MESHES)) {
-	// Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on
-	// that server and whose sector 1 is on the current storage node.
-	const releases = versions.map((version, i) => ({
-		...releasedSource(version),
-		miner: 1101 + i,
-		prover: `prover-${version}`,
-		server: `server-${version}`,
-	}));
-	const skip = releases.find(({ skip }) => skip)?.skip;
-	test(`a mesh of current nodes and nodes of ${versions.join(' and ')}`, { ...SWEPT, skip }, (t) =>
-		proveTogether(t, releases),
-	);
-}
-
-async function proveTogether(t, releases) {
-	const miners = [
-		{ id: NEW_MINER, deadlines: { [DEADLINE]: [...releases.keys(), releases.length] } },
-		...releases.map(({ miner }) => ({ id: miner, deadlines: { [DEADLINE]: [0, 1] } })),
-	];
-	const partitions = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
-	const bench = await MeshBench.startWithStandIn(t, miners);
+test('a mesh of current nodes and nodes of 0.15', { skip: RELEASE.skip }, async (t) => {
+	const bench = await MeshBench.startWithStandIn(t, MINERS);
 	const { cluster } = bench;
-	const mains = new Map<string, string>();
-	for (const { version, extract, prover, server } of releases) {
-		const main = join(extract(join(bench.folder, version)), 'cli/main.ts');
-		mains.set(prover, main).set(server, main);
-	}
-	await bench.createMesh(bench.mesh(await members(bench, releases)));
+	const releasedMain = join(RELEASE.extract(join(bench.folder, 'release')), 'cli/main.ts');
+	await bench.createMesh(bench.mesh(await members(bench)));
 	const names: string[] = [];
 	const start = async (...added: readonly string[]) => {
 		const peers = names.flatMap((name) => cluster.node(name).addresses).flatMap((address) => ['--bootstrap', address]);
 		for (const name of added) {
 			const node = cluster.node(name);
-			const main = mains.get(name) ?? CLI_MAIN;
+			const main = name.startsWith('old-') ? releasedMain : CLI_MAIN;
 			const command = [process.execPath, main, 'start', '--json', '--home', node.home.paths.root, ...peers] as const;
 			await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: bench.native }));
 			peers.push('--bootstrap', String(node.addresses[0]));
@@ -71,25 +35,22 @@ async function proveTogether(t, releases) {
 		}
 		await cluster.untilConnected(names, PATIENCE_MS);
 	};
-	await start(...releases.map(({ prover }) => prover), 'new-storage');
+	await start('old-prover', 'new-storage');
 	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
-	// Pages wait for the first epoch, so they are gossiped while the old provers are connected.
-	await start(...releases.map(({ server }) => server));
+	// Pages wait for the first epoch, so they are gossiped while the old prover is connected.
+	await start('old-server');
 	// These nodes missed that gossip and depend on anti-entropy.
 	await start('new-prover', 'new-chain');
-	await bench.confirmed('new-chain', DEADLINE, partitions);
-	for (const { server } of releases) {
-		const hasConfirmed = async () => {
-			const { claims } = await cluster.node(server).claims();
-			return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === partitions;
-		};
-		await bench.mineUntil(`${server} has confirmed the deadline`, hasConfirmed, epochsOf(DEADLINE).close);
-	}
+	await bench.confirmed('new-chain', DEADLINE, MINERS.length);
+	const hasConfirmed = async () => {
+		const { claims } = await cluster.node('old-server').claims();
+		return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === MINERS.length;
+	};
+	await bench.mineUntil('old-server has confirmed the deadline', hasConfirmed, epochsOf(DEADLINE).close);
 	await bench.mineTo(epochsOf(DEADLINE).close + SETTLE_EPOCHS);
 
 	await bench.rule(t, 'no node refuses a statement or penalizes a peer', async () => {
 		for (const name of names) {
-			// Not `died`: release 0.1 sends no keep-alive, so its idle event stream ends after five minutes.
 			assert.ok(cluster.node(name).running, name);
 			assert.ok((await bench.metric(name, 'poster_gossip_received_total', /accept/)) > 0, name);
 			for (const metric of ['poster_statements_refused_total', 'poster_mesh_garbage_total', 'poster_mesh_bans_total']) {
@@ -97,33 +58,51 @@ async function proveTogether(t, releases) {
 			}
 		}
 	});
+	await bench.rule(t, 'both releases read every profile and inventory, and see no fault of a member', async () => {
+		for (const name of ['old-server', 'new-chain']) {
+			const { control } = cluster.node(name);
+			const { nodes } = await control.get('/nodes');
+			assert.deepEqual(
+				nodes.filter(({ version }) => version === null),
+				[],
+				name,
+			);
+			const { miners, meshAlarms } = await control.get('/status');
+			assert.deepEqual(
+				miners.map(({ live, noHolder }) => [live, noHolder]),
+				[
+					[2, 0],
+					[2, 0],
+				],
+				name,
+			);
+			assert.deepEqual(
+				meshAlarms.filter(({ component }) => component === 'member'),
+				[],
+				name,
+			);
+		}
+	});
 	await Promise.all(names.map((name) => cluster.node(name).stop()));
-	await bench.rule(t, 'provers of every version prove every sector', async () => {
-		for (const miner of miners) {
-			await bench.assertProven(miner.id, DEADLINE, partitionsOf(miner));
+	await bench.rule(t, 'provers of both releases prove every sector', async () => {
+		for (const miner of MINERS) {
+			await bench.assertProven(miner.id, DEADLINE, 1);
 			assert.deepEqual(await bench.faults(miner.id), []);
 		}
 	});
-	await bench.rule(
-		t,
-		'nodes after release 0.1 get pages, and all nodes get the holdings that fit in a HOLD',
-		async () => {
-			const author = cluster.node('new-storage').home.identity.id;
-			const storedBy = async (name: string, miner: number) => {
-				const { paths, identity } = cluster.node(name).home;
-				const store = await openStore(paths.store, identity.id);
-				const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
-				await store.close();
-				return [`h/${author}/${miner}`, `ext/${author}/holdings/${NEW_MINER}/0`].map((key) => keys.includes(key));
-			};
-			for (const { prover, miner, version } of releases) {
-				assert.deepEqual(await storedBy('new-prover', miner), [true, true]);
-				assert.deepEqual(await storedBy(prover, miner), [true, version !== '0.1'], prover);
-			}
-		},
-	);
+	await bench.rule(t, 'provers of both releases get holdings in a HOLD and in pages', async () => {
+		const author = cluster.node('new-storage').home.identity.id;
+		for (const name of ['new-prover', 'old-prover']) {
+			const { paths, identity } = cluster.node(name).home;
+			const store = await openStore(paths.store, identity.id);
+			const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
+			await store.close();
+			for (const key of [`h/${author}/${OLD_MINER}`, `ext/${author}/holdings/${NEW_MINER}/0`])
+				assert.ok(keys.includes(key), `${name} lacks ${key}`);
+		}
+	});
 	bench.finish();
-}
+});
 
 /** Links 40,000 more sector numbers to one real sector. They encode to 35 KB, which is too large for a HOLD. */
 function addScatteredSectors(storage: string, real: number) {
@@ -134,7 +113,7 @@ function addScatteredSectors(storage: string, real: number) {
 	}
 }
 
-async function members(bench: MeshBench, releases): Promise<MemberPlan[]> {
+async function members(bench: MeshBench): Promise<MemberPlan[]> {
 	const prover = (name: string, miner: number): MemberPlan => ({
 		name,
 		example: 'prover',
@@ -144,20 +123,15 @@ async function members(bench: MeshBench, releases): Promise<MemberPlan[]> {
 		config: bench.standInConfig(),
 	});
 	const { chain, submitter } = bench.chainConfig();
-	const servers = releases.map(async ({ server, miner }, i): Promise<MemberPlan> => {
-		const paths = [await bench.storage(server, { [miner]: [0], [NEW_MINER]: [i] })];
-		// The example lists `wallets`, which releases 0.1 and 0.2 do not know.
-		const config = { chain, submitter: { ...submitter, wallets: null }, storage: { paths } };
-		return { name: server, example: 'chain-submitter', roles: ['chain', 'submitter', 'storage'], config };
-	});
-	const holdings = { ...Object.fromEntries(releases.map(({ miner }) => [miner, [1]])), [NEW_MINER]: [releases.length] };
-	const path = await bench.storage('new-storage', holdings);
-	addScatteredSectors(path, releases.length);
+	const oldPath = await bench.storage('old-server', { [OLD_MINER]: [0], [NEW_MINER]: [0] });
+	const path = await bench.storage('new-storage', { [OLD_MINER]: [1], [NEW_MINER]: [1] });
+	addScatteredSectors(path, 1);
+	const server = { chain, submitter, storage: { paths: [oldPath] } };
 	return [
 		{ name: 'new-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: { chain, submitter } },
 		{ name: 'new-storage', example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } },
+		{ name: 'old-server', example: 'chain-submitter', roles: ['chain', 'submitter', 'storage'], config: server },
 		prover('new-prover', NEW_MINER),
-		...releases.map((release) => prover(release.prover, release.miner)),
-		...(await Promise.all(servers)),
+		prover('old-prover', OLD_MINER),
 	];
 }

@@ -1,4 +1,4 @@
-/** Checks the routes, the gauges and the `--json` output against those of every release. */
+/** Checks the routes, the gauges and the `--json` output against those that 0.15 has promised. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -14,7 +14,9 @@ import { VanishedSectors } from '../../src/node/operations/repair/vanished-secto
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
 import {
+	assertKept,
 	assertReleasedJson,
+	PROMISED,
 	RELEASE_0_7,
 	RELEASE_0_8,
 	RELEASE_0_9,
@@ -23,17 +25,32 @@ import {
 	RELEASE_0_12,
 	RELEASE_0_13,
 	RELEASE_0_14,
-	RELEASES,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
 const TRUST_TEST_KEY = import.meta.resolve('../support/fakes/published-test-key.ts');
-/** These need a whole demo, a benchmark, a ban, a miner's repo or a new machine. Their own tests call `assertReleasedJson`. */
-const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift', 'evaluate', 'start --bootstrap'];
+/** These need a benchmark, a miner's repo or a new machine. Their own tests call `assertReleasedJson`. */
+const CHECKED_ELSEWHERE = ['bench prove', 'evaluate', 'start --bootstrap'];
+/** The names under which this test records a promised output, if they differ. */
+const RECORDED_AS = {
+	'(error)': ['(any error)'],
+	'(API error)': ['(any error)'],
+	alerts: ['alerts show'],
+	'claims --all --detail': ['claims'],
+	'GET /claims': ['claims'],
+	'GET /compute/:id': ['compute'],
+	'check --miner all': ['check MINERS'],
+	maintenance: ['maintenance', 'maintenance --software --minutes 5'],
+	'roster invite --name': ['roster invite'],
+};
+/** Those that answer with one JSON object and need no argument. */
+const READ_ROUTES = Object.keys(PROMISED.read('json-keys')).filter((name) =>
+	/^GET \/(?!backup|claims|compute|events|maintenance)/.test(name),
+);
 const STOPPING_ROUTES = ['POST /stop', 'POST /drain'];
 
-test('the interface of every release', async (t) => {
+test('the promised interfaces, on the homes of earlier releases', async (t) => {
 	/** The home of 0.7 has the most kinds of data. Only that of 0.8 has a silent caller, an ack and ended incidents. */
 	const moreOutputs: Record<string, unknown[]>[] = [];
 	await t.test('a rescue is advised, and an incident is acknowledged', async (t) => {
@@ -192,6 +209,10 @@ test('the interface of every release', async (t) => {
 		await onHome('sectors --lose', 'all-in-one');
 		await onHome('sectors NUMBER', '0', ...miner);
 		await onHome('deadlines INDEX', '2', ...miner);
+		await onHome('sectors give-up --dry-run', '1', ...miner);
+		for (const [command, header] of Object.entries(PROMISED.read('csv')))
+			assert.ok((await cli(command, '--csv', '--home', root)).stdout.startsWith(header), command);
+		for (const route of READ_ROUTES) record(route, await node.control.get(route.slice('GET '.length)));
 		await onHome('check', ...deadline);
 		await onHome('check MINERS', '--miner', 'all', '--deadline', '2');
 		await onHome('plan', '--add', '2KiB');
@@ -239,18 +260,16 @@ test('the interface of every release', async (t) => {
 		const metrics = () => node.control.text('/metrics');
 		await eventually('the loop delay is measured', async () => /^poster_loop_delay/m.test(await metrics()));
 		const text = await metrics();
-		for (const release of RELEASES.filter((one) => one.has('metrics'))) {
-			const gauges = Object.entries<{ type: string; seenLive: boolean }>(release.read('metrics'))
-				.filter(([, { type, seenLive }]) => type === 'gauge' && seenLive)
-				.map(([name]) => name);
-			release.assertKept('gauges', gauges, text.match(/^poster_\w+/gm) ?? []);
-		}
+		const gauges = Object.entries<{ type: string; isLive: boolean }>(PROMISED.read('metrics'))
+			.filter(([, { type, isLive }]) => type === 'gauge' && isLive)
+			.map(([name]) => name);
+		assertKept('gauges', gauges, text.match(/^poster_\w+/gm) ?? []);
 	});
 
 	await t.test('the mode changes, and a recovery is reported', async () => {
 		await onHome('mode', 'f01000', 'active');
-		// Release 0.10 recorded this form under both names.
-		record('mode', await onHome('mode MINERS', 'f01002,f01003', 'watch'));
+		await onHome('mode MINERS', 'f01002,f01003', 'watch');
+		await onHome('mode --miner', 'f01002,f01003');
 		await cluster.chain.call('Devnet.Mine', [2, 0]);
 		await onHome('recover', '3', ...miner);
 	});
@@ -284,7 +303,7 @@ test('the interface of every release', async (t) => {
 	await t.test('every route is served', async () => {
 		assert.equal(await isServed(node, 'GET /unknown'), false);
 		const served: string[] = [];
-		for (const route of new Set<string>(RELEASES.flatMap((release) => release.read('routes')))) {
+		for (const route of PROMISED.read('routes')) {
 			if (!STOPPING_ROUTES.includes(route) && (await isServed(node, route))) served.push(route);
 		}
 		for (const route of STOPPING_ROUTES) {
@@ -292,7 +311,7 @@ test('the interface of every release', async (t) => {
 			served.push(route);
 			await start();
 		}
-		for (const release of RELEASES) release.assertKept('routes', release.read('routes'), served);
+		assertKept('routes', PROMISED.read('routes'), served);
 	});
 
 	await t.test('the stored storage node keeps its vanished sector, its index and its saved flags', async () => {
@@ -339,7 +358,6 @@ test('the interface of every release', async (t) => {
 		await run('roster network', 'renamed', '--home', join(folder, 'new'));
 		const fullNode = ['--full-node', cluster.chain.started.url, '--test-parameters', join(folder, 'test-params')];
 		await run('init', '--home', join(folder, 'attached'), '--attach', 'curio', ...miner, ...fullNode);
-		await run('version');
 		const params = (...args: string[]) => {
 			const command = [CLI_MAIN, 'params', ...args, '--home', root, '--dir', join(folder, 'keys'), '--json'];
 			return JSON.parse(
@@ -352,11 +370,13 @@ test('the interface of every release', async (t) => {
 		await run('params generate-test', '--dir', join(folder, 'test-params'));
 	});
 
-	for (const command of new Set(RELEASES.flatMap((release) => Object.keys(release.read('json-keys'))))) {
-		if (CHECKED_ELSEWHERE.includes(command)) continue;
-		await t.test(`${command} prints its released JSON keys`, () =>
-			assertReleasedJson(command, ...[outputs, ...moreOutputs].flatMap((one) => one[command] ?? [])),
-		);
+	for (const name of Object.keys(PROMISED.read('json-keys'))) {
+		const names = RECORDED_AS[name] ?? [name];
+		const printed = [outputs, ...moreOutputs].flatMap((one) => names.flatMap((each) => one[each] ?? []));
+		// For the other routes, the worker and the log, test/unit/docs/released-codes.test.ts checks the names.
+		const isCommand = !/^(GET|POST|worker|control\.json|\()/.test(name) && !CHECKED_ELSEWHERE.includes(name);
+		if (isCommand || printed.length > 0)
+			await t.test(`${name} has its promised JSON keys`, () => assertReleasedJson(name, ...printed));
 	}
 });
 

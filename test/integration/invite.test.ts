@@ -150,7 +150,7 @@ test('a join that fails after admission resumes as the same member', async () =>
 	assert.equal((await joinAs('resumed', ticket)).id, id);
 });
 
-test("a spent invitation gets nothing without the member's key", async () => {
+test("a joiner before 0.15 is refused, and a spent invitation gets nothing without the member's key", async () => {
 	const ticket = await invite('spent', 'prover');
 	const { id } = Ed25519Identity.generate();
 	const present = async (fields = {}) => {
@@ -164,6 +164,8 @@ test("a spent invitation gets nothing without the member's key", async () => {
 		});
 		return decodeCbor(await callAsGuest(ticket, request, signal), 1 << 20, 'response');
 	};
+	const { advice } = await present({ release: '0.14.0' });
+	assert.match(advice, /Upgrade poster-node on this machine, then use the same invitation/);
 	assert.ok((await present()).roster);
 	assert.equal(member('spent').id, id);
 	for (const fields of [{}, { signature: new Uint8Array(3) }, { signature: identity.sign(Uint8Array.of(1)) }]) {

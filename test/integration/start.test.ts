@@ -11,7 +11,7 @@ import { EXIT } from '../../src/cli/process/exit.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import { cli } from '../support/cli.ts';
 import { found } from '../support/founder.ts';
-import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
+import { ensureParams } from '../support/native-fixtures.ts';
 
 const OLDER_WORKER = join(import.meta.dirname, '../support/fakes/older-worker.ts');
 const home = await mkdtemp(join(tmpdir(), 'poster-start-'));
@@ -48,10 +48,10 @@ test('a port in use, of the control API', () =>
 	));
 
 test('a native worker of an older version', async () => {
-	const native = { worker: [process.execPath, OLDER_WORKER, await ensureNative()] };
+	const native = { worker: [process.execPath, OLDER_WORKER] };
 	await refuses(
 		{ prover: { slots: 1 }, native, proofs: { test_parameters: await ensureParams() } },
 		EXIT.home,
-		/rejected its arguments: unknown option --own-dir\n {2}The worker is from another version.*build:native/,
+		/is from release 0\.14\.0, and this node needs 0\.15 or later\n {2}Remove POSTER_NATIVE/,
 	);
 });

@@ -198,7 +198,6 @@ export class MeshBench {
 				epoch_ms: this.#epochMs,
 				// At the default priority, other programs on the machine would starve the workers.
 				native: { nice: 0 },
-				// Absent by default, because earlier releases refuse the section.
 				...(config['rehearsal'] !== undefined && { rehearsal: config['rehearsal'] }),
 			},
 		};

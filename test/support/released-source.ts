@@ -5,21 +5,8 @@ import { join, resolve } from 'node:path';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-const COMMITS = {
-	'0.1': '713b965',
-	'0.2': 'ed569994',
-	'0.4': 'fff7df35',
-	'0.5': 'f98e52d9',
-	'0.6': '694c9e8d',
-	'0.7': 'b9a77c9f',
-	'0.8': '4c7d66c1',
-	'0.9': '20cf2d68',
-	'0.10': '70d5ed3d',
-	'0.11': 'ba7a3a09',
-	'0.12': '733c89f7',
-	'0.13': '30b50742',
-	'0.14': '1679493e',
-};
+/** The mixed mesh and the playbook's upgrade use the last. Two benchmarks compare with the others. */
+const COMMITS = { '0.2': 'ed569994', '0.8': '4c7d66c1', '0.15': '4b4d37bc' };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
 	version,
@@ -31,12 +18,6 @@ export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[v
 		unpack(commit, folder, 'src', 'package.json');
 		symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
 		return join(folder, 'src');
-	},
-	/** Returns the release's `test/sim` directory, beside its source. */
-	extractSimulator(folder: string): string {
-		this.extract(folder);
-		unpack(commit, folder, 'test/sim', 'test/support');
-		return join(folder, 'test/sim');
 	},
 	/** Returns the release's script that builds its archive. */
 	extractReleaseScript(folder: string): string {
@@ -50,9 +31,6 @@ export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[v
 		return join(folder, 'native');
 	},
 });
-
-/** The releases whose wire formats differ from the current ones. */
-export const RELEASED_SOURCES = [releasedSource('0.1'), releasedSource('0.2')];
 
 function unpack(commit: string, folder: string, ...paths: readonly string[]): void {
 	mkdirSync(folder, { recursive: true });

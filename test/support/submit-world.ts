@@ -46,7 +46,7 @@ export class SubmitWorld {
 	readonly partitions: number;
 	/** What the nodes decided, in order. */
 	readonly decisions: Told[] = [];
-	/** Release 0.1 receives none. */
+	/** False models their loss. */
 	deliversExtensions = true;
 	/** The sectors that every result skips. */
 	lost = Bitfield.empty;

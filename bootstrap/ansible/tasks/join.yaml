@@ -16,8 +16,6 @@
 - name: Remove the member that a reimaged machine was
   ansible.builtin.command: "{{ fleet_first_cli | format('roster remove ' ~ fleet_member.id) }}"
   delegate_to: "{{ poster_first }}"
-  # Parallel edits fail on release 0.8.
-  throttle: 1
   changed_when: true
   when: fleet_member != {}
 

@@ -27,7 +27,7 @@
     fleet_sending: >-
       {{ (fleet_status.stdout | from_json).modes | rejectattr('mode', 'in', ['watch', 'shadow']) |
       map(attribute='miner') | map('regex_replace', '^[ft]0', '') | map('int') | list }}
-    fleet_is_not_called: "{{ (fleet_status.stdout | from_json).adapters | default(none) == [] and fleet_remote_vanilla.rc == 1 }}"
+    fleet_is_not_called: "{{ (fleet_status.stdout | from_json).adapters == [] and fleet_remote_vanilla.rc == 1 }}"
     # A member without a list of miners serves them all.
     fleet_only_watches: >-
       {{ fleet_member.miners | default(fleet_sending, true) | intersect(fleet_sending) | length == 0

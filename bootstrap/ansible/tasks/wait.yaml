@@ -16,24 +16,10 @@
       changed_when: false
       no_log: true
 
-    # `restart` (since 0.12) says that the miner software keeps reading the node's disks. `onlyNode` (since 0.11) leaves that
-    # open. Earlier releases refuse both, but never count the programs on the machine.
-    - name: Find the most exact question that the first node understands
-      ansible.builtin.uri:
-        url: "{{ fleet_question }}{{ item }}"
-        headers:
-          Authorization: Bearer {{ fleet_api.token }}
-        use_proxy: false
-      loop: "{{ (['&restart=1'] if fleet_is_not_called | bool else []) + ['&onlyNode=1'] }}"
-      register: fleet_probes
-      failed_when: false
-      no_log: true
-
+    # `restart` says that the miner software keeps reading the node's disks. `onlyNode` leaves that open.
     - name: Wait until no deadline needs the node
-      vars:
-        fleet_understood: "{{ fleet_probes.results | rejectattr('status', 'in', [400, -1]) | list }}"
       ansible.builtin.uri:
-        url: "{{ fleet_question }}{{ fleet_understood | map(attribute='item') | first | default('') }}"
+        url: "{{ fleet_question }}&{{ 'restart' if fleet_is_not_called | bool else 'onlyNode' }}=1"
         headers:
           Authorization: Bearer {{ fleet_api.token }}
         use_proxy: false

@@ -87,9 +87,7 @@ async function changeSilences<Path extends `/alerts/${'' | 'un'}${'ack' | 'mute'
 	const timeoutMs = limits.operatorAnswerMs + limits.controlAnswerMs;
 	const report = await node.post(path, body, timeoutMs);
 	if (!json && report.unreached.length > 0) {
-		printRemark(
-			`Not confirmed by ${report.unreached.join(', ')}. A member that is down learns it when it returns. Releases before 0.4 ignore it.`,
-		);
+		printRemark(`Not confirmed by ${report.unreached.join(', ')}. A member that is down learns it when it returns.`);
 	}
 	return report;
 }

@@ -62,11 +62,8 @@ export function* checkPeers(nodes: readonly NodeRow[], foreign?: StatusReport['f
 	for (const { name } of peers.filter(({ state }) => state === 'down'))
 		yield { ...warn(`${name} is unreachable`, fix), alarm: { code: 'member-down', subject: name } };
 	const ownVersion = nodes.find(({ self }) => self)?.version;
-	for (const { name, version } of up.filter((node) => node.version !== ownVersion)) {
-		yield warn(
-			`${name} runs ${version ?? 'an older release'}, and this node runs ${ownVersion}`,
-			'Upgrade the older one.',
-		);
+	for (const { name, version } of up.filter((node) => node.version !== null && node.version !== ownVersion)) {
+		yield warn(`${name} runs ${version}, and this node runs ${ownVersion}`, 'Upgrade the older one.');
 	}
 }
 

@@ -28,7 +28,7 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	[/^(config-(params|path)|(prover|winning)-no-(params|key))$/, EXIT.failed],
 	[/^(node-not-running|invite-unreachable)$/, EXIT.notRunning],
 	[
-		/^(roster-(signature|older|members-older|edit-lost)|operator-(only|signature)|invite-(used|expired|revoked|altered|older-release)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*|would-lose-sectors)$/,
+		/^(roster-(signature|older|edit-lost)|operator-(only|signature)|invite-(used|expired|revoked|altered|older-release)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*|would-lose-sectors)$/,
 		EXIT.refused,
 	],
 	[/^(recover|give-up|check|compute|commitments|locate|select|dry-run|cancel-dry-run)-refused$/, EXIT.refused],

@@ -68,8 +68,7 @@ export function renderNodes({ nodes }: NodesReport, { all }: Scope = {}): string
 	const inUse = `${total(nodes, ({ slotsInUse }) => slotsInUse)} of ${countOf(slots, 'slot')} in use`;
 	const isBrief = isLargeMesh(nodes) && !all;
 	const parts = [`${up}, ${inUse}`, ...(isBrief ? summary(nodes) : details(nodes))];
-	if (nodes.some(({ cpu }) => cpu === null))
-		parts.push('A node of unknown version runs release 0.1 or has not reported yet.');
+	if (nodes.some(({ cpu }) => cpu === null)) parts.push('A node of unknown version has not reported yet.');
 	return parts.join('\n\n');
 }
 

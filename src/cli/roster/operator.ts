@@ -72,5 +72,5 @@ export function commandToPaste({ home, operatorKey }: SigningOptions, args: stri
 
 export function deliveryText({ applied, unreached }: Delivery): string {
 	const reached = `Applied on ${applied.length} of ${countOf(applied.length + unreached.length, 'node')}.`;
-	return unreached.length === 0 ? reached : `${reached} Down or on an older release: ${unreached.join(', ')}.`;
+	return unreached.length === 0 ? reached : `${reached} Not reached: ${unreached.join(', ')}.`;
 }

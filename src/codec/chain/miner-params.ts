@@ -65,7 +65,7 @@ export function encodeMinerCall(call: MinerCall): { readonly method: number; rea
 /**
  * Decodes a call of the kind that poster-node sends. Throws `bad-params` for other methods, and for a submission
  * without exactly one partition, one proof and 32 bytes of randomness. Throws `bad-cbor` or `bad-bitfield` for
- * malformed parameters. It accepts the bitfields of releases 0.1 and 0.2, which the chain may refuse.
+ * malformed parameters. It accepts both forms of a bitfield, although the chain may refuse the mesh form.
  */
 export function decodeMinerCall(method: number, params: Uint8Array): MinerCall {
 	switch (method) {

@@ -38,7 +38,7 @@ export function encodeBitfield(field: Bitfield): Uint8Array {
 
 /**
  * The encoding in work ids, statements and the store. It may end in a zero byte, which the chain refuses, so it must
- * never go into a message. Releases 0.1 and 0.2 read only this form.
+ * never go into a message.
  */
 export function encodeMeshBitfield(field: Bitfield): Uint8Array {
 	const lengths = runLengths(field);
@@ -61,7 +61,7 @@ export function decodeMeshBitfield(bytes: Uint8Array, bounds: BitfieldBounds = D
 	return decodeAs([encodeMeshBitfield], bytes, bounds);
 }
 
-/** Accepts both forms, because releases 0.1 and 0.2 signed messages with the mesh form. */
+/** Accepts both forms, because a store of release 0.1 or 0.2 may hold messages with the mesh form. */
 export function decodeEitherBitfield(bytes: Uint8Array): Bitfield {
 	return decodeAs([encodeBitfield, encodeMeshBitfield], bytes, DEFAULT_BOUNDS);
 }

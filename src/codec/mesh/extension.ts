@@ -9,8 +9,8 @@ export const EXTENSION_KEY = wire.where(wire.text(limits.extensionKeyChars), 'mu
 );
 
 /**
- * EXT carries every statement type added after release 0.1. It travels on a topic and on sync protocols that 0.1 nodes
- * do not use. All later nodes store and relay it, whether or not they know its type.
+ * EXT carries every statement type that has no kind of its own. It travels on a separate topic. Every node stores and
+ * relays it, whether or not it knows the type.
  */
 export type Extension = wire.Value<typeof EXTENSION>;
 export const EXTENSION = wire.tuple({

@@ -27,7 +27,7 @@ export const LEASE = wire.tuple({
 
 /**
  * A reserve slot proves only what the other slots cannot finish in time. The format has no field for that, so its lease
- * is marked as a backup that replaces its own holder. Releases before 0.5 see an ordinary backup.
+ * is marked as a backup that replaces its own holder.
  */
 export function isReserveLease(holder: NodeId, { backup, replaces }: Lease): boolean {
 	return backup && replaces === holder;

@@ -1,6 +1,6 @@
 /**
- * Members share a signed DeclareFaultsRecovered message, as they share that of a proof (submission.ts). Release 0.1
- * accepts only proofs in such a statement, so a recovery travels as the extension `recovery/<miner id>`.
+ * Members share a signed DeclareFaultsRecovered message, as they share that of a proof (submission.ts). A SUB can
+ * carry only a proof, so a recovery travels as the extension `recovery/<miner id>`.
  *
  * A recovery belongs to no announced partition. So the statement names its miner, deadline and fault cutoff, from which
  * every member derives the same work id.

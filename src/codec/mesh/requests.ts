@@ -14,7 +14,7 @@ import * as wire from './wire.ts';
 import { workItem } from './work-id.ts';
 
 export const OPEN_REQUESTS_KEY = 'requests/open';
-/** A separate statement, because release 0.2 refuses an open request with further fields. */
+/** A separate statement, because the format of an open request has no room for further fields. */
 export const TIME_LEFT_KEY = 'requests/time-left';
 export const UNREADABLE_KEY = 'requests/unreadable';
 

@@ -81,7 +81,7 @@ const MESH_KEY: wire.Format<RosterMeshKey> = wire.tuple({
 	older: wire.list(wire.tuple({ id: wire.hash, endsMs: wire.u53 }), limits.rosterOlderMeshKeys),
 });
 
-/** Both formats have five fields, so that an older release reports an unknown format and not a damaged file. */
+/** Every format has five fields, so that a reader can tell an unknown format from a damaged file. */
 const PAYLOAD_1 = wire.tuple({ format: wire.unknown, common: wire.inline(COMMON_FIELDS) });
 const PAYLOAD_2 = wire.tuple({
 	format: wire.unknown,

@@ -43,7 +43,7 @@ export function submissionOf(work: WorkId, signed: SignedMessage): Submission {
 	};
 }
 
-/** True if the chain cannot decode the parameters. Releases 0.1 and 0.2 signed such messages. */
+/** True if the chain cannot decode the parameters. A store of release 0.1 or 0.2 may hold such a message. */
 export function isMisencoded({ signed, call }: Submission): boolean {
 	return !equalBytes(encodeMinerCall(call).params, signed.message.params);
 }
@@ -51,9 +51,8 @@ export function isMisencoded({ signed, call }: Submission): boolean {
 /**
  * Returns the extension that carries a proof's message instead of a SUB, or null if a SUB will do.
  *
- * Releases 0.1 and 0.2 expect the skipped sectors in the mesh form (rle-plus.ts), and ban a peer whose SUB has another.
- * A valid message has the chain's form. The two differ only if the mesh form ends in a zero byte, so only then does the
- * message need an extension.
+ * A SUB carries only a message whose skipped sectors have the same bytes in the chain's form and in the mesh form
+ * (rle-plus.ts). The two differ only if the mesh form ends in a zero byte.
  */
 export function submissionExtension(submission: Submission, close: Epoch): Extension | null {
 	const { work, call } = submission;

@@ -82,7 +82,7 @@ function listingsOf(state: Uses<'roster' | 'peers'>, envelope: StatementOf<'ext'
 	return listings.filter(({ item: { miner } }) => senderOf(state, miner) !== undefined && isAssigned(member, miner));
 }
 
-/** Release 0.2 lists no time, so its requests get the longest. */
+/** The time arrives in a statement of its own. Until then, a request gets the longest. */
 function listedMs(state: Uses<'extensions'>, { from, item }: Listing): number {
 	const times = decodeTimeLeft(state.extensions.get(from)?.get(TIME_LEFT_KEY)?.envelope.body);
 	return times.find(({ work }) => work === item.id)?.ms ?? limits.requestMs;

@@ -14,7 +14,7 @@ import type { Peer, Uses } from './state.ts';
 
 /** A named peer has this long to answer. */
 const REFUTE_MS = 2_000;
-/** The time for all others. It includes a whole interval, because releases before 0.7 do not answer early. */
+/** The time for all others. It includes a whole interval, so that the next heartbeat makes up for a lost answer. */
 const ANSWER_MS = limits.beaconMs + 10_000;
 /** The first answers are spread over this time, so that they do not delay a takeover. */
 const SPREAD_MS = 5_000;

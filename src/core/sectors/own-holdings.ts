@@ -2,8 +2,8 @@
  * Tells the mesh which sectors this node stores, so that provers know whom to ask. These holdings are published for
  * each miner when they change, and again before they expire. holdings.ts reads those of the peers.
  *
- * They go out as one HOLD statement if they fit, because release 0.1 reads only that form. Larger holdings are split
- * into pages, and only changed pages are sent again.
+ * They go out as one HOLD statement if they fit. Larger holdings are split into pages, and only changed pages are sent
+ * again.
  */
 
 import { equalBytes } from '../../codec/cbor.ts';

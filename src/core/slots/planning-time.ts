@@ -28,7 +28,7 @@ export function percentile(values: readonly number[], percent: number): number {
 	return sorted[Math.max(0, Math.ceil((sorted.length * percent) / 100) - 1)] ?? 0;
 }
 
-/** The entry for a heartbeat record. `p95Ms` carries T. Only releases before 0.12 plan with `p99Ms`. */
+/** The entry for a heartbeat record. `p95Ms` carries T. `p99Ms` is only shown. */
 export function estimateOf(proofType: PoStProofType, device: string, times: readonly number[]): ProofEstimate {
 	return { proofType, device, p50Ms: percentile(times, 50), p95Ms: planningMs(times), p99Ms: percentile(times, 99) };
 }

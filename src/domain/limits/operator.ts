@@ -253,7 +253,7 @@ export const operatorLimits = {
 		'mux-stray-bytes': { perSecond: 1024 * KIB, burst: 32 * 1024 * KIB },
 		/** Ping payload, 32 bytes per ping. */
 		'ping-bytes': { perSecond: 16 * KIB, burst: 64 * KIB },
-		/** DHT and identify messages. A lookup sends a peer one, and an older node's provide up to three. */
+		/** DHT and identify messages. A lookup or a provide sends a peer one. */
 		'service-frames': { perSecond: 50, burst: 500 },
 		/** Call requests. A full digest and pull take 1.3 MiB every 10 s, and the burst allows three. */
 		'request-bytes': { perSecond: 1024 * KIB, burst: 4 * 1024 * KIB },

@@ -18,7 +18,7 @@ import { NativeVanillaSource } from '../../../src/io/native/storage/vanilla-sour
 import { NativeChild } from '../../../src/io/native/worker/native-child.ts';
 import { memoryLog } from '../../support/memory-log.ts';
 import { ensureNative } from '../../support/native-fixtures.ts';
-import { RELEASED_SOURCES } from '../../support/released-source.ts';
+import { releasedSource } from '../../support/released-source.ts';
 import { NAS, ONE_DISK, type Profile, slowMount } from '../../support/slow-mount.ts';
 import { systemClock } from '../../support/system-clock.ts';
 import { writeZeroSectors, ZERO_COMM_R, zeroManifest } from '../../support/zero-sectors.ts';
@@ -44,8 +44,8 @@ const scratch = await mkdtemp(join(tmpdir(), 'poster-bench-read-'));
 const storage = (rows: number): string => join(scratch, `rows-${rows}`);
 
 function releasedWorker(): Promise<string> {
-	const release = RELEASED_SOURCES.find(({ version }) => version === '0.2');
-	assert.ok(release !== undefined && !release.skip, release?.skip || undefined);
+	const release = releasedSource('0.2');
+	assert.ok(!release.skip, release.skip || undefined);
 	const sources = release.extractNative(join(scratch, 'release'));
 	return buildNative({ sources, cacheDir: defaultCacheDir(process.env) });
 }

@@ -192,12 +192,9 @@ async function repeat(archive: string) {
 	assert.equal((await cli('roster show')).hash, hash);
 }
 
-/**
- * Release 0.9 answers for the first node, and wants it back by the challenge. This release answers for the others, and
- * wants them back in time to prove. That leaves them at most 39 minutes, and about 47 once the deadline has landed.
- */
+/** Each node must be back in time to prove. That leaves it at most 39 minutes, and about 47 once the deadline has landed. */
 async function upgrade() {
-	for (const { name } of [gpu, disks]) variables[name].poster_down_minutes = 40;
+	for (const { name } of hosts) variables[name].poster_down_minutes = 40;
 	pages.length = 0;
 	const { outcome, waited, output } = await play(newArchive, { hasDeadlines: true });
 	assert.deepEqual(outcome, { ok: true, restarted: ['disks', 'gpu', 'main'] });
@@ -299,7 +296,7 @@ Object.assign(process.env, {
 try {
 	await runSteps({
 		'ansible-lint accepts the playbook': lint,
-		'start a first node of release 0.9 by hand': startFirstNode,
+		'start a first node of release 0.15 by hand': startFirstNode,
 		'a typo in the first settings leaves its config as it was': () => refuseSettings(oldArchive, 'main'),
 		'a failed join shows its advice': failJoin,
 		'the playbook installs two more': install,

@@ -5,7 +5,7 @@
  *
  *     npm run gate -- service [--json] [--only PART] [--archive FILE] [--keep]
  *
- * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.9 while deadlines land, then in
+ * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.15 while deadlines land, then in
  * shadow mode, and then until a new alarm stops it. With `--json`, the last line is {"ok","landed"}.
  */
 import assert from 'node:assert/strict';
@@ -261,8 +261,8 @@ async function testPackage() {
 }
 
 async function rollOut() {
-	const source = join(folder, '0.9');
-	const old = await build(releasedSource('0.9').extractReleaseScript(source), source);
+	const source = join(folder, '0.15');
+	const old = await build(releasedSource('0.15').extractReleaseScript(source), source);
 	runWithHosts('fleet.ts', old, archive);
 }
 

@@ -123,7 +123,6 @@ export class SimProver {
 	#watchForHang(attempt: Attempt): void {
 		const { slot, usualMs, attempts, spareMs } = attempt.effect;
 		const reports = ++attempt.reports;
-		// The core of an earlier release sends no time, and detects hangs itself.
 		if (usualMs == null) return;
 		this.#node.later(Math.max(hungAfterMs(usualMs, attempts), TIMEOUTS.hungLeastMs), () => {
 			const isSilent = this.#running.get(slot) === attempt && attempt.reports === reports;
@@ -134,7 +133,6 @@ export class SimProver {
 	#judge(slot: string, evidence: Evidence): void {
 		const health = nextHealth(this.#health.get(slot) ?? UNTESTED, evidence);
 		this.#health.set(slot, health);
-		// The core of an earlier release does not know the event.
 		if (this.#node.state?.slots?.states)
 			this.#node.give({ type: 'slot-state', slot, state: health.state, failures: health.failures });
 	}

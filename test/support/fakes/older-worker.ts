@@ -1,15 +1,5 @@
-/** Wraps the real worker and rejects `--own-dir`, like an older version: `node older-worker.ts WORKER ARGUMENTS…`. */
-import { spawn } from 'node:child_process';
+/** A built-in worker of release 0.14, as far as its first frame. */
 import { frameHead } from '../../../src/io/native/worker/frame.ts';
 
-const [worker, ...args] = process.argv.slice(2);
-if (worker === undefined) throw new Error('no worker named');
-if (args.includes('--own-dir')) {
-	process.stdout.write(
-		frameHead({ type: 'fatal', code: 'bad-arguments', reason: 'unknown option --own-dir', advice: 'none' }, 0),
-	);
-	process.exitCode = 2;
-} else {
-	const child = spawn(worker, args, { stdio: 'inherit' });
-	child.once('exit', (code) => process.exit(code ?? 1));
-}
+process.stdout.write(frameHead({ type: 'ready', mode: process.argv[2], version: '0.14.0' }, 0));
+process.stdin.resume();

@@ -63,7 +63,7 @@ export function isQuarantined(state: LeasesContext, partition: Partition, load: 
 	return (isLeftToPeers || !hasIdleSlot(state)) && !pastNoReturn(state, partition);
 }
 
-/** Releases up to 0.8 need the flag. Without it set, they would move the partition to rust-fil-proofs. */
+/** The stored format begins with a flag that is no longer read. */
 function writeCrashes(crashes: readonly string[]): Uint8Array {
 	return encodeCbor([true, crashes]);
 }

@@ -17,7 +17,7 @@ const KEY_REFUSAL_MS = 60_000;
 /** Enough of a key's id to tell two concurrent rotations apart. */
 const ID_CHARS = 16;
 
-/** The first key of a mesh uses the standard name, which is the only one that releases before 0.5 know. */
+/** The first key of a mesh uses the standard name. */
 function protocolOf(key: MeshKey): string {
 	if (key.keyGeneration === undefined) return '/noise';
 	return `/poster/noise/${key.keyGeneration}/${meshKeyId(key).slice(0, ID_CHARS)}`;

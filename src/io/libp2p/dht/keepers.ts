@@ -52,7 +52,7 @@ export class Keepers {
 	}
 }
 
-/** As in kad-dht, with which earlier releases find the same members. */
+/** As in kad-dht. */
 function positionOf(multihash: Uint8Array): bigint {
 	return BigInt(`0x${createHash('sha256').update(multihash).digest('hex')}`);
 }

@@ -2,7 +2,7 @@
  * Finds out why this process may not read a storage path. We call that cause an obstacle, and each has another fix.
  *
  * The obstacle travels as a phrase in the error's text, such as "Permission denied on a FUSE mount without
- * allow_other". That text already reaches every member, and earlier releases recognize a denied permission in it.
+ * allow_other". That text already reaches every member.
  * `obstacleIn` reads the phrase back when the advice is chosen.
  *
  * `findObstacles` does the search. Setup and `doctor` reach it through `findDenials`, and a running node through

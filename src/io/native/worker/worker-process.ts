@@ -9,6 +9,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
+import { isOutdatedRelease, OLDEST_RELEASE } from '../../../domain/releases.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { activityOf } from './activity.ts';
@@ -307,6 +308,7 @@ export class WorkerProcess {
 					advice: this.#advice.protocol,
 				});
 			}
+			if (!this.#isForeign) requireSupported(frame.header);
 			this.#hello = frame.header;
 			this.#ready.resolve(frame.header);
 		} else {
@@ -347,6 +349,15 @@ const FOREIGN_ADVICE: Advice = {
 	spawn: 'The config must name an executable for this machine, as `worker` or `bin`.',
 	protocol: 'The program must follow docs/development/worker-protocol.md and write nothing else to stdout.',
 };
+
+function requireSupported({ version }: FrameHeader): void {
+	if (typeof version !== 'string' || !isOutdatedRelease(version)) return;
+	const reason = `the native worker is from release ${version}, and this node needs ${OLDEST_RELEASE} or later`;
+	throw new PosterError('native-refused', reason, {
+		advice:
+			"Remove POSTER_NATIVE, POSTER_NATIVE_CUDA, POSTER_NATIVE_OPENCL and [native] worker and gpu_worker, or point them at this release's workers.",
+	});
+}
 
 /** Recognizes a `bad-arguments` exit, from the frame or the exit code. */
 function argumentErrorIn(cause: PosterError): PosterError | undefined {

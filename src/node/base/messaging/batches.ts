@@ -23,7 +23,7 @@ const ANSWERS_PER_TURN = 2;
 type Answer = Uint8Array | null;
 export type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[]>;
 
-/** The items are whole requests and responses of the query protocol. Releases before 0.6 do not answer it. */
+/** The items are whole requests and responses of the query protocol. */
 export const BATCH = {
 	name: 'batch',
 	callers: 'members',
@@ -79,7 +79,7 @@ async function sendBatch(clock: Clock, batch: readonly Waiting[], send: Send): P
 	} catch (error) {
 		// These errors concern only the batch, so its requests may still succeed one by one. Any other error comes from the
 		// connection, and each request would meet it too.
-		const isOfBatch = isPosterError(error, 'query-unknown', 'query-too-long', 'batch-refused');
+		const isOfBatch = isPosterError(error, 'query-too-long', 'batch-refused');
 		for (const { resolve, reject } of batch) {
 			if (isOfBatch) resolve(null);
 			else reject(error);

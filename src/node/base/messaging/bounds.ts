@@ -10,7 +10,7 @@ import { safeText } from '../../../text/safe-text.ts';
 
 /** Length of each text in an incident. */
 const INCIDENT_TEXT_CHARS = 600;
-/** A fix is longer, because its commands may list hundreds of partitions. Releases up to 0.9 cut it like any other text. */
+/** A fix is longer, because its commands may list hundreds of partitions. */
 const FIX_CHARS = 4096;
 /** A longer text in a query is cut. This is Linux's longest path. */
 export const QUERY_TEXT_CHARS = 4096;

@@ -64,8 +64,7 @@ export class Notices {
 
 	/**
 	 * Returns a text that changes whenever the caller should query the peer again: with each notice on the topic, and
-	 * also every `refreshEpochs`, for the details that cause no notice. Undefined if the peer must be polled, as releases
-	 * before 0.7 must.
+	 * also every `refreshEpochs`, for the details that cause no notice. Undefined if the peer must be polled.
 	 *
 	 * The periodic refreshes must not all fall into one epoch, so they are shifted by a small hash of the id `staggerBy`.
 	 */

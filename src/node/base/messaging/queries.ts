@@ -31,7 +31,7 @@ const QUERY_PROTOCOL = '/poster/query/1';
 const NAME_CHARS = 64;
 const UPGRADE_ADVICE = 'Run the same release on both nodes.';
 const Reply = z.union([z.tuple([z.unknown()]), z.tuple([text, text, text])]);
-/** The operator's signature of the caller's peer id. Release 0.2 ignores the field. */
+/** The operator's signature of the caller's peer id. */
 const Granted = z.object({ grant: bytesField });
 const grantSigningBytes = (peer: NodeId): Uint8Array => Buffer.from(`poster-node/grant/1\0${peer}`);
 
@@ -235,7 +235,7 @@ function refusal<Request, Response>({ name, callers }: Query<Request, Response>,
 		wanted = `a node of f0${callers.miner(request)} (${callers.roles.join(', ')})`;
 	return new PosterError(`${name}-refused`, `only ${wanted} may send ${name} requests`, {
 		advice:
-			'Run the command on such a node, or on a node that has operator.key and runs release 0.3 or later. `poster-node roster show` lists the roles and miners.',
+			'Run the command on such a node, or on a node that has operator.key. `poster-node roster show` lists the roles and miners.',
 	});
 }
 

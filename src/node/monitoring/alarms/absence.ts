@@ -14,6 +14,7 @@ import type { MemberView } from '../../../core/reader.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { OLDEST_RELEASE } from '../../../domain/releases.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import { countOf } from '../../../text/format.ts';
 import type { SharedValue } from '../../base/messaging/shared-values.ts';
@@ -129,6 +130,12 @@ export function crashLoop({ id, name, profile }: Member): Alarm[] {
 		advice: `Look for the error in the log of ${name}, and for out-of-memory kills in \`dmesg\`. After the repair, run \`poster-node stop\` there and start it again, or wait half an hour.`,
 	};
 	return [{ code: 'member-down', subject: id, facts }];
+}
+
+export function outdatedMember({ id, name, profile, isOutdated }: Member): Alarm[] {
+	if (!isOutdated) return [];
+	const reason = `${name} runs ${profile?.version}, and this mesh needs ${OLDEST_RELEASE} or later. It may ignore the miners' modes, and counts for no role.`;
+	return [{ code: 'member-outdated', subject: id, facts: { node: name, reason } }];
 }
 
 type SiteFacts = { site?: string; ownSite?: string; reason?: string };

@@ -1,6 +1,6 @@
 /**
- * Completes the incidents of other releases. Members before 0.7 send no component, and may name the miner, the deadline
- * or the path only in the subject. This file recovers those fields, so that later stages need not parse subjects.
+ * A part of the decoder of incidents. Those that a release before 0.7 has stored, for example in a receipt, have no
+ * component, and may name the miner, the deadline or the path only in the subject. This file recovers those fields.
  *
  * Invariant: the result has a component that this release knows, or null.
  *

@@ -18,7 +18,7 @@ import { nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
 import { setups } from '../observations/members/setup.ts';
 import type { Health } from '../observations/sectors/api.ts';
-import { crashLoop } from './absence.ts';
+import { crashLoop, outdatedMember } from './absence.ts';
 import { delaysFor } from './delays.ts';
 import { type OwnStatus, overdueFilter, withDerivedAlarms } from './derived.ts';
 import { EndedEvents } from './ended-events.ts';
@@ -76,7 +76,11 @@ export function observations(
 		});
 		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(withAge(alarm)));
 		return {
-			alarms: [...lowerRepairedSkips(current, core, health), ...members.list().flatMap(crashLoop)],
+			alarms: [
+				...lowerRepairedSkips(current, core, health),
+				...members.list().flatMap(crashLoop),
+				...members.list().flatMap(outdatedMember),
+			],
 			peers: core.members(),
 			roster: roster(),
 			notifies,

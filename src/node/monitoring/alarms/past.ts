@@ -47,8 +47,7 @@ export class PastAlarms {
 	}
 
 	/**
-	 * The same for another member's incident. Releases 0.2 and 0.3 keep sharing past events, and so does the last report
-	 * of a member that is down.
+	 * The same for another member's incident. The last report of a member that is down keeps sharing past events.
 	 */
 	isIncidentOver(incident: Incident): boolean {
 		if (!['close', 'event'].includes(endingOf(incident))) return false;

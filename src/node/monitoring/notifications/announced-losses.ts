@@ -82,8 +82,7 @@ export function threatsBehind(losses: readonly Incident[], threats: readonly Inc
  */
 function isOldLoss(faulty: Incident, sent: readonly Coverage[], harms: Harms): boolean {
 	if (faulty.severity === 'warning') return true;
-	// A receipt from before release 0.8 has no counts, so it is enough that it names the incident.
-	return sent.some((one) => (one.harm === undefined ? mentions(one, faulty) : harms.hasCounted(one.harm, faulty)));
+	return sent.some(({ harm }) => harms.hasCounted(harm, faulty));
 }
 
 export class AnnouncedLosses {

@@ -108,7 +108,6 @@ export class Changes {
 		for (const [id, group] of groups) if (!sent.has(id)) this.#handleUnsent(id, group);
 		for (const [id, receipt] of sent) this.#handleSent(receipt, groups.get(id) ?? []);
 		this.#handleDailyReminder(reminder, groups);
-		this.#closeUnsentReceipts(receipts);
 		for (const draft of mergeDrafts(this.#drafts)) this.#fire(draft);
 	}
 
@@ -224,13 +223,6 @@ export class Changes {
 		else if (areAllSilenced && isStillFiring(old)) this.#silence(old, faulty);
 	}
 
-	/** Releases before 0.8 also keep receipts of incidents that they did not send. Those end without a message. */
-	#closeUnsentReceipts(receipts: readonly ReceiptBody[]): void {
-		for (const receipt of receipts.filter((one) => one.status === 'firing' && !wasSent(one))) {
-			if (!this.#isLeadOpen(receipt)) this.#recordOnly({ ...receipt, status: 'resolved' }, this.#mesh.delays.settleMs);
-		}
-	}
-
 	/** Finishes a draft (draft.ts), and decides its severity and how long it waits. */
 	#fire(draft: Draft): void {
 		const { old, why, isAlreadyAnnounced } = draft;
@@ -301,10 +293,9 @@ export class Changes {
 			return;
 		}
 
-		const isFromBefore08 = old.harm === undefined;
 		const hasNewConsequence = openIds.some((id) => !joined.includes(id));
-		if (isFromBefore08 || hasNewConsequence) {
-			this.#recordOnly({ ...old, harm: old.harm ?? harm, joined: keptIds });
+		if (hasNewConsequence) {
+			this.#recordOnly({ ...old, joined: keptIds });
 			return;
 		}
 

@@ -42,7 +42,7 @@ export function hasEndedInLoss(receipt: ReceiptBody, group: readonly Incident[],
 		if (group.includes(faulty)) return isRecent || faulty.raisedSeverity === 'critical';
 		// These sectors belong to another notification. Old ones must not keep every later notification open.
 		if (!isRecent) return false;
-		const faultyWhenSent = harm?.[faulty.subject]?.faulty ?? 0;
+		const faultyWhenSent = harm[faulty.subject]?.faulty ?? 0;
 		return isLossEvent(incident) || unrecoveredIn(faulty) > faultyWhenSent;
 	};
 	const related = open.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one));

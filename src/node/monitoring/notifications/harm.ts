@@ -52,7 +52,7 @@ export interface Coverage {
 	/** The ids of the other incidents that it names. */
 	readonly joined: readonly string[];
 	readonly severity: Severity;
-	/** Undefined in a record from before release 0.8. The record then adopts the harm that this release first sees. */
+	/** Undefined for a silence that is not counted yet. It then adopts the harm that it first sees. */
 	readonly harm: Harm | undefined;
 	/** When the notification was last sent, or the silence last changed. */
 	readonly wallMs: number;

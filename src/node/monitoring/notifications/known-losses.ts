@@ -57,7 +57,7 @@ const LOSSES: ValueType<Loss[]> = {
 };
 
 /**
- * Only release 0.8 writes this: the sectors that were faulty before a miner's import, by actor id. They stay known
+ * Only release 0.8 stored this: the sectors that were faulty before a miner's import, by actor id. They stay known
  * after an upgrade.
  */
 const OLD_FAULTS: ValueType<Bitfield> = {

@@ -26,8 +26,9 @@ import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
 import type { Notification } from './notification.ts';
-import { coverageOf, type Receipt, type ReceiptBody, type Receipts, wasSent } from './receipts.ts';
+import { bodyOf, coverageOf, type Receipt, type ReceiptBody, type Receipts, wasSent } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
+import { completeReceipts } from './uncounted-records.ts';
 
 /** The delay between the turns of successive senders. It exceeds the request timeout. */
 const ALERT_TURN_MS = 12_000;
@@ -104,7 +105,7 @@ export class Notifier {
 		if (this.#hasJustResumed(now)) return;
 
 		// 1. Work out what the receiver lacks. `rank` is this node's place in the turns, from 0.
-		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
+		const { senders, newest } = this.#readReceipts(mesh);
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
 		// Only the first three senders take turns. The others move up when one of those is down.
@@ -155,6 +156,14 @@ export class Notifier {
 		if (wasFrozen) this.#resumedAtMs = now;
 		this.#tickedAtMs = now;
 		return now < this.#resumedAtMs + ALERT_TURN_MS;
+	}
+
+	#readReceipts({ incidents }: MeshStatus): ReturnType<Receipts['read']> {
+		const wallMs = this.#clock.wallMs();
+		const stored = this.#receipts.read(wallMs);
+		const completed = completeReceipts([...stored.newest.values()], incidents);
+		for (const receipt of completed) this.#receipts.add(receipt, wallMs);
+		return completed.length === 0 ? stored : this.#receipts.read(wallMs);
 	}
 
 	#changes(mesh: MeshStatus, receipts: readonly ReceiptBody[]): Changes {
@@ -265,9 +274,4 @@ function isCoveredByMemberOutage({ incident }: ReceiptBody, newest: Newest): boo
 	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
 	const isItsOutage = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
 	return newest.values().some((one) => isItsOutage(one.incident) && one.wallMs >= incident.sinceWallMs);
-}
-
-/** A receipt without a time of delivery gets the time of its last change. */
-function bodyOf({ author: _author, wallMs, ...body }: Receipt): ReceiptBody {
-	return { sentWallMs: wallMs, ...body };
 }

@@ -76,10 +76,8 @@ export function reasonToResend(
  */
 export function isAdditionalFault(
 	{ id, code, subject, outage }: Incident,
-	{ incident, joined = [], harm }: ReceiptBody,
+	{ incident, joined = [] }: ReceiptBody,
 ): boolean {
-	// A receipt from before release 0.8 has no harm, and does not list all that its message named.
-	if (harm === undefined) return false;
 	if (code !== incident.code) return false;
 	// Faulty sectors are judged by their number (announced-losses.ts).
 	if (isFaulty(incident)) return false;

@@ -18,8 +18,8 @@ export const silenceSchema = z.object({
 		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
 		.optional(),
 	/**
-	 * The harm and the incidents that it covers. `Silences.update` keeps this current. It is absent in a mute until the
-	 * first update, and before release 0.8.
+	 * The harm and the incidents that it covers. `Silences.update` keeps this current. It is absent until the first
+	 * update in a mute, and in an ack that uncounted-records.ts has to complete.
 	 */
 	covered: z
 		.object({
@@ -33,7 +33,7 @@ export const silenceSchema = z.object({
 	by: text,
 	/** When it expires. It is 0 if the silence was ended early. */
 	untilWallMs: wallMs,
-	/** The duration that was asked for. Absent before release 0.9. */
+	/** The duration that was asked for. A silence that a release before 0.9 has stored lacks it. */
 	forMs: wallMs.optional(),
 	/** The version. It rises with each change, and the highest wins. */
 	changedWallMs: wallMs,

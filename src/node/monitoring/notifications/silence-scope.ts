@@ -15,15 +15,15 @@
  *     after 2 hours     its absence now puts 500 sectors at risk       the mute is exceeded, and silences nothing
  */
 import type { Clock } from '../../../ports/clock.ts';
-import { explain } from '../alarms/causes.ts';
-import { isLossEvent, membersAtFault, outlastsCause } from '../alarms/faults.ts';
-import { alikeIn, type Group, groupsOf, sectorsOf } from '../alarms/group.ts';
+import { membersAtFault, outlastsCause } from '../alarms/faults.ts';
+import type { Group } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { assign } from './assign.ts';
 import { type Coverage, Harms, includesProofs } from './harm.ts';
 import { hasCritical } from './incident-kinds.ts';
 import type { Silence } from './silence-record.ts';
+import { ackedGroup } from './uncounted-records.ts';
 
 export type Mesh = Pick<MeshStatus, 'incidents' | 'delays' | 'isSettling'>;
 type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
@@ -87,28 +87,11 @@ export function coveredByAck({ cause, consequences }: Group, open: readonly Inci
 	return { harm: new Harms(open).of(all), joined };
 }
 
-/**
- * An ack from before release 0.8 has stored only one incident and its group's number of sectors, so the group must be
- * rebuilt. After the upgrade's restart, separate faults seem to have begun together, and a new one could slip in. So an
- * incident joins only if it is older than the ack, or if it counts sectors and the group stays within the stored
- * number.
- */
-function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents, delays }: Mesh): Covered | undefined {
-	if (incident === undefined) return undefined;
-	const mayBelong = (one: Incident): boolean =>
-		one.id === id || one.sinceWallMs <= changedWallMs || sectorsOf([one]) > 0;
-	const candidates = incidents
-		.filter((one) => !isLossEvent(one) && mayBelong(one))
-		.map(({ silenced: _silenced, ...one }) => one);
-	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
-	if (group === undefined) return undefined;
-	const hasGrown = sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0);
-	return hasGrown ? undefined : coveredByAck(group, incidents);
-}
-
 /** `covered` replaces the defaults. They remain for a new mute, and for an old ack whose group cannot be rebuilt. */
 function coverageOf(silence: Silence, mesh: Mesh): Coverage {
-	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
+	const { id, incident, changedWallMs } = silence;
+	const rebuilt = silence.covered ? undefined : ackedGroup(silence, mesh);
+	const covered = rebuilt ? coveredByAck(rebuilt, mesh.incidents) : silence.covered;
 	return {
 		id,
 		joined: incident === undefined ? [] : [id],

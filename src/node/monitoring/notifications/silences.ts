@@ -226,12 +226,7 @@ export class Silences {
 	}
 }
 
-/**
- * Sorts the winning version last: the newest, then the one that ends first, then the most complete. Copies of one
- * version can differ, because an earlier release passes a silence on without the fields that it does not know.
- */
+/** Sorts the winning version last: the newest, and then the one that ends first. */
 function byVersion(a: Silence, b: Silence): number {
-	const knownFields = ({ covered, forMs }: Silence): number =>
-		Number(covered !== undefined) + Number(forMs !== undefined);
-	return a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || knownFields(a) - knownFields(b);
+	return a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs;
 }

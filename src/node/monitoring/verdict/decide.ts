@@ -103,7 +103,7 @@ interface Assessment {
 }
 
 /** These doubts raise no `verdict-unknown`: the operator has chosen that state, or gets another alarm for it. */
-const EXPECTED_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
+const EXPECTED_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
 
 export function decide(situation: Situation, miner: ActorId, context: DecisionContext): Decision {
@@ -186,6 +186,8 @@ function severitiesOf({ path, checks, hiding, doubts, stopsAllProofs, uncovered 
 	const isCoverKnown = stopsAllProofs || hiding.length > 0 || doubts.length === 0;
 	const blamedByChecks = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
+		// No spare makes up for a member that may ignore the mode.
+		if (incident.code === 'member-outdated') return 'critical';
 		if (!canHarm(path, incident)) return 'warning';
 		// A chain node's connection matters for proofs only if an adapter uses it. A check then names its fault.
 		if (incident.component === 'connection' && blamedByChecks.includes(incident)) return 'critical';

@@ -32,7 +32,7 @@ export const BlockRow = z.object({
 	source: text,
 	node: text,
 	sector: count.nullable(),
-	/** Until the vanilla proof arrived for its check. Absent before release 0.7. */
+	/** Until the vanilla proof arrived for its check. The rows that release 0.6 stored lack it. */
 	fetchMs: count.nullish(),
 	/** Until the vanilla proof was checked. Null if that never happened. */
 	readMs: count.nullable(),

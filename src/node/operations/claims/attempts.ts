@@ -33,7 +33,6 @@ const AttemptReport = z.object({
 	/** `running`, `proven`, `expired` if the prover vanished, or the reason for which it released the lease. */
 	state: text,
 	error: text.nullable(),
-	/** Absent up to release 0.11. */
 	holders: z.array(Holder).max(limits.rosterPeers).optional(),
 });
 type AttemptReport = z.infer<typeof AttemptReport>;

@@ -24,7 +24,6 @@ export interface AdapterRow
 	readonly miners: readonly string[] | null;
 }
 
-/** Members before release 0.6 publish neither list. */
 export interface Connections {
 	readonly adapters: readonly AdapterRow[];
 	readonly fullNodes: readonly (Connection & { readonly url: string })[];

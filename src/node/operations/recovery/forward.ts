@@ -25,6 +25,6 @@ export async function forwardRecover(
 	}
 	const miner = minerAddress(actorId(request.miner));
 	throw new PosterError('recover-no-submitter', `no submitter of ${miner} is available${failures.join('')}`, {
-		advice: 'Start a submitter with a working full node. Release 0.1 does not declare recoveries.',
+		advice: 'Start a submitter with a working full node.',
 	});
 }

@@ -41,7 +41,7 @@ const Fallback = z.object({
 	workerHosts: z.array(z.string()).exactOptional(),
 });
 
-/** A program sets only the fields that it has. Release 0.7 knows the required ones, and only for lotus-miner. */
+/** A program sets only the fields that it has. */
 const SharedSetup = z.object({
 	window: Fallback,
 	winning: Fallback,

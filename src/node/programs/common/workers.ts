@@ -53,7 +53,7 @@ type Values = Pick<SharedValues, 'list' | 'publishPages'>;
 /** In a node's home: the readings that `init` has made. */
 export const WORKERS_FILE = 'software-workers.json';
 
-/** The subject is the miner's actor id. A long list takes several pages, of which releases up to 0.13 read the first. */
+/** The subject is the miner's actor id. A long list takes several pages. */
 export const WORKER_LISTS: ValueType<WorkerList> = {
 	name: 'software-workers',
 	schema: WorkerList,

@@ -294,7 +294,7 @@ class SetupReader {
 		};
 	}
 
-	/** Releases up to 0.13 read only the first page. Alarms name only paths that the mesh lacks, so our own go last. */
+	/** Alarms name only paths that the mesh lacks, so our own go last. */
 	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { settings, values } = this.#ports;
 		const stores = await minerStores(this.#rpc, signal);

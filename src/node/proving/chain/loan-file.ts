@@ -26,9 +26,9 @@ const LoanTerms = z.object({
 	keys: z.array(z.string()),
 	/** True if the loan has added "node" to submitter.wallets. */
 	addedWallet: z.boolean(),
-	/** The full nodes that sign with these keys. A lent token is in a file of the home. Absent before release 0.11. */
+	/** The full nodes that sign with these keys. A lent token is in a file of the home. */
 	fullNodes: z.array(z.object({ label: z.string(), tokenFile: z.string().optional() })).optional(),
-	/** Releases before 0.11 wrote this file into the config, as chain.token_file. */
+	/** Replaces `fullNodes` in a loan that has edited the config (setup/borrow/config-loan.ts). */
 	tokenFile: z.string().optional(),
 });
 export type LoanTerms = z.infer<typeof LoanTerms>;

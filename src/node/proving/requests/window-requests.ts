@@ -292,7 +292,7 @@ function noProver({ miner, proofType }: SectorChallenge): PosterError {
 		'request-no-prover',
 		`no prover is in service for ${circuitName(proofType)} of ${minerAddress(miner)}`,
 		{
-			advice: 'Check the provers with `poster-node nodes`. Provers of release 0.1 do not take requests.',
+			advice: 'Check the provers with `poster-node nodes`.',
 		},
 	);
 }

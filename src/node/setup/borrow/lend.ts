@@ -46,9 +46,9 @@ export interface Choice {
 	/** Null if no key is usable. */
 	readonly sender: string | null;
 	readonly reason: string;
-	/** What the lender's token permits, and for how long. Absent before release 0.9. */
+	/** What the lender's token permits, and for how long. */
 	readonly power?: string | undefined;
-	/** The full nodes that sign, in order of preference. Absent before release 0.11. */
+	/** The full nodes that sign, in order of preference. */
 	readonly fullNodes?: readonly string[] | undefined;
 }
 
@@ -101,8 +101,8 @@ export async function lendKeys(parts: LendParts, loan: Loan, request: LendReques
 }
 
 /**
- * Tries the node's own tokens, and then those of the command. A command on another machine, or of a release before 0.11,
- * may bring none. The last resort is then a token from this machine, if the home permits that.
+ * Tries the node's own tokens, and then those of the command. A command on another machine may bring none.
+ * The last resort is then a token from this machine, if the home permits that.
  */
 async function testFullNodes(parts: LendParts, { tokens }: LendRequest): Promise<(SigningNode | Obstacle)[]> {
 	const access = parts.loanFile.accessOf(parts.settings.current);

@@ -27,15 +27,13 @@ import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { LOAN_TOKEN_PREFIX, type LoanFile, type LoanTerms } from '../../proving/chain/loan-file.ts';
 import { endpointOptions, type FullNodeEntry } from '../../proving/chain/open-full-node.ts';
 import { requiredPermission, type Wallets } from '../../proving/chain/wallets.ts';
-import { editConfig, withoutFullNodeWallet, withoutTokenFile } from '../senders/submitter-config.ts';
+import { editConfig, withoutFullNodeWallet } from '../senders/submitter-config.ts';
+import { CONFIG_LOAN_TOKEN, withoutTokenFile } from './config-loan.ts';
 
 const TASK = 'return-token';
 /** The command enters a key into the roster after this node has offered it. After this time, the command has failed. */
 const OFFER_TIMEOUT_MS = 600_000;
 const RETRY_MS = 60_000;
-
-/** Releases before 0.11 saved a lent token under this name, and wrote that into the config. */
-const LEGACY_TOKEN_FILE = 'chain-token-sign';
 
 /** A full node that signs with a borrowed key. `lentToken` is undefined if the token in use can do that. */
 export interface Lender {
@@ -149,7 +147,7 @@ export class Loan {
 				if (await this.#needsFullNodeWallet()) return;
 				await this.#editAndReload(withoutFullNodeWallet, () => true);
 			}
-			if (!(await this.#restoreLegacyToken(terms))) return;
+			if (!(await this.#undoConfigLoan(terms))) return;
 			if (!(await this.#restoreConfigTokens(terms))) return;
 			await this.#deleteUnusedTokens();
 			await loanFile.save(undefined);
@@ -186,19 +184,16 @@ export class Loan {
 		return true;
 	}
 
-	/**
-	 * A loan from a release before 0.11 has put its token into the config, as chain.token_file. This undoes that edit.
-	 * Returns false if the config's earlier token does not suffice.
-	 */
-	async #restoreLegacyToken({ tokenFile }: LoanTerms): Promise<boolean> {
+	/** See config-loan.ts. Returns false if the config's earlier token does not suffice. */
+	async #undoConfigLoan({ tokenFile }: LoanTerms): Promise<boolean> {
 		if (tokenFile === undefined) return true;
 		const isRestored = await this.#editAndReload(
 			(text) => withoutTokenFile(text, tokenFile),
 			(next) => next.chain === undefined || this.#hasSufficientToken(next.chain, next),
 		);
 		const { reloader, home } = this.#parts;
-		const isStillInConfig = (await readText(reloader.settings().file))?.includes(LEGACY_TOKEN_FILE);
-		if (!isStillInConfig) await rm(join(home.paths.root, LEGACY_TOKEN_FILE), { force: true });
+		const isStillInConfig = (await readText(reloader.settings().file))?.includes(CONFIG_LOAN_TOKEN);
+		if (!isStillInConfig) await rm(join(home.paths.root, CONFIG_LOAN_TOKEN), { force: true });
 		return isRestored;
 	}
 

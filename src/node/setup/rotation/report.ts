@@ -33,7 +33,7 @@ export const timeText = (wallMs: number): string => new Date(wallMs).toISOString
 
 /** The advice that brings a member without the current key back into the mesh. */
 export function wayBack(name: string): string {
-	return `A running node fetches the key by itself if the roster lists it, unless it or the others run a release before 0.11. If it does not, run \`poster-node roster invite --out invite.json\` on a member that has the current key, and copy invite.json to ${name}. Restart the node there with \`poster-node start --invite invite.json\`. It keeps its identity and its store.`;
+	return `A running node fetches the key by itself if the roster lists it. If it does not, run \`poster-node roster invite --out invite.json\` on a member that has the current key, and copy invite.json to ${name}. Restart the node there with \`poster-node start --invite invite.json\`. It keeps its identity and its store.`;
 }
 
 /** What a node knows about itself. A refused handshake does not say which side is behind. */

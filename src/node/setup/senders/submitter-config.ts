@@ -18,9 +18,6 @@ import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { MAX_FEE } from '../discovery/draft.ts';
 
-/** Releases before 0.11 put this before the token file that a borrowed one replaced. */
-const LEGACY_COMMENT_PREFIX = '# before --borrow: ';
-
 /** The directories in which the submitter looks for the key of any miner. */
 export function keyFolders({ submitter }: Config): readonly string[] {
 	if (submitter?.miners.length !== 0) return [];
@@ -53,16 +50,6 @@ export async function editConfig(
 	if (!(await accepts(await resolve(text)))) return undefined;
 	await write(text);
 	return () => write(before);
-}
-
-/**
- * Undoes the edit of a loan from a release before 0.11: removes the line that names `path`, and restores the line that
- * was commented out. Of several such lines, the last is the original. If the operator has named another file since,
- * nothing changes.
- */
-export function withoutTokenFile(text: string, path: string): string {
-	const rest = text.replace(`\ntoken_file = ${JSON.stringify(path)}`, '');
-	return rest === text ? text : rest.replace(new RegExp(`^(.*)${LEGACY_COMMENT_PREFIX}`, 's'), '$1');
 }
 
 /** Turns `wallets = ["node", "keys"]` into `wallets = ["keys"]`. */

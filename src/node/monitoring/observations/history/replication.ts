@@ -152,7 +152,6 @@ export async function fetchChanges<Row extends { readonly wallMs: number }>(
 	}
 }
 
-/** Releases before 0.4 do not know the query. */
 export async function fetchEvents(
 	events: EventLog,
 	cursors: Map<NodeId, number>,

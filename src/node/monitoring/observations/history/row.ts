@@ -38,7 +38,7 @@ export const HistoryRow = z.object({
 	sectors: count,
 	/** The skips of the mesh's proof, even if another one has landed. */
 	skipped: count.nullable(),
-	/** The skips of the proof that made the row `posted`. Absent if no chain node saw them, and before release 0.12. */
+	/** The skips of the proof that made the row `posted`. Absent if no chain node saw them. */
 	postedSkips: count.exactOptional(),
 	/** Set if an outage of the miner software has delayed the proof that made the row `posted`. */
 	isAfterOutage: z.boolean().exactOptional(),
@@ -74,7 +74,7 @@ export interface HistoryReport {
 	readonly totals: Readonly<Record<HistoryRow['outcome'], number>>;
 	/** Oldest first. */
 	readonly rows: readonly HistoryRow[];
-	/** Oldest first. Only `GET /history` of release 0.4 or later has them. */
+	/** Oldest first. Only `GET /history` has them. */
 	readonly events?: readonly PastEvent[];
 }
 

@@ -69,7 +69,7 @@ export function missingStorage({ miners }: Roster, members: readonly Member[]): 
 
 function mayHaveAdapter(member: Member, miner: ActorId): boolean {
 	if (!isAssigned(member, miner)) return false;
-	// A member that is down may return with another config, and one before release 0.6 does not list its adapters.
+	// A member that is down may return with another config.
 	const adapters = member.state === 'down' ? undefined : member.profile?.adapters;
 	if (adapters === undefined) return true;
 	return adapters.some(({ miners }) => miners?.includes(miner) ?? true);

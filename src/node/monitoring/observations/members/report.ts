@@ -3,7 +3,7 @@ import type { NodeId } from '../../../../domain/ids.ts';
 import type { Role } from '../../../../domain/roster.ts';
 import type { Profile } from './profile.ts';
 
-/** The nullable fields are null for a member that runs release 0.1 or has never been heard from. */
+/** The nullable fields are null for a member that has never been heard from. */
 export interface NodeRow {
 	readonly id: NodeId;
 	readonly name: string;
@@ -31,8 +31,8 @@ export interface NodeRow {
 	readonly slots: number;
 	readonly slotsInUse: number;
 	readonly proofTimes: readonly NodeProofTime[];
-	/** The engine of each built-in slot and circuit. Null for a member before release 0.5, and absent if such a node answers. */
-	readonly engines?: readonly NodeEngine[] | null;
+	/** The engine of each built-in slot and circuit. */
+	readonly engines: readonly NodeEngine[] | null;
 	/** The age of the last heartbeat. Null if none has arrived since this node started. */
 	readonly silentMs: number | null;
 	/** The member's clock minus this node's. Measured only by `GET /nodes?clocks`. */

@@ -70,7 +70,7 @@ const RESCUE_MEANS: ValueType<RescueMeans> = {
 	renew: true,
 };
 
-/** Undefined for a member with neither an operator key nor a full node, and for one before release 0.11. */
+/** Undefined for a member with neither an operator key nor a full node. */
 export type RescueMeansOf = (member: NodeId) => RescueMeans | undefined;
 
 export function rescueMeansIn(values: Pick<SharedValues, 'list'>): RescueMeansOf {

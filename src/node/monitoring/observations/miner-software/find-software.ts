@@ -79,11 +79,11 @@ export function offersFor(members: readonly Member[], setups: Setups, miner: Act
 	return members.filter((member) => isAssigned(member, miner)).flatMap(offersOf);
 }
 
-/** What the other sections of these members' configs imply. A member before release 0.10 publishes only this. */
+/** What the other sections of these members' configs imply. */
 export function impliedClaims(profiles: readonly Profile[]): Claim[] {
-	const adapters = profiles.flatMap((profile) => profile.adapters ?? []).filter(({ window }) => window);
+	const adapters = profiles.flatMap((profile) => profile.adapters).filter(({ window }) => window);
 	const claims = adapters.map(({ caller, miners }): Claim => ({ program: caller, miners }));
-	const pathLists = new Set(profiles.flatMap((profile) => profile.pathLists ?? []));
+	const pathLists = new Set(profiles.flatMap((profile) => profile.pathLists));
 	for (const program of PROGRAM_KINDS) {
 		const { ownPathList } = PROGRAMS[program];
 		if (ownPathList !== undefined && pathLists.has(ownPathList)) claims.push({ program, miners: null });

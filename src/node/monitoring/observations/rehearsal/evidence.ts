@@ -38,7 +38,7 @@ const Evidence = z.object({
 });
 export type Evidence = z.infer<typeof Evidence>;
 
-/** The subject is the miner's address. Members of releases before 0.4 publish none. */
+/** The subject is the miner's address. */
 export const EVIDENCE: ValueType<Evidence> = {
 	name: 'rehearsal',
 	schema: Evidence,

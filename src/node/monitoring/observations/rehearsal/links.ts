@@ -25,7 +25,6 @@ import { query } from '../../../base/messaging/fields.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROFILE } from '../members/profile.ts';
 
-/** Releases 0.2 to 0.6 read the request and refuse it, which tests one direction. Release 0.1 resets the stream. */
 const ECHO = query('echo', 'members', bytes, bytes);
 /**
  * Tells the peer that our connection keeps resetting. A firewall may reset only one end, which dials again before the

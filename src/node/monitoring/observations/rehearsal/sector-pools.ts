@@ -118,7 +118,6 @@ export class SectorPools {
 
 	/**
 	 * Draws from the sector lists of the miner's recent jobs, such as those that the miner software has requested.
-	 * Unlike `#fromStorage`, this also works for a storage node before release 0.4.
 	 */
 	async #fromJobs(peer: NodeId, miner: ActorId): Promise<SectorPool | undefined> {
 		const { core, manifestStore } = this.#parts;

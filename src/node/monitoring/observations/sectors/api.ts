@@ -89,7 +89,7 @@ const Coverage = z.object({
 	lostWith: z.record(text, count).refine(isSmall),
 	/**
 	 * By node name: the further sectors that other nodes read from its machine, through a mount or the miner software.
-	 * Absent if there are none, and before release 0.11.
+	 * Absent if there are none.
 	 */
 	alsoLostWithMachine: z.record(text, count).refine(isSmall).exactOptional(),
 });
@@ -116,11 +116,11 @@ const PathSummary = z.object({
 	id: optional,
 	/** Why the path cannot be read. */
 	problem: optional,
-	/** The other member from whose machine the node reads the path. Absent if there is none, and before release 0.11. */
+	/** The other member from whose machine the node reads the path. Absent if there is none. */
 	servedBy: text.exactOptional(),
 	/** Includes sectors that are not live. */
 	sectors: count,
-	/** Absent until the node has read from the path, and for releases before 0.4. */
+	/** Absent until the node has read from the path. */
 	speed,
 });
 export type PathSummary = Readonly<z.infer<typeof PathSummary>>;

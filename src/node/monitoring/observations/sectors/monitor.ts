@@ -161,7 +161,7 @@ export class HealthMonitor implements Health, Stores {
 			new PosterError('chain-no-node', `no chain node answered for ${minerAddress(miner)}`, {
 				cause: errors[0],
 				advice: members.hasChain(miner)
-					? 'Check with `poster-node nodes` that a chain node is up and runs a release after 0.1.'
+					? 'Check with `poster-node nodes` that a chain node is up.'
 					: 'The roster has no chain node for this miner. To add a full node in watch mode, see docs/adapters.md#without-a-full-node.',
 			})
 		);

@@ -65,7 +65,7 @@ export const PARTITIONS = query(
 	),
 );
 
-/** The partitions that have faulty sectors. Releases before 0.6 do not answer it. */
+/** The partitions that have faulty sectors. */
 export const FAULTS = query(
 	'faults',
 	'members',
@@ -107,8 +107,7 @@ export const LOCATE = query(
 );
 
 /**
- * Live sectors with no or one usable copy, or those that would be lost with the machine of the member `lose`. Releases
- * before 0.4 ignore `deadline`.
+ * Live sectors with no or one usable copy, or those that would be lost with the machine of the member `lose`.
  */
 export const SELECT = query(
 	'select',
@@ -117,7 +116,6 @@ export const SELECT = query(
 		miner,
 		filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]),
 		deadline: count.exactOptional(),
-		/** Releases before 0.6 list the sectors anyway. */
 		countsOnly: z.boolean().exactOptional(),
 	}),
 	list(z.object({ deadline: count, count, sectors: list(sectorId, limits.sectorsListed) }), limits.queryItems),

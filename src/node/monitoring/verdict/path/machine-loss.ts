@@ -61,7 +61,7 @@ export function lostWithMachine(situation: Situation, member: Member): Loss {
 	// Every miner of a cluster asks about the same addresses, and parsing one is slow.
 	const membersAt = memoize((namedBy: string) => memoize((address: string) => machines.membersAt(address, namedBy)));
 	const includes: Loss['includes'] = (address, { name }) => membersAt(name)(address).includes(member.name);
-	const unknown = [olderMembersText(situation, member), softwareText(situation), proxyText(situation, member)];
+	const unknown = [undescribedText(situation, member), softwareText(situation), proxyText(situation, member)];
 	return { ...lossOf(situation, includes), unknown: unknown.flat() };
 }
 
@@ -83,7 +83,7 @@ export function lostWithServer(situation: Situation, server: string, viewer?: Me
 		const matchesPort = port === '' || splitAddress(address).port === port;
 		return matchesPort && identitiesOf(address, name).some((one) => lostIdentities.includes(one));
 	};
-	return { ...lossOf(situation, includes), unknown: [...olderMembersText(situation), ...softwareText(situation)] };
+	return { ...lossOf(situation, includes), unknown: [...undescribedText(situation), ...softwareText(situation)] };
 }
 
 function lossOf(situation: Situation, includes: Loss['includes']): Omit<Loss, 'unknown'> {
@@ -131,17 +131,17 @@ function softwareServers({ members, setupOf }: Situation, miner: ActorId): Softw
 /**
  * This function and the next two write the sentences of `Loss.unknown`.
  *
- * A member before release 0.11 does not describe its machine. That matters if it is the lost member, or if it may use
- * the disks or the full node of another.
+ * A member may not have described its machine yet. That matters if it is the lost member, or if it may use the
+ * disks or the full node of another.
  */
-function olderMembersText({ members }: Situation, lost?: Member): string[] {
+function undescribedText({ members }: Situation, lost?: Member): string[] {
 	const matters = (member: Member): boolean =>
 		member === lost ||
 		(!member.isJoining && effectiveRoles(member).some((role) => role === 'chain' || role === 'storage'));
 	const names = members.filter((member) => matters(member) && !member.profile?.machine).map(({ name }) => name);
 	if (names.length === 0) return [];
 	return [
-		`Disks and programs that are shared with ${listText(names, 'members')} may be missing from this answer, because a member reports them only once it has run release 0.11 or later.`,
+		`Disks and programs that are shared with ${listText(names, 'members')} may be missing from this answer, because no description of their machines has arrived.`,
 	];
 }
 

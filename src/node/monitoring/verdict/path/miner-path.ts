@@ -93,8 +93,9 @@ export class MinerPath {
 
 	/** Passes if the member is up, and does not keep crashing. */
 	presenceCheck(member: Member): Check {
-		// A member that keeps crashing is up at times, but its `member-down` stays open.
-		const faults = this.faults('member', member).filter(({ code }) => member.state !== 'up' || code === 'member-down');
+		// A member that keeps crashing is up at times, but its `member-down` stays open. An outdated one is up too.
+		const holdsWhileUp = ({ code }: Incident): boolean => code === 'member-down' || code === 'member-outdated';
+		const faults = this.faults('member', member).filter((fault) => member.state !== 'up' || holdsWhileUp(fault));
 		return failedBy(faults) ?? fromHeartbeat(member);
 	}
 
@@ -205,9 +206,9 @@ export class MinerPath {
 		const hasProver = this.members('prover').length > 0;
 		if (this.attached().length > 0) return !hasProver && this.#provesOnlyBlocks();
 		if (!hasProver) return true;
-		// A member before release 0.6 does not list its adapters, so the miner may depend on one that we cannot see.
+		// Until a new member's profile has arrived, the miner may depend on an adapter that we cannot see.
 		const mayHaveAdapter = (member: Member): boolean =>
-			isAssigned(member, miner) && !member.isJoining && !member.profile?.adapters;
+			isAssigned(member, miner) && !member.isJoining && member.profile === null;
 		return !situation.members.some(mayHaveAdapter);
 	}
 

@@ -44,7 +44,7 @@ export const Change = z.strictObject({
 	/** The miners that leave the roster. */
 	removedMiners: z.array(queryMiner).default([]),
 	modes: z.record(queryMiner, z.enum(MODES)).default({}),
-	/** The miners whose standby will send before the miner software can. Nodes before release 0.15 refuse this key. */
+	/** The miners whose standby will send before the miner software can. */
 	sendingFirst: z.array(queryMiner).default([]),
 });
 type Change = z.infer<typeof Change>;

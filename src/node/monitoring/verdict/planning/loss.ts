@@ -29,7 +29,7 @@ export function lossOf(situation: Situation, wanted: string): PlannedLoss {
 	const owner = findMember(situation, wanted.slice(0, slash));
 	const slot = wanted.slice(slash + 1);
 	const { profile } = owner;
-	const names = [...(profile?.slots ?? []), ...(profile?.reserves ?? [])].flatMap(({ name }) => name ?? []);
+	const names = [...(profile?.slots ?? []), ...(profile?.reserves ?? [])].map(({ name }) => name);
 	const lost = names.find((name) => name === slot || name.startsWith(`${slot}-device-`));
 	if (profile === null || lost === undefined) {
 		throw new PosterError('slot-unknown', `${owner.name} has no slot "${slot}" in service`, {

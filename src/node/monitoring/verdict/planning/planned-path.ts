@@ -52,7 +52,7 @@ export class PlannedPath extends MinerPath {
 	/** False if the miner software makes its own WindowPoSt, and the mesh sends none. */
 	needsMeshProofs(): boolean {
 		if (isSubmitting(this.situation, this.miner) || this.requesters().length > 0) return true;
-		// An older member may have an adapter that we cannot see.
+		// A member without a profile may have an adapter that we cannot see.
 		return !this.isIndependent() && this.attached().length === 0;
 	}
 

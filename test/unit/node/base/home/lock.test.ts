@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { lockHolder, lockHome } from '../../../../../src/node/base/home/lock.ts';
+import { PROMISED } from '../../../../support/release.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
@@ -36,6 +37,14 @@ test("a locked home is refused with the holder's pid until the holder dies", asy
 	const lock = await lockHome(path);
 	assert.equal((await holder(path)).said, 'home-in-use');
 	await lock.release();
+});
+
+test('the lock of a 0.15 node that was killed while it stopped is taken over', async () => {
+	const { mode, content } = PROMISED.read('home').lock;
+	const path = newPath();
+	await mkdir(dirname(path));
+	await writeFile(path, JSON.stringify(content), { mode });
+	await (await lockHome(path)).release();
 });
 
 test('a killed holder that its parent never collects does not keep the lock', async (t) => {

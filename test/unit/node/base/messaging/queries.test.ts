@@ -152,11 +152,6 @@ test('a caller that aborts does not wait for its batch', async () => {
 	await assert.rejects(second, { code: 'stream-aborted' });
 });
 
-test('a peer that knows no batches is asked for each miner', async (t) => {
-	b.handle(BATCH, () => Promise.reject(new PosterError('query-unknown', 'the node does not answer batch requests')));
-	assert.deepEqual(await Promise.all((await askFleet(t, 'older', String)).answers), NUMBERS);
-});
-
 test('a failed query rejects with its cause', async () => {
 	await assert.rejects(a.ask('b', GREET, ''), { code: 'no-word', advice: 'Say hello.' });
 	await assert.rejects(b.ask('a', GREET, 'hello'), { code: 'query-unknown' });

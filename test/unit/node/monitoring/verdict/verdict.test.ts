@@ -136,14 +136,13 @@ const DOUBTS = [
 	['member-absent', (mesh) => (mesh.member('store').state = 'down'), true],
 	['rehearsal-off', (mesh) => (mesh.member('chain').profile.rehearsal.enabled = false), false],
 	['rehearsal-off', (mesh) => (mesh.member('a').profile.rehearsal.proves = false), false],
-	['earlier-release', (mesh) => (mesh.member('a').profile = null), false],
+	['rehearsal-pending', (mesh) => (mesh.member('a').profile = null), true],
 	['role-missing', (mesh) => (mesh.member('chain').profile.submits = []), true],
 	['role-missing', ({ state }) => Object.assign(state.summaries[0], { lostWith: {}, holders: [] }) && state.members.splice(1, 1), true],
 	['state-unread', ({ state }) => (state.summaries = []), true],
 	['state-unread', ({ state }) => (state.epoch = 21), true],
 	['no-sectors', ({ state }) => (state.summaries = [minerWith(1000, {})]), false],
 	['rehearsal-pending', (mesh) => (mesh.step('a', 'spool').passed = null), true],
-	['rehearsal-pending', (mesh) => Object.assign(mesh.member('a'), { self: true, profile: null }), true],
 ] as const;
 
 test('an unknown verdict names its cause, and raises an alarm if it lasts, unless the operator chose it', () => {

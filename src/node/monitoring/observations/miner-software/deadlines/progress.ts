@@ -169,8 +169,7 @@ function failedRequest(progress: Progress): Finding | undefined {
 	const { program, challenge, epoch, mayBypass } = progress;
 	const affected = partitionsIn(progress, 'failed');
 	if (affected.length === 0) return undefined;
-	// An adapter before release 0.7 can answer a request without telling the mesh, so it only seems to have failed.
-	// The program's message would then follow soon after the opening, and we wait for that.
+	// The program may still ask again or send a proof soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open, progress.returnEpoch) >= STALL_EPOCHS;
 	const advice =

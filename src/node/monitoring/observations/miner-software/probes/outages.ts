@@ -22,7 +22,7 @@ const POSSIBLE_RUNS = 1_000;
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Those sectors, and all others that it may skip. Standby reads this only in releases 0.11 and 0.12. */
+	/** Those sectors, and all others that it may skip. Release 0.15 drops an outage that lacks this. */
 	possible: bitfield(Number.MAX_SAFE_INTEGER),
 	/** It skips at most this many. `possible` has more if it was simplified to fit. */
 	count: z.int(),

@@ -131,16 +131,12 @@ export function explainSector(
  * unavailable ones, and the paths of lotus-miner that no storage node reads.
  */
 export function explainUnseen({
-	summary,
 	copies: { inventories },
 	softwarePaths,
 }: SectorLocations): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
 	const node = inventories.find(({ isListing }) => isListing)?.member.name;
 	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
-	// `inUse` marks a path that has sectors of any miner. Releases up to 0.5 do not report it, so the paths with sectors
-	// of this miner are ruled out separately.
-	const withSectors = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
-	const empty = inventories.flatMap(unusedPaths).filter((copy) => !withSectors.has(placeText(copy)));
+	const empty = inventories.flatMap(unusedPaths);
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
 	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);

@@ -8,7 +8,7 @@ function chainNode(name: string, address: string, fullNodes: readonly string[], 
 	const machine = { addresses: [name, address, '172.17.0.1'], software: [], proxies: [], resolved: {}, ...more };
 	const urls = fullNodes.map((host) => `http://${host}/rpc/v1`);
 	return member(name, ['chain'], {
-		profile: { roles: ['chain'], fullNodes: urls, software: machine.software, machine },
+		profile: { roles: ['chain'], adapters: [], pathLists: [], fullNodes: urls, software: machine.software, machine },
 	});
 }
 
@@ -41,11 +41,11 @@ test('a full node is lost without the other programs of its machine', () => {
 	}
 });
 
-test('an older member and unrecorded miner software each get one sentence', () => {
-	const older = member('older', ['storage'], { profile: { roles: ['storage'] } });
+test('an undescribed machine and unrecorded miner software each get one sentence', () => {
+	const silent = member('silent', ['storage'], { profile: { roles: ['storage'], adapters: [], pathLists: [] } });
 	const joining = member('new', ['storage'], { state: 'down', isJoining: true });
-	const { unknown } = lostWithMachine(meshOf(...OTHERS, older, joining), OTHERS[0]);
+	const { unknown } = lostWithMachine(meshOf(...OTHERS, silent, joining), OTHERS[0]);
 	assert.equal(unknown.length, 2);
-	assert.match(unknown[0], /shared with older may be missing/);
+	assert.match(unknown[0], /shared with silent may be missing/);
 	assert.match(unknown[1], /where the miner software of f01000/);
 });

@@ -269,6 +269,8 @@ function withReserve(minutes?: number) {
 	const times = minutes === undefined ? [] : [{ proofType: 13, p95Ms: minutes * MINUTE }];
 	const slots = [{ name: 'gpu-0-device-0', device: 'gpu', ...accepts }];
 	const profile = {
+		adapters: [],
+		pathLists: [],
 		roles: ['prover'],
 		submits: [],
 		slots,

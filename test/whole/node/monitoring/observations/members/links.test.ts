@@ -1,7 +1,6 @@
 /** Bad links, and faults that only look like one. test/e2e/bad-links.test.ts has the cases with real packets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCbor } from '../../../../../../src/codec/cbor.ts';
 import { breakTunnel } from '../../../../../sim/whole/faults/network.ts';
 import {
 	CHAIN,
@@ -54,24 +53,6 @@ test('resets are blamed on the link, unless the member restarts each time', LONG
 	breakTunnel(world, 'resets');
 	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /keeps resetting.*firewall or NAT/s);
 });
-
-test(
-	'the link test passes with members of older releases, and still finds a wrong MTU on their links',
-	LONG,
-	async () => {
-		using world = await start();
-		const { served } = world.network.get(world.machine('disks').id).streams;
-		const found = async () =>
-			(await world.machine('chain').post('/checks', {})).checks.find(({ name }) => name === 'peers').problems;
-		const queries = served.get('/poster/query/1');
-		served.delete('/poster/query/1');
-		assert.deepEqual(await found(), [], 'release 0.1');
-		served.set('/poster/query/1', { ...queries, handler: async () => encodeCbor(['query-unknown', '', '']) });
-		assert.deepEqual(await found(), [], 'releases 0.2 to 0.6');
-		breakTunnel(world, 'mtu');
-		assert.match((await found())[0].facts.reason, /MTU/);
-	},
-);
 
 test('a firewall between the adapter and the only WinningPoSt prover is critical', async () => {
 	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];
