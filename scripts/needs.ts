@@ -30,6 +30,10 @@ export const ACTIONLINT: Need = {
 	probe: 'command -v actionlint',
 	what: 'actionlint in PATH (`micromamba create -p DIR -c conda-forge actionlint` installs it in DIR/bin)',
 };
+export const SLOW_LINK: Need = {
+	probe: 'test -c /dev/net/tun && unshare --net --mount --pid --fork true && which ip openssl vde_switch wirefilter',
+	what: 'root with the right to create namespaces, and the Debian packages iproute2, openssl, vde-switch and vde-wirefilter',
+};
 export const ARM64: Need = {
 	probe: `command -v qemu-aarch64 && command -v aarch64-linux-gnu-gcc &&
 		test -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)"`,

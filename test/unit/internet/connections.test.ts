@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { connect, createServer as createTcpServer } from 'node:net';
-import { pipeline } from 'node:stream';
+import { createServer as createTcpServer } from 'node:net';
 import { test } from 'node:test';
 import { fetchReceiver, fetchThroughProxy } from '../../../src/internet/connections.ts';
 import { proxyFor } from '../../../src/internet/proxy-rules.ts';
@@ -13,6 +12,7 @@ import { gatewaySource } from '../../../src/io/params/source.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { httpReceiver } from '../../../src/node/monitoring/notifications/receivers.ts';
 import { FileServer } from '../../support/fakes/file-server.ts';
+import { startProxy } from '../../support/fakes/tunnel-proxy.ts';
 import { systemClock } from '../../support/system-clock.ts';
 
 function setEnv(t, variables) {
@@ -22,29 +22,11 @@ function setEnv(t, variables) {
 }
 
 /** A proxy that sends every request to one local file server, whatever host it names. */
-async function proxied(t) {
+async function proxied(t, scheme) {
 	const files = new FileServer(Buffer.from('parameters'));
 	const local = await files.start();
-	const hosts = [];
-	const proxy = createServer((request, response) => {
-		hosts.push(request.headers.host);
-		response.end('parameters');
-	}).listen(0, '127.0.0.1');
-	proxy.on('connect', (request, socket) => {
-		hosts.push(request.url.replace(/:80$/, ''));
-		socket.write('HTTP/1.1 200 OK\r\n\r\n');
-		const upstream = connect(Number(new URL(local).port), '127.0.0.1');
-		socket
-			.on('error', () => upstream.destroy())
-			.pipe(upstream.on('error', () => socket.destroy()))
-			.pipe(socket);
-	});
-	await once(proxy, 'listening');
-	t.after(() => {
-		files.stop();
-		proxy.close();
-	});
-	return { hosts, local, address: `127.0.0.1:${proxy.address().port}` };
+	t.after(() => files.stop());
+	return { local, ...(await startProxy(t, { host: '127.0.0.1', port: new URL(local).port }, scheme)) };
 }
 
 async function download(gateway) {
@@ -111,23 +93,10 @@ test('a download uses the proxy of its scheme, except on loopback', async (t) =>
 });
 
 test('with socks5 and socks5h, the proxy resolves the name', async (t) => {
-	const { local } = await proxied(t);
-	const hosts = [];
-	// RFC 1928: no authentication, and then a request with the name's length in its fifth byte.
-	const serve = async (socket) => {
-		await once(socket, 'data');
-		socket.write(Buffer.from([5, 0]));
-		const [request] = await once(socket, 'data');
-		hosts.push(String(request.subarray(5, 5 + request[4])));
-		socket.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
-		pipeline(socket, connect(Number(new URL(local).port), '127.0.0.1'), socket, () => undefined);
-	};
-	const socks = createTcpServer((socket) => void serve(socket)).listen(0, '127.0.0.1');
-	await once(socks, 'listening');
-	t.after(() => socks.close());
+	const { hosts, address } = await proxied(t, 'socks5');
 	setEnv(t, {});
 	for (const scheme of ['socks5', 'socks5h']) {
-		process.env.http_proxy = `${scheme}://127.0.0.1:${socks.address().port}`;
+		process.env.http_proxy = `${scheme}://${address}`;
 		assert.equal(await download('http://gateway.invalid/ipfs/'), 'parameters');
 	}
 	process.env.https_proxy = process.env.http_proxy;
