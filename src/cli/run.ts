@@ -5,6 +5,7 @@ import type { PosterError } from '../domain/errors.ts';
 import { chooseHome } from './home/choose-home.ts';
 import { separatePrivileges } from './privileges/index.ts';
 import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './process/exit.ts';
+import { withPathVariable } from './process/path-variables.ts';
 import { HELP_ADVICE, program, wantsJson, wordsOf } from './program.ts';
 import { printJson, printRemark, surviveOutputErrors } from './terminal/output.ts';
 
@@ -16,7 +17,8 @@ export async function run(): Promise<void> {
 	surviveOutputErrors(EXIT.failed);
 	try {
 		await root.parseAsync();
-	} catch (error) {
+	} catch (thrown) {
+		const error = withPathVariable(thrown, process.env);
 		if (error instanceof CommanderError) {
 			// Commander has already printed the error or the help.
 			process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;

@@ -1,7 +1,7 @@
 /** Sources of parameter files: an HTTP server such as an IPFS gateway, or a local folder. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { unescape as percentDecode } from 'node:querystring';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -69,7 +69,9 @@ export function gatewaySource(base: string, silenceMs?: number): ParameterSource
 }
 
 function variableOf(source: string): string | undefined {
-	return unquote(process.env['IPFS_GATEWAY'] ?? '') === source ? 'IPFS_GATEWAY' : undefined;
+	const value = unquote(process.env['IPFS_GATEWAY'] ?? '');
+	// A value without a scheme is taken for a folder.
+	return value !== '' && resolve(value) === resolve(source) ? 'IPFS_GATEWAY' : undefined;
 }
 
 export function httpSource(options: HttpSourceOptions): ParameterSource {
