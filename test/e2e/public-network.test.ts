@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -18,6 +18,7 @@ import { page } from '../support/pages.ts';
 const ROOT = join(import.meta.dirname, '../..');
 const [, , VERIFY, PROVE_SMALL, PROVE_LARGE, CHECK_GPU] = blocksOf(page('guides/public-network'), 'sh');
 const rpcError = (message) => ({ status: 200, json: { id: 1, error: { code: 1, message } } });
+const LAVA_FAILURE = { status: 500, json: { error: 'no provider' } };
 /** As a proxy refuses a call, and as `lotus-gateway` does for a host and for all its clients. */
 const REFUSALS = [
 	{ status: 429, headers: { 'retry-after': '1' }, json: { message: 'API rate limit exceeded' } },
@@ -28,10 +29,11 @@ const REFUSALS = [
 /** It has no WebSocket and 2,000 epochs of state, and its rate limit refuses every third call of poster-node. */
 async function publicEndpoint(t, chain) {
 	const heights = new Map();
-	const endpoint = { requests: 0 };
+	const endpoint = { requests: 0, answer: () => undefined };
 	const server = await jsonServer(async (call, { headers }) => {
 		const refusal = headers['user-agent'] === 'poster-node' && REFUSALS[(endpoint.requests++ % 9) / 3];
-		if (refusal) return refusal;
+		const scripted = endpoint.answer(call, headers) ?? refusal;
+		if (scripted) return scripted;
 		const height = heights.get(JSON.stringify(call.params.at(-1)));
 		if (call.method.includes('.State') && height < (await chain.height()) - 2000)
 			return rpcError('failed to load state tree: ipld: could not find bafy2bzace');
@@ -52,6 +54,10 @@ test('the check on a public network', async (t) => {
 	const home = await mkdtemp(join(bench.folder, 'user-'));
 	const worker = `#!/bin/sh\ncase "$*" in *--params*) set -- "$@" --test-params; esac\nexec ${bench.native} "$@"`;
 	await writeFile(join(home, 'worker'), worker, { mode: 0o755 });
+	// A tutorial has left the repo of another miner.
+	await mkdir(join(home, '.lotusminer'));
+	const StoragePaths = [{ Path: await bench.storage('tutorial', { 1001: [0] }) }];
+	await writeFile(join(home, '.lotusminer/storage.json'), JSON.stringify({ StoragePaths }));
 	const env = {
 		...process.env,
 		...NOTHING_TO_DISCOVER,
@@ -74,18 +80,38 @@ test('the check on a public network', async (t) => {
 		} = await promisify(execFile)('bash', ['-ec', lines], options).catch((error) => error);
 		return `${stderr}${stdout}exit ${code}`;
 	};
-	const evaluate = VERIFY.replace(/.*/, 'MINER=f01000');
+	const evaluate = VERIFY.replace(/.*\n.*/, 'MINER=f01000');
 	const weekly = `MINER=f01000 ${ROOT}/.ci/public-network`;
 
 	await bench.rule(t, 'step 1 verifies a proof that is 30 deadlines old, and speaks to a stranger', async () => {
 		const height = epochsOf(31).open;
 		await chain.call('Devnet.SetWinner', ['f01000', height]);
 		for (const epoch of [height - 900, height]) await bench.mineTo(epoch);
+		endpoint.answer = ({ method }) => (method.endsWith('SearchMsg') ? LAVA_FAILURE : undefined);
 		const output = await type(VERIFY);
+		endpoint.answer = () => undefined;
 		assert.match(output, /passed +f01000: the proof of 3 sectors.*\nNot tested: .*\nSuccess: .*exit 0$/s);
 		assert.doesNotMatch(output, /not run|advice|Note:/);
 		assert.ok(endpoint.requests < 120, `${endpoint.requests} requests`);
-		assert.match(await type(`${evaluate.trim()} --json`), /"ok":true.*"setting":"slots".*"step":"own-proof"/s);
+		const json = await type(`export LOTUS_MINER_PATH=~/.lotusminer; ${evaluate.trim()} --json`);
+		assert.match(json, /"ok":true.*"setting":"slots".*Skipped the storage of .*lotusminer.*"step":"own-proof"/s);
+	});
+
+	await bench.rule(t, 'step 1 names the fault of an endpoint, and fails no proof for it', async () => {
+		const only = (pattern, answer) => (call) => (pattern.test(call.method) ? answer : undefined);
+		const disabled = { status: 200, json: { id: 1, error: { code: -32075, message: 'Method disabled' } } };
+		for (const [answer, output] of [
+			[() => ({ status: 301, headers: { location: '/moved' }, text: '' }), /answered +HTTP 301 http:.*moved/],
+			[() => ({ status: 403, text: 'blocked' }), /answered blocked HTTP 403/],
+			[only(/Randomness/, disabled), /not run .*Method disabled\n.*may disable it/],
+			[only(/Randomness/, LAVA_FAILURE), /not run .*HTTP 500: .*no provider/],
+		]) {
+			endpoint.answer = answer;
+			const printed = await type(VERIFY);
+			assert.match(printed, output);
+			assert.doesNotMatch(printed, /FAILED|exit 0$/);
+		}
+		endpoint.answer = () => undefined;
 	});
 
 	await bench.rule(t, 'steps 2 and 3 prove, and step 4 gets as far as the card', async () => {
@@ -104,9 +130,9 @@ test('the check on a public network', async (t) => {
 		await chain.call('Devnet.SetGateway', [0, false]);
 	});
 
-	await bench.rule(t, 'a proof whose state is pruned blames nobody, but fails the weekly script', async () => {
+	await bench.rule(t, 'a proof whose state is pruned blames nobody, but is no success', async () => {
 		await bench.mineTo(epochsOf(40).open);
-		assert.match(await type(evaluate), /not run .*pruned.*larger miner.*exit 0$/s);
+		assert.match(await type(evaluate), /not run .*pruned.*larger miner.*exit 1$/s);
 		assert.match(await type(weekly), /not run .*exit 1$/s);
 	});
 	bench.finish();

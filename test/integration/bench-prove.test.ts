@@ -58,3 +58,11 @@ test('fails immediately if the benchmark cannot run', async () => {
 	if (process.platform === 'linux')
 		await ofConfig(3, /core \d+, which is not available/, 'slots = [{ cpus = "0-9999" }]');
 });
+
+test('a self-test that can compare no WindowPoSt does not pass', async () => {
+	const config = join(root, 'low.toml');
+	await writeFile(config, `prover.memory_mode = "low"\nproofs.test_parameters = "${await ensureParams()}"`);
+	const { code, stderr } = await cli('bench', 'prove', '--home', home, '--config', config, '--self-test');
+	assert.equal(code, 1, stderr);
+	assert.match(stderr, /can compare no WindowPoSt.*low memory mode/);
+});

@@ -12,7 +12,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { minerIds, ROLES, type Role, type Roster } from '../../domain/roster.ts';
 import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { checkNetwork } from '../../node/entry/config.ts';
-import { adviceFor, PUBLIC_GUIDE, STEPS, type StepResult } from '../../node/entry/evaluation.ts';
+import { adviceFor, PUBLIC_GUIDE, STEPS, type StepResult, surveyForEvaluation } from '../../node/entry/evaluation.ts';
 import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
 import { LAYER_ADVICE } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
@@ -25,8 +25,6 @@ import {
 	missingLayers,
 	type SurveyFlags,
 	surveyChain,
-	surveyMachine,
-	surveyMiner,
 	surveySoftware,
 } from '../../node/entry/setup.ts';
 import { safeJson } from '../../text/safe-text.ts';
@@ -62,7 +60,8 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	process.once('exit', () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }));
 	const setup = await raceSignal(findSetup(options, homePaths(path).config, signal), signal);
 	const steps = await runSteps(await createWatchingHome(path, setup.roster), setup, signal);
-	const ok = !signal.aborted && steps.every(({ status }) => status !== 'failed');
+	const statuses = steps.map(({ status }) => status);
+	const ok = !signal.aborted && statuses.includes('passed') && !statuses.includes('failed');
 	const { roster, chosen, notes } = setup;
 	const next = nextCommand(options, steps);
 	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
@@ -85,9 +84,8 @@ function interruption(): AbortSignal {
 }
 
 async function findSetup(options: EvaluateOptions, file: string, signal: AbortSignal): Promise<Setup> {
-	const survey = await surveyMachine(options, process.env, file);
+	const survey = await surveyForEvaluation(options, process.env, file);
 	const { findings } = survey;
-	await surveyMiner(survey);
 	// Curio keeps its settings in a database, from which the operator must save a layer for --from. Without that file,
 	// the steps would see only this machine's disks, and fail a healthy cluster.
 	const isCluster = findings.all('software').some(({ api = [] }) => api.length > 1);

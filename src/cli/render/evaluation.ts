@@ -11,7 +11,7 @@ import { shellCommand } from '../../text/shell.ts';
 import { groupRows } from './fleet.ts';
 
 export interface Evaluation {
-	/** No step failed, and the run was not interrupted. */
+	/** A step passed, none failed, and the run was not interrupted. */
 	readonly ok: boolean;
 	/** `afterMs` counts from the start of the command. */
 	readonly steps: readonly (StepResult & { readonly afterMs: number })[];

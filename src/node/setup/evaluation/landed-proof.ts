@@ -2,7 +2,7 @@
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { expected } from '../../../domain/errors.ts';
 import { type ActorId, type CidText, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
 import type { IncludedMessage } from '../../../domain/message.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
@@ -37,7 +37,7 @@ export async function checkLandedProof(chain: ProofChain, verifier: Verifier, mi
 	const subject = `the proof of ${countOf(sectors, 'sector')} of deadline ${post.deadline} from epoch ${executed.height}`;
 	if (ok) return { status: 'passed', text: `${subject} verifies`, facts };
 	if (!hasReceipt)
-		return { ...notRun(`${subject} does not verify, but the full node lacks its receipt`, NEXT_PROOF), facts };
+		return { ...notRun(`${subject} does not verify, but the full node did not give its receipt`, NEXT_PROOF), facts };
 	return {
 		status: 'failed',
 		text: `${subject} does not verify`,
@@ -67,10 +67,11 @@ async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof
 		if (executed === undefined) continue;
 		for (const { cid, params } of await chain.includedProofs(miner, executed.parents)) {
 			// Anyone can send a message to the miner, so only the receipt shows which proof counts. But a snapshot has no
-			// receipts, so a new full node lacks them. A proof that verifies is a pass even then.
-			const receipt = await chain.searchMessage(cid, executed.key, challengeWindow).catch((error: unknown) => {
-				if (!isPosterError(error, 'chain-rpc')) throw error;
-			});
+			// receipts, so a new full node lacks them, and a hosted one may refuse the search. A proof that verifies is a
+			// pass even then.
+			const receipt = await chain
+				.searchMessage(cid, executed.key, challengeWindow)
+				.catch((error) => void expected(error));
 			if (receipt && receipt.exitCode !== 0) continue;
 			const challenge = epoch(open - info.challengeLookback);
 			return { cid, post: decodeSubmitWindowedPoSt(params), challenge, executed, hasReceipt: Boolean(receipt) };

@@ -43,9 +43,10 @@ export function fromError(status: 'failed' | 'not-run', error: PosterError): Out
 /** The advice of a full node's errors names keys of config.toml. `evaluate` has no such file, so this names its flags. */
 export function adviceFor(error: PosterError): string {
 	if (isMissingMethod(error))
-		return `A Lotus gateway lacks this method. Name a Lotus, Forest or Venus daemon ${INSTEAD}`;
+		return `A Lotus gateway lacks this method, and a hosted endpoint may disable it. Name a Lotus, Forest or Venus daemon ${INSTEAD}`;
 	if (isRateLimited(error)) return `Wait a few minutes, or name another full node ${INSTEAD}`;
-	if (isUnreachable(error)) return `Check the address and that the full node runs, or name another ${INSTEAD}`;
+	if (isUnreachable(error))
+		return `Check the address, that the full node runs, and any proxy or firewall before it. Or name another ${INSTEAD}`;
 	if (error.code === 'chain-permission')
 		return `Pass a read token with --token-file, or name another full node ${INSTEAD}`;
 	if (error.code === 'chain-rpc')

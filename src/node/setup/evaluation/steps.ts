@@ -1,7 +1,7 @@
 /**
  * Runs the four steps of `evaluate` on its temporary node. For each miner, it finds the live sectors, verifies a proof
  * from the chain, and reads one deadline. It then proves one partition of one miner. A step that lacks storage,
- * parameters or memory is reported as not run.
+ * parameters, memory or an answer of the full node is reported as not run.
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
@@ -74,9 +74,11 @@ export async function runSteps(parts: EvaluationParts, report: Report): Promise<
 	else await run('own-proof', chosen[0], ownProof(parts, ...chosen));
 }
 
+/** Only bad sectors and proofs fail a step. Any other error, such as that of a call, shows nothing about the miner. */
 function failure({ signal }: VerifierParts, error: unknown): Outcome {
 	signal.throwIfAborted();
-	return fromError('failed', expected(error));
+	const isBad = isPosterError(error, 'vanilla-unavailable', 'prover-failed');
+	return fromError(isBad ? 'failed' : 'not-run', expected(error));
 }
 
 async function verifyLandedProofs(parts: VerifierParts, report: Report): Promise<void> {
