@@ -72,7 +72,7 @@ function eventText({ kind, code, id, summary, sectors, cause }: PastEvent): stri
 	return `${summary}${notes.length === 0 ? '' : ` (${notes.join(', ')})`} [${code ?? kind}]`;
 }
 
-function partitionsText({ totals, rows }: HistoryReport): string {
+function partitionsText({ totals, skippedSectors, rows }: HistoryReport): string {
 	if (rows.length === 0) return 'No partition was proven or missed in this period.';
 	const { landed, posted, proven, missed } = totals;
 	const total = landed + posted + proven + missed;
@@ -82,10 +82,11 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 	const counts = Object.entries({ landed, posted, proven }).flatMap(([name, count]) =>
 		count > 0 ? `${count} ${name}` : [],
 	);
+	const skips = skippedSectors ? ` The proofs on chain skipped ${countOf(skippedSectors, 'sector')}.` : '';
 	const lines = [
 		renderTable([...columns, ...leads, messageColumn], rows),
 		'',
-		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.`,
+		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.${skips}`,
 	];
 	if (rows.length < total) lines.push(`The table shows the newest ${rows.length}. For more, use --limit or --csv.`);
 	return lines.join('\n');

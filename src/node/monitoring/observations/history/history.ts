@@ -9,7 +9,7 @@
 import type { Clock } from '../../../../ports/clock.ts';
 import type { Store } from '../../../../ports/store.ts';
 import { EventLog } from './events.ts';
-import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey } from './row.ts';
+import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey, shownSkips } from './row.ts';
 import { Table, type TableKind } from './table.ts';
 
 const PARTITIONS: TableKind<HistoryRow> = {
@@ -35,6 +35,8 @@ export class History extends Table<HistoryRow> {
 		const rows = this.byTime().filter((row) => row.wallMs >= sinceWallMs && (miner ?? row.miner) === row.miner);
 		const totals = { proven: 0, missed: 0, posted: 0, landed: 0 };
 		for (const { outcome } of rows) totals[outcome]++;
-		return { totals, rows: rows.slice(Math.max(0, rows.length - limit)) };
+		const onChain = rows.filter(({ outcome }) => outcome === 'landed' || outcome === 'posted');
+		const skippedSectors = onChain.reduce((sum, row) => sum + (shownSkips(row) ?? 0), 0);
+		return { totals, skippedSectors, rows: rows.slice(Math.max(0, rows.length - limit)) };
 	}
 }

@@ -72,6 +72,8 @@ export interface HistoryFilter {
 export interface HistoryReport {
 	/** The number of matching rows by outcome, regardless of the limit. */
 	readonly totals: Readonly<Record<HistoryRow['outcome'], number>>;
+	/** The sectors that the proofs on chain have skipped, regardless of the limit. Absent before release 0.16. */
+	readonly skippedSectors?: number;
 	/** Oldest first. */
 	readonly rows: readonly HistoryRow[];
 	/** Oldest first. Only `GET /history` has them. */

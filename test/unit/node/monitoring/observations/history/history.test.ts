@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { renderHistory } from '../../../../../../src/cli/render/history.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { History } from '../../../../../../src/node/monitoring/observations/history/history.ts';
 import { mergeRows } from '../../../../../../src/node/monitoring/observations/history/row.ts';
@@ -43,6 +44,14 @@ test('the totals follow the filters but not the limit', () => {
 	history.add(historyRow(9, { miner: 'f02000', outcome: 'missed' }));
 	const report = history.report({ miner: 'f01000', sinceWallMs: 1, limit: 2 });
 	assert.deepEqual([times(report), report.totals], [[2, 3], { proven: 0, missed: 0, posted: 0, landed: 3 }]);
+});
+
+test('the summary names the sectors that the proofs on chain have skipped, also beyond the limit', () => {
+	const { history } = filled(0);
+	history.add(historyRow(1, { skipped: 2 }));
+	history.add(historyRow(2, { outcome: 'posted', skipped: 7, postedSkips: 1 }));
+	history.add(historyRow(3, { outcome: 'proven', skipped: 5 }));
+	assert.match(renderHistory(history.report({ limit: 1 })), /0 missed\. The proofs on chain skipped 3 sectors\./);
 });
 
 test("a prover's and a submitter's row combine in either order", () => {
