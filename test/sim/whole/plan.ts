@@ -96,11 +96,11 @@ export function drawPlan(seed: number): Plan {
 	const mainnet = Random.of(seed, 'mainnet');
 	let layout: Layout;
 	const software = Random.of(seed, 'software');
+	const changeOver = Random.of(seed, 'change-over');
 	do {
-		layout = perhapsDetached(software, drawLayout(random, mainnet));
+		layout = perhapsChangingOver(changeOver, perhapsDetached(software, drawLayout(random, mainnet)));
 		if (FAULTS[kind].needsParts) layout = withSoftwareMachines(software, layout);
 	} while (FAULTS[kind].places(layout).length === 0 || (hasOld && !hasChainNode(layout)));
-	layout = perhapsChangingOver(Random.of(seed, 'change-over'), layout);
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
 	while (gap !== undefined && faults.length < 2) {
