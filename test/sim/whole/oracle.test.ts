@@ -5,7 +5,7 @@ import { unannounced } from './lost-power.ts';
 import { countMessages, isFailure, judgeAftermath, judgeHarm, judgeKnownLoss } from './oracle.ts';
 
 const planOf = (...kinds) => ({
-	layout: { miners: [{ id: 1000 }, { id: 1001 }] },
+	layout: { machines: [], miners: [{ id: 1000 }, { id: 1001 }] },
 	faults: kinds.map((kind) => ({ kind, place: '/mnt/a', epoch: 0 })),
 });
 const said = (member, miner, state) => ({ member, miner, state, cause: null, reason: '' });
