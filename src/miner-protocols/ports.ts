@@ -52,9 +52,9 @@ export function poll(
 		adapter.connecting = true;
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.adapterRetryMs;
-		// The slots have yet to make their first proof, which takes minutes. The miner software proves by itself meanwhile,
-		// so this raises no alarm.
-		if (lacksProver && error.meta['isUntested'] === true) {
+		// The miner software proves by itself while the slots make their first proof, and while a deadline does not fit.
+		// The first is no fault, and the plan has its own alarm for the second.
+		if (lacksProver && error.meta['isExpected'] === true) {
 			adapters.report(adapter);
 			return;
 		}

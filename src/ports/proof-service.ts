@@ -42,12 +42,14 @@ export type WindowProgress = 'gathered' | 'stalled';
 /**
  * Whether a caller that has another prover should rely on the mesh.
  * - `offered`: the latest proof of at least one slot verified in time. The slowest of those took `proofEpochs`.
- * - `withdrawn`: the slots in service have failed.
+ * - `withdrawn`: the slots in service have failed, or a spool or verifier that they need.
+ * - `overloaded`: they would not finish the miner's current deadline in time.
  * - `untested`: they have not made a proof yet.
  * - `absent`: no slot is in service.
  */
 export type Offer =
-	{ readonly state: 'offered'; readonly proofEpochs: number } | { readonly state: 'withdrawn' | 'untested' | 'absent' };
+	| { readonly state: 'offered'; readonly proofEpochs: number }
+	| { readonly state: 'withdrawn' | 'overloaded' | 'untested' | 'absent' };
 
 /**
  * Equal requests share one proof, which is cancelled when the last caller aborts. Methods reject with the signal's

@@ -45,6 +45,7 @@ export interface ProvingPath {
 	readonly storage: Storage | undefined;
 	/** Registers the protocol handlers and starts background work. The loop must be running. */
 	readonly start: () => RequestService;
+	readonly shortfalls: RequestSlots['shortfalls'];
 	readonly engines: () => readonly EngineRow[];
 	/**
 	 * Lets the slots compute their test proofs (samples) in the idle time between deadlines. Returns the components that
@@ -136,7 +137,8 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		samples.followDeadlines(() => health.summaries());
 		return { gatherer, winningSlot, winningMiners: () => winning?.miners(), slots: samples.targets };
 	};
-	return { effects, storage, start, engines: () => engineRows(node, engines), startIdleWork };
+	const { shortfalls } = requestSlots;
+	return { effects, storage, start, shortfalls, engines: () => engineRows(node, engines), startIdleWork };
 }
 
 function sectorReader({ workers, random }: Node): ReadSector {

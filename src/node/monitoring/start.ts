@@ -18,7 +18,9 @@ import { rowOf } from '../../domain/alarms.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Needs } from '../base/node-base.ts';
-import { overloadPauseMs } from '../base/runtime/pace.ts';
+import { overloadPauseMs, routinePauseMs } from '../base/runtime/pace.ts';
+import { attachedPrograms } from '../programs/index.ts';
+import type { RequestSlots } from '../proving/requests/request-slots.ts';
 import { type Incident, isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms, type MeshStatus } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
@@ -33,9 +35,13 @@ import { PacedJudge } from './verdict/paced-judge.ts';
 import type { Situation } from './verdict/path/situation.ts';
 import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
+import { ShortfallWatch } from './verdict/shortfalls.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
-type MonitoringNeeds = NotificationNeeds & Needs<'mesh'> & { readonly demand: Demand };
+interface MonitoringNeeds extends NotificationNeeds, Needs<'mesh' | 'config'> {
+	readonly demand: Demand;
+	readonly shortfalls: RequestSlots['shortfalls'];
+}
 
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
@@ -61,7 +67,26 @@ export function startMonitoring(node: MonitoringNeeds, observers: Observers, sta
 	const latest = (): Status => stages?.current() ?? fail();
 	const shownVerdicts = (): readonly Verdict[] => stages?.current()?.verdicts ?? unknownVerdicts();
 	startPlanning(node, situation, latest, shownVerdicts);
+	if (stages && attachedPrograms(node.config).some(({ choosesWorker }) => choosesWorker))
+		watchShortfalls(node, stages, situation);
 	return { ...observers, alerts: { report }, notifiable: () => stages?.notifiable() };
+}
+
+/** Tells the adapter what it should leave to lotus-miner. While monitoring fails, only the slots' health decides that. */
+function watchShortfalls(node: MonitoringNeeds, stages: Stages, situation: Situations): void {
+	const { tasks, shortfalls } = node;
+	const watch = new ShortfallWatch();
+	tasks.onChange(
+		'shortfalls',
+		() => routinePauseMs(node),
+		() => {
+			shortfalls.clear();
+			const status = stages.current();
+			if (status === undefined) return;
+			const present = status.incidents.filter(({ isPaused }) => !isPaused);
+			for (const [miner, shortfall] of watch.update(situation(present))) shortfalls.set(miner, shortfall);
+		},
+	);
 }
 
 function startStages(

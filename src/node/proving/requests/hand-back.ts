@@ -16,7 +16,7 @@ import { coarseDuration } from '../../../text/format.ts';
 import { MeshProgress } from './mesh-progress.ts';
 
 /** The time in which the mesh may recover: a fault of two minutes, and as long again to reconnect and claim. */
-const RETRY_EPOCHS = 8;
+export const RETRY_EPOCHS = 8;
 /** A prover's progress and its finished proof reach this node within this time. */
 const REPORT_EPOCHS = 2;
 /** An engine that reports no progress gets this many times its usual time. */
@@ -27,6 +27,7 @@ const DEADLINE_EPOCHS = epochsToClose(1);
 const YIELD_EPOCHS = epochsToClose(0) / 2;
 /** A test network can have shorter epochs, but nodes do not react faster there. */
 const LEAST_EPOCH_MS = 2_000;
+const TOO_SLOW = 'the provers are too slow to finish before the deadline closes';
 
 export interface HandBackParts {
 	readonly core: Pick<CoreReader, 'members' | 'hasResult' | 'requestProgress' | 'requestsEndMs' | 'longEpochMs'>;
@@ -81,7 +82,7 @@ export class HandBack {
 		this.#progress.update(provers, { waiting: batch.waiting, isOffered }, times, now);
 		if (batch.awaitsStorage && isOffered) this.#awaitedStorageAt = now;
 
-		const reason = this.#reasonToGiveUp(batch, now);
+		const reason = offer.state === 'overloaded' ? TOO_SLOW : this.#reasonToGiveUp(batch, now);
 		if (reason === undefined) return undefined;
 		return new PosterError(isOffered ? 'request-timeout' : 'request-no-prover', reason, {
 			advice: 'Run `poster-node alerts` for the cause.',
@@ -96,7 +97,7 @@ export class HandBack {
 		if (idleMs >= retryMs(core)) return `the provers made no progress for ${coarseDuration(idleMs)}`;
 		const mayGetProof = hasTrustedAttempt || now - endedAt < epochsToMs(core, REPORT_EPOCHS);
 		if (keepsFailing && !mayGetProof) return 'the provers failed again after a retry';
-		if (this.#staysLate(batch, now)) return 'the provers are too slow to finish before the deadline closes';
+		if (this.#staysLate(batch, now)) return TOO_SLOW;
 		return undefined;
 	}
 

@@ -80,27 +80,56 @@ for (const kind of sweep(1, [
 		assert.equal(fallback, 'in-use');
 		assert.match(reason, /miner software now proves without the mesh/);
 		await untilLanded(world, 39);
-		// A full spool is no fault of a slot, so the worker returns after its pause.
-		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');
+		assert.ok(!isWorker(world), 'the next deadline stays with Lotus');
 		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
 		assert.notEqual(pages.length, 0);
 		for (const { text } of pages) assert.match(text, /your miner software.*its own prover/i);
 	});
 }
 
-test(
-	'a slow prover leaves the deadline to Lotus, and its page blames no disk and advises detaching',
-	LONG,
-	async () => {
-		using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
-		world.machine('one').hardware.proveMs = 218_000;
-		await world.machine('one').start();
-		await untilLanded(world, 205);
-		const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
-		assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
-		assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
-	},
-);
+test('a slow prover leaves the deadline to Lotus, and its page blames no disk', LONG, async () => {
+	using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
+	world.machine('one').hardware.proveMs = 218_000;
+	await world.machine('one').start();
+	await untilLanded(world, 205);
+	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+	assert.match(pages.join(), /check that its own prover works.*too slow/s);
+	assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
+});
+
+for (const when of sweep(1, ['before', 'after'])) {
+	test(`Lotus gets back only the deadline for which the slots become too few ${when} its start`, SWEPT, async () => {
+		const deadlines = { [DUE]: [1, 2, 3, 4, 5, 6], [DUE + 1]: [7] };
+		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 1, deadlines }];
+		const disks = { '/a': { 1000: Object.values(deadlines).flat() } };
+		const one = { ...complete('one'), roles: ['chain', 'storage', 'prover'], disks, hasAdapter: true };
+		const machines = [one, { name: 'two', roles: ['prover'] }];
+		const more = { caller: 'lotus', miners, startEpoch: CHALLENGE - 30, epochMs: 2000, proveMs: 40_000 };
+		using world = await World.create(layoutOf(machines, more));
+		// Two slots need 60 epochs for the six partitions, and one needs 90. Lotus needs 40.
+		for (const { hardware } of world.machines) hardware.proveMs = 30_000;
+		for (const machine of world.machines) await machine.start();
+		await world.runTo(CHALLENGE + (when === 'before' ? -8 : 5));
+		assert.ok(isWorker(world));
+		world.machine('two').kill();
+		await untilLanded(world, 88);
+		const delivered = () => world.logs.filter(({ message }) => message === 'a requested proof was delivered').length;
+		const before = delivered();
+		await world.until('the next deadline lands', () => world.chain.hasLanded(1000, DUE + 1), 60);
+		assert.equal(delivered(), before + 1, 'the mesh proves the next deadline');
+		assert.deepEqual(world.chain.faults(1000), []);
+	});
+}
+
+test('Lotus proves its blocks while the spool of the only prover is full', async () => {
+	using world = await create({ hasWinning: true, startEpoch: 2800 });
+	await attach(world, 'winning');
+	const repair = await inject(world, 'spool-full one');
+	await world.until('both workers leave', () => !isWorker(world, 'winning') && !isWorker(world), 20);
+	assert.ok(await world.time.during(lotusOf(world).mine(1000, 1)));
+	await repair();
+	await world.until('both workers return', () => isWorker(world, 'winning') && isWorker(world), 20);
+});
 
 test('after one invalid WinningPoSt, Lotus proves its blocks until a self-test passes', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 }, NO_REHEARSAL);
