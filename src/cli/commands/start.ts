@@ -23,6 +23,7 @@ import {
 	flagLayer,
 	flagOf,
 	gpuSlots,
+	impliesWinning,
 	type LoadedConfig,
 	loadWithOrigins,
 	type MachineFlags,
@@ -270,6 +271,10 @@ async function fetchMissingParameters(options: StartOptions): Promise<void> {
 		for (const { file, source } of await fetchOnStart(options, missing, watchTransfer(line))) {
 			if (source !== null) line.note(`Fetched ${fileTitle(file)} from ${source}.`);
 		}
+	} catch (error) {
+		const canStart = impliesWinning(config) && missingParameters({ ...config, winning: undefined }).length === 0;
+		if (!canStart || !isPosterError(error)) throw error;
+		line.note(`Starting without the WinningPoSt parameters: ${error.message}`);
 	} finally {
 		line.done();
 	}

@@ -5,6 +5,7 @@ export {
 	checkNetwork,
 	configuredRoles,
 	defaultParams,
+	impliesWinning,
 	isUrl,
 	type LoadedConfig,
 	loadConfig,

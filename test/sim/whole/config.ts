@@ -43,6 +43,8 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		...(has('storage') && { storage: { paths: machine.readableDisks.map(({ path }) => path), ...proxy } }),
 		...(has('prover') && { prover: { slots } }),
 		...(layout.hasWinning && (has('storage') || has('prover') || hasAdapter) && { winning: {} }),
+		// [curio] turns WinningPoSt on, unless the config says otherwise.
+		...(!layout.hasWinning && (layout.caller === 'curio' || config?.curio) && { winning: false }),
 		...(hasAdapter && callers[0].adapterConfig(callers)),
 		...(machine.layout.hasRecord && { miner_software: callers.map((caller) => caller.record()) }),
 	};

@@ -27,6 +27,8 @@ export interface AdapterNode extends Needs<'settings' | 'tasks' | 'values'> {
 	/** This member's name, under which the program lists it. */
 	readonly name: string;
 	readonly stack: AsyncDisposableStack;
+	/** Undefined without [winning]. */
+	readonly winningTypes: { readonly verifiable: readonly unknown[] } | undefined;
 	/** Replaces the real gRPC server, for a node without sockets. */
 	readonly serveGrpc?: ServeGrpc | undefined;
 	/** Opens a check of the vanilla proofs that the program supplies. `folder` names its place in the home. */

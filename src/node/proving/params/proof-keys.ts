@@ -15,7 +15,7 @@ import { checkParameterLayout } from '../../../io/params/inspect.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier, VerifyingKey } from '../../../ports/verifier.ts';
-import { type Config, isWinningOnly } from '../../base/config/config.ts';
+import { type Config, impliesWinning, isWinningOnly } from '../../base/config/config.ts';
 import { planSlots } from '../prover/slot-filters.ts';
 
 export interface ProofKeys {
@@ -57,16 +57,13 @@ export interface WinningTypes {
 
 /**
  * Rejects with `winning-no-key` if there is no verifying key, and with `winning-no-params` if a configured type lacks
- * parameters.
+ * parameters. An adapter that implies [winning] raises an alarm for a missing key instead.
  */
-export async function readWinningTypes(
-	{ proofs, prover, winning }: Config,
-	verifier: Verifier,
-	log: Log,
-): Promise<WinningTypes> {
+export async function readWinningTypes(config: Config, verifier: Verifier, log: Log): Promise<WinningTypes> {
+	const { proofs, prover, winning } = config;
 	const folder = proofs.testParameters ?? proofs.params;
 	const keys = (await verifier.keys()).filter(({ proofType }) => !isWindowProofType(proofType));
-	if (keys.length === 0) {
+	if (keys.length === 0 && !impliesWinning(config)) {
 		throw new PosterError('winning-no-key', `${folder} has no accepted WinningPoSt verifying key`, {
 			advice: 'Run `poster-node params fetch --kind winning`, or remove [winning] on this machine.',
 			meta: { folder },

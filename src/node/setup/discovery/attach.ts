@@ -23,7 +23,7 @@ export async function attachmentFor(
 	// A node with [winning] does not start without its key, and test parameters cannot be downloaded.
 	const generate = shellCommand(['poster-node', 'params', 'generate-test', '--dir', folder, '--kind', 'winning']);
 	findings.notes.push(
-		`WinningPoSt is off, because the test parameters lack it. Run \`${generate}\` and add [winning] to config.toml.`,
+		`WinningPoSt is off, because the test parameters lack it. Run \`${generate}\` and replace \`winning = false\` in config.toml with [winning].`,
 	);
-	return { sections, steps };
+	return { sections: { ...sections, winning: false }, steps };
 }

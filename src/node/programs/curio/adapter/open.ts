@@ -14,10 +14,18 @@ export const adapter: ProgramAdapter = {
 	times: { budgetMs: BUDGET_MS, holdMs: BUDGET_MS },
 };
 
-async function open({ config, stack, serveGrpc }: AdapterNode, ports: AdapterPorts): Promise<void> {
-	const { curio, winning } = config;
+async function open({ config, stack, serveGrpc, winningTypes }: AdapterNode, ports: AdapterPorts): Promise<void> {
+	const { curio } = config;
 	if (curio === undefined) return;
-	const listed = ports.adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);
+	const hasKey = Boolean(winningTypes?.verifiable.length);
+	const listed = ports.adapters.add('curio', `curio/${curio.listen}`, hasKey ? ['window', 'winning'] : ['window']);
+	if (winningTypes !== undefined && !hasKey) {
+		ports.adapters.report(ports.adapters.add('curio', `curio-winning/${curio.listen}`, ['winning']), {
+			reason: 'This node has no WinningPoSt verifying key, so Curio loses every block that it asks for here.',
+			advice:
+				'Run `poster-node params fetch` on this node, and restart it. If no Curio machine that calls it has EnableWinningPost, put `winning = false` at the top of config.toml instead.',
+		});
+	}
 	// gRPC is slow to load, and most nodes do not need it.
 	const serve = serveGrpc ?? (await import('./server.ts')).startCurioServer;
 	stack.use(await serve({ ...ports, onRequest: () => ports.adapters.requested(listed) }, curio));

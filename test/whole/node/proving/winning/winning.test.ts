@@ -1,6 +1,9 @@
 /** WinningPoSt on a mesh without a chain node: a holder, two warm provers, a prover crash and the rate limit. */
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { parameterFiles } from '../../../../../src/domain/parameters.ts';
 import { commROf, WINNING_TYPE } from '../../../../sim/whole/fakes/disk.ts';
 import { CHALLENGE, DUE } from '../../../../sim/whole/plan.ts';
 import { complete, layoutOf, SECTORS } from '../../../../sim/whole/steps/monitored.ts';
@@ -130,4 +133,33 @@ test('an active miner whose only prover has no slots is not safe, and the alarm 
 	await world.epochs(10);
 	assert.notEqual((await verdictOf(world)).state, 'safe');
 	assert.match((await world.machine('one').cli('alerts')).stdout, /prove only WinningPoSt/);
+});
+
+test('[curio] alone serves blocks, and a node without their key starts and pages', async () => {
+	const machine = { ...complete('one'), roles: ['chain', 'storage', 'prover'], hasAdapter: true };
+	const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
+	using world = await World.create(
+		layoutOf([machine], { caller: 'curio', miners, startEpoch: CHALLENGE - 100, epochMs: 5000 }),
+	);
+	const [one] = world.machines;
+	one.editConfig((config) => delete config.winning);
+	await one.start();
+	await world.untilHealthy();
+	assert.ok(await world.time.during(world.callers[0].mine(1000, 1)));
+
+	await one.stop();
+	for (const { name } of parameterFiles([WINNING_TYPE], true)) rmSync(join(one.hardware.params, name));
+	await one.start();
+	const page = await world.until('a page', () => world.notifications.find(({ severity }) => severity === 'critical'));
+	assert.match(page.text, /params fetch/);
+	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 180);
+});
+
+test('a miner is not safe while Curio asks for blocks that no prover makes', async () => {
+	const main = { ...complete('one'), roles: ['chain', 'storage'], hasAdapter: true };
+	const machines = [main, { name: 'gpu', roles: ['prover'], config: { winning: false } }];
+	const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
+	const more = { caller: 'curio', hasWinning: true, miners, startEpoch: CHALLENGE - 100 };
+	using world = await World.start(layoutOf(machines, more));
+	await world.until('the verdict', async () => /no prover makes it/.test((await verdictOf(world)).reason), 30);
 });
