@@ -40,7 +40,7 @@ test('each setting names its default, file, variable or flag', async () => {
 		'proofs.params': ['/params', 'variable', 'FIL_PROOFS_PARAMETER_CACHE', null],
 		'proofs.sources': [['http://g/ipfs/'], 'variable', 'IPFS_GATEWAY', null],
 		'storage.proxy': [['$MINER'], 'variable', 'MINER', null],
-		'submitter.max_fee_fil': ['0.5 FIL', 'default', null, null],
+		'submitter.max_fee_fil': ['5 FIL', 'default', null, null],
 	});
 	const texts = overridesOf(loaded.origins).map(overrideText);
 	assert.ok(texts.includes(`--storage on the node's command line overrides storage.paths in ${shared}`));
