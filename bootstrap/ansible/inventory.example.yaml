@@ -8,9 +8,9 @@ poster:
       webhook = ["https://hooks.example.net/poster"]
   hosts:
     chain-1:
-      poster_user: lotus
+      # The home of the packaged service.
+      poster_home: /var/lib/poster-node
     storage-1:
-      poster_user: lotus
       poster_roles: [storage]
       poster_storage: [/mnt/disk-1, /mnt/disk-2]
     gpu-1:

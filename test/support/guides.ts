@@ -23,7 +23,7 @@ export const GUIDES = [
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
 const NEEDS = {
 	Lotus: /^(lotus|lotus-miner|export \$\(lotus-miner) |^poster-node init --name chain-1 --sender /,
-	'the system to attach to': /^(\(.*curio\.env.* curio|poster-node init --attach) /,
+	'the system to attach to': /^(.*curio\.env.* curio|poster-node init --attach) /,
 	'systemd or root': /^sudo /,
 	'a GPU': /^poster-node .*--gpus all/,
 	'the full mesh, which getting-started.test.ts builds':

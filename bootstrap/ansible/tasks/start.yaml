@@ -18,6 +18,9 @@
 
 - name: Let the node finish its proofs and stop
   ansible.builtin.command: "{{ fleet_cli | format('stop --drain' ~ (' --force' if poster_force | default(false) | bool else '')) }}"
+  register: fleet_stop
+  # A release that lacks --force exits with 2. The restart below then stops the node.
+  failed_when: fleet_stop.rc not in [0, 2]
   changed_when: true
   when: "'running' in fleet_state.stdout"
 

@@ -2,18 +2,21 @@
 
 import { limits } from '../../../domain/limits.ts';
 import { BulkDecoder } from '../../../io/chain/bulk-decoder.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../io/chain/rpc-endpoint.ts';
 import { createClock } from '../../../io/observe/clock.ts';
 import { createMetrics } from '../../../io/observe/metrics.ts';
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from './findings.ts';
+import { requireOtherListener } from './listeners.ts';
 
 /** `read` checks the raw result, and converts it. */
 export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
 
 export async function open({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<RpcEndpoint> {
 	const token = tokenFile && (await readToken(tokenFile));
+	if (token || parseApiInfo(url).token !== undefined) await requireOtherListener(url);
 	const components = { clock: createClock(), metrics: createMetrics(), http: SOCKETS, reader: new BulkDecoder() };
 	return new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
 }

@@ -1,15 +1,24 @@
 /**
  * Keeps a command from leaking the operator's admin token to the poster-node service, which runs as its own user. While
  * Lotus is down, any user can listen on its port, including a compromised service. That is also when the operator runs
- * `doctor` or a rescue, which send such a token there. So they call `mayReachService` first.
+ * `doctor`, `init` or a rescue, which send such a token there. So they check the port first.
  */
 import { readFile } from 'node:fs/promises';
+import { PosterError } from '../../../domain/errors.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isSameServer } from '../../../io/chain/same-server.ts';
 import { serviceUid } from '../../base/home/location.ts';
 
 /** The state of a listening socket in /proc/net/tcp. */
 const LISTEN = '0A';
+
+/** Call this before a command sends a token. Rejects `chain-unreachable` if the service could receive it. */
+export async function requireOtherListener(url: string, service = serviceUid()): Promise<void> {
+	if (!(await mayReachService(url, service))) return;
+	throw new PosterError('chain-unreachable', `the expected program does not listen at ${parseApiInfo(url).label}`, {
+		advice: 'Start it, and repeat the command.',
+	});
+}
 
 /** True for a port of this machine that the service's user has taken, or could take because it is free. */
 export async function mayReachService(url: string, service = serviceUid()): Promise<boolean> {

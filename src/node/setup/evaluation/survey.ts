@@ -7,12 +7,25 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { minersText } from '../../../text/lists.ts';
+import { mayReachService } from '../../programs/common/listeners.ts';
 import { listSectorMiners } from '../../programs/common/sector-files.ts';
 import { type Survey, type SurveyFlags, surveyMachine, surveyMiner } from '../discovery/survey.ts';
 
 /** `file` is the config of the temporary node. */
 export async function surveyForEvaluation(flags: SurveyFlags, env: NodeJS.ProcessEnv, file: string): Promise<Survey> {
+	const survey = await surveyNamedMiners(flags, env, file);
+	const { findings } = survey;
+	// The temporary node calls every full node, also one that is stopped. Its port must not get the token.
+	const fullNodes = findings
+		.get('fullNodes')
+		?.map(async (one) => ((await mayReachService(one.url)) ? { url: parseApiInfo(one.url).href } : one));
+	if (fullNodes) findings.override({ origin: findings.origin('fullNodes'), fullNodes: await Promise.all(fullNodes) });
+	return survey;
+}
+
+async function surveyNamedMiners(flags: SurveyFlags, env: NodeJS.ProcessEnv, file: string): Promise<Survey> {
 	const surveyWith = async (given: SurveyFlags): Promise<Survey> => {
 		const survey = await surveyMachine(given, env, file);
 		await surveyMiner(survey);

@@ -2,12 +2,10 @@
 
 import { z } from 'zod';
 import { parseJson, readBytes } from '../../../codec/json-read.ts';
-import { PosterError } from '../../../domain/errors.ts';
 import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
 import { PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
-import { mayReachService } from '../../programs/common/listeners.ts';
 import { connectFullNode } from '../discovery/probes.ts';
 
 const Claims = z.object({ Allow: z.array(z.string()) });
@@ -34,12 +32,6 @@ function payloadOf(token: string): unknown {
 
 /** AuthNew needs an admin token, and Venus lacks that method. Rejects with `chain-…`. */
 export async function mintToken(url: string, adminToken: string, permission: Permission): Promise<string> {
-	// While a local full node is down, the service could listen on its port to catch the admin token.
-	if (await mayReachService(url)) {
-		throw new PosterError('chain-unreachable', `no full node listens at ${parseApiInfo(url).label}`, {
-			advice: 'Start it, and repeat the command.',
-		});
-	}
 	const { call } = await connectFullNode([{ url: `${adminToken}:${parseApiInfo(url).href}` }]);
 	const allowed = PERMISSIONS.slice(0, PERMISSIONS.indexOf(permission) + 1);
 	return call('AuthNew', [allowed], (result) => parseToken(Buffer.from(readBytes(result, 'token')).toString()));

@@ -15,6 +15,7 @@ import { apiInfo } from '../../../base/config/schema/fields.ts';
 import { fromEnv } from '../../../base/config/values/environment.ts';
 import type { Search } from '../../common/discovery.ts';
 import type { Endpoint, Findings } from '../../common/findings.ts';
+import { requireOtherListener } from '../../common/listeners.ts';
 import { type MinerProcess, serversOf, settingOf } from '../../common/processes.ts';
 import { CurioInfo } from '../info.ts';
 import { GET_BASE_LAYER } from '../login.ts';
@@ -126,6 +127,8 @@ async function firstMachine(addresses: readonly string[], token: string | undefi
 
 async function askMachine(address: string, token: string | undefined): Promise<Machine> {
 	const target = { ...parseApiInfo(address, 'v0'), token };
+	// The admin token goes to a machine that has answered here.
+	if (token !== undefined) await requireOtherListener(address);
 	const info = await new RpcClient(target).call('Info', [], Info, new AbortController().signal);
 	return {
 		target,

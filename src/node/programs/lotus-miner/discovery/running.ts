@@ -13,6 +13,7 @@ import { readToken } from '../../../base/config/load/token-file.ts';
 import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import { INDEX_SEARCH, type Search, type SectorIndex } from '../../common/discovery.ts';
 import type { Endpoint, Findings, Software, Source } from '../../common/findings.ts';
+import { requireOtherListener } from '../../common/listeners.ts';
 import { reposInUse, serverWith } from '../../common/repos.ts';
 import { listSectorMiners } from '../../common/sector-files.ts';
 import { askMiner, askMinerId } from './api.ts';
@@ -78,6 +79,7 @@ export async function findIndexes(findings: Findings, paths: readonly string[]):
 	for (const { url, tokenFile } of findings.get('minerApis') ?? []) {
 		await findings.optional(INDEX_SEARCH, async () => {
 			const target = { ...parseApiInfo(url, 'v0'), ...(tokenFile && { token: await readToken(tokenFile) }) };
+			await requireOtherListener(url);
 			const rpc = new RpcClient(target);
 			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));
 			if (!findings.get('miners')?.includes(miner)) return;
