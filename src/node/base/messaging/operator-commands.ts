@@ -1,16 +1,21 @@
 /**
- * Commands that an operator key signs and that every member verifies and applies.
+ * Delivers the operator's commands to every member, and applies them (signed-commands.ts has the format).
  *
- * The CLI signs a command and posts it to its node, whose `submit` applies it and sends it to the other members. A
- * durable command, such as a miner's mode, is called a setting. It is also published as a shared value, from which a
- * member that was down learns it later. Each node saves the settings in its store, and in a file that outlives a lost
- * store.
+ * The CLI signs a command and posts it to its node. `submit` applies it there and sends it to the other members. A
+ * one-time command, such as the reset of a claim, ends there. A durable command, such as a miner's mode, is called a
+ * setting, and is kept in three places:
  *
- * Every command has a version, usually the time of its signing. Of two settings with the same name and subject, the
- * higher version wins.
+ *     a shared value    from which a member that was down learns it
+ *     the store         from which a restarted node loads it
+ *     a file            which outlives a lost store
+ *
+ * Invariant: of the settings with one name and subject, that with the highest version is in force. The version is
+ * usually the time of the signing.
+ *
+ * The exception is a setting whose key the operator has removed since. A node that has it keeps it in force, but no
+ * longer passes it on. Any setting that a current key has signed replaces it, whatever its version.
  */
 import { z } from 'zod';
-import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -21,22 +26,13 @@ import type { Identity } from '../../../ports/identity.ts';
 import type { Log } from '../../../ports/log.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
 import type { Store } from '../../../ports/store.ts';
-import { isOperatorKey, operatorKeys, removedKeys } from '../home/operator-keys.ts';
+import { isOperatorKey } from '../home/operator-keys.ts';
 import type { Tasks } from '../runtime/tasks.ts';
 import { bytes as Bytes } from './bounds.ts';
 import type { Queries, Query } from './queries.ts';
 import type { SettingsFile } from './settings-file.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
-
-export interface OperatorCommand<T> {
-	readonly name: string;
-	readonly schema: z.ZodType<T>;
-	/**
-	 * A durable command is a setting: members store the newest value for each subject, and absent members receive it
-	 * later. Any other command reaches only the members that are up, and applies once.
-	 */
-	readonly durable: boolean;
-}
+import { CommandVerifier, type OperatorCommand, type SignedCommand } from './signed-commands.ts';
 
 /** Member names. */
 export interface Delivery {
@@ -58,11 +54,6 @@ interface Parts {
 	readonly roster: () => Roster;
 }
 
-const word = z.string().regex(/^[\w.-]{0,48}$/);
-/** `subject` is what the command applies to, such as a miner. */
-const Payload = z.object({ name: word, subject: word, version: z.int(), durable: z.boolean(), value: z.unknown() });
-type Verified = z.infer<typeof Payload> & { readonly key: string; readonly signer: NodeId; readonly bytes: Uint8Array };
-
 /** Any member may deliver a command, because the signature authorizes it. */
 export const COMMAND: Query<Uint8Array, null> = {
 	name: 'operator',
@@ -77,87 +68,32 @@ const SETTING: ValueType<Uint8Array> = {
 	renew: true,
 };
 const STORE_PREFIX = 'operator/';
-/** Holds `#lastOneTimeVersion`. No setting has this key, and release 0.2 skips the entry because it is unsigned. */
+/** Holds `#lastOneTimeVersion`. No setting has this key. */
 const LAST_KEY = `${STORE_PREFIX}last`;
-const SIGNING_PREFIX = Buffer.from('poster-node/operator/1\0');
-const SIGNATURE_BYTES = 64;
 
-/** Returns the signature followed by the payload. */
-export function signCommand<T>(
-	operator: Identity,
-	{ name, schema, durable }: OperatorCommand<T>,
-	{ subject, value, version }: { readonly subject: string; readonly value: T; readonly version: number },
-): Uint8Array {
-	return seal(operator, { name, subject, version, durable, value: schema.encode(value) });
-}
-
-/**
- * Signs a setting of another key again, so that it outlives that key. The version rises by one only, so that a later
- * setting still wins. Returns undefined if `signer` did not sign the setting.
- */
-export function signAgain(operator: Identity, signer: NodeId, bytes: Uint8Array): Uint8Array | undefined {
-	const fields = unseal(operator, [signer], bytes)?.fields;
-	return fields && seal(operator, { ...fields, version: Math.min(fields.version + 1, Number.MAX_SAFE_INTEGER) });
-}
-
-function seal(operator: Identity, fields: z.infer<typeof Payload>): Uint8Array {
-	const payload = encodeCbor(Payload.parse(fields));
-	return Buffer.concat([operator.sign(Buffer.concat([SIGNING_PREFIX, payload])), payload]);
-}
-
-function unseal(
-	verifier: Identity,
-	keys: readonly NodeId[],
-	bytes: Uint8Array,
-): { readonly signer: NodeId; readonly fields: z.infer<typeof Payload> } | undefined {
-	const payload = bytes.subarray(SIGNATURE_BYTES);
-	const signed = Buffer.concat([SIGNING_PREFIX, payload]);
-	const signer = keys.find((id) => verifier.verify(id, signed, bytes.subarray(0, SIGNATURE_BYTES)));
-	if (signer === undefined || payload.length === 0) return undefined;
-	const fields = Payload.safeParse(decodeCbor(payload, limits.queryBytes, 'command')).data;
-	return fields && { signer, fields };
-}
-
-/**
- * The operator may remove the key that signed a setting. A node that has the setting keeps it in force, but no longer
- * passes it on. Any setting that a current key has signed replaces it, whatever its version.
- */
 export class OperatorCommands {
 	readonly #parts: Parts;
 	/** A handler returns false if it cannot read the value. */
-	readonly #handlers = new Map<string, (command: Verified) => boolean>();
+	readonly #handlers = new Map<string, (command: SignedCommand) => boolean>();
 	/** The settings in force, by `name/subject`. */
-	readonly #settings = new Map<string, Verified>();
-	/** Caches the signature checks. Null marks an invalid command. */
-	#verifyCache = new WeakMap<Uint8Array, Verified | null>();
-	/** The key changes for which `#verifyCache` holds. */
-	#cachedKeyChanges: Roster['keyChanges'];
+	readonly #settings = new Map<string, SignedCommand>();
+	readonly #verifier: CommandVerifier;
 	/** Settings that no member's statement carried at the last poll. */
-	#unpublished: readonly Verified[] = [];
+	#unpublished: readonly SignedCommand[] = [];
 	/** The version of the newest command that is not durable. */
 	#lastOneTimeVersion = -1;
 	/** An earlier run learned the settings, so this one does not depend on reaching a peer. */
 	#wasLearnedBefore = false;
+	/** This run has synced with the mesh, and has applied the settings that the others hold. */
 	#isLearned = false;
 	readonly #learned = Promise.withResolvers<void>();
 	/** The settings in the file. Undefined until this run has written it. */
-	#settingsInFile: readonly Verified[] | undefined;
+	#settingsInFile: readonly SignedCommand[] | undefined;
 
 	/** Loads the settings from the store and the file, and starts to receive commands and shared settings. */
 	static async open(parts: Parts): Promise<OperatorCommands> {
 		const commands = new OperatorCommands(parts);
-		for await (const [key, bytes] of parts.store.entries(STORE_PREFIX)) {
-			if (key === LAST_KEY) commands.#lastOneTimeVersion = Number(Buffer.from(bytes).toString()) || 0;
-			const setting = commands.#verify(bytes);
-			if (setting !== null) commands.#settings.set(setting.key, setting);
-		}
-		const saved = await parts.file.read();
-		// Release 0.2 kept no file. Its store holds the statements of peers if it has met them.
-		const hasMetPeers = parts.core.extensions('').some(({ from }) => from !== parts.identity.id);
-		commands.#wasLearnedBefore = saved !== undefined || hasMetPeers;
-		for (const setting of (saved ?? []).flatMap((bytes) => commands.#verify(bytes) ?? [])) {
-			if (commands.#outranksStored(setting)) commands.#settings.set(setting.key, setting);
-		}
+		await commands.#load();
 		parts.queries.handle(COMMAND, async (bytes) => {
 			await commands.#accept(bytes);
 			return null;
@@ -169,6 +105,24 @@ export class OperatorCommands {
 
 	private constructor(parts: Parts) {
 		this.#parts = parts;
+		this.#verifier = new CommandVerifier(parts.identity, parts.operatorId);
+	}
+
+	async #load(): Promise<void> {
+		const { store, file, core, identity } = this.#parts;
+		for await (const [key, bytes] of store.entries(STORE_PREFIX)) {
+			if (key === LAST_KEY) this.#lastOneTimeVersion = Number(Buffer.from(bytes).toString()) || 0;
+			const setting = this.#verify(bytes);
+			if (setting !== null) this.#settings.set(setting.key, setting);
+		}
+		const inFile = await file.read();
+		for (const setting of (inFile ?? []).flatMap((bytes) => this.#verify(bytes) ?? [])) {
+			if (this.#outranksStored(setting)) this.#settings.set(setting.key, setting);
+		}
+		// The file is written once the settings are learned. A home of release 0.2 has none, but its store holds the
+		// statements of peers if it has met them.
+		const hasMetPeers = core.extensions('').some(({ from }) => from !== identity.id);
+		this.#wasLearnedBefore = inFile !== undefined || hasMetPeers;
 	}
 
 	/** Resolves when the settings that peers hold have been applied. Until then, a setting may be missing or outdated. */
@@ -183,7 +137,7 @@ export class OperatorCommands {
 
 	/** Calls `apply` now for each stored setting, and later for each new command. */
 	handle<T>({ name, schema }: OperatorCommand<T>, apply: (value: T, subject: string) => void): void {
-		const handler = ({ value, subject }: Verified): boolean => {
+		const handler = ({ value, subject }: SignedCommand): boolean => {
 			const parsed = schema.safeParse(value);
 			if (parsed.success) apply(parsed.data, subject);
 			return parsed.success;
@@ -221,7 +175,8 @@ export class OperatorCommands {
 		return { applied: names(true), unreached: names(false) };
 	}
 
-	async #accept(bytes: Uint8Array): Promise<Verified> {
+	/** Applies and stores a command, unless a newer one is known. The same setting may arrive twice. */
+	async #accept(bytes: Uint8Array): Promise<SignedCommand> {
 		const command = this.#verify(bytes);
 		if (command === null || !this.#hasCurrentSigner(command)) {
 			throw new PosterError('operator-signature', 'the command is not signed by a current operator key of this mesh', {
@@ -255,67 +210,66 @@ export class OperatorCommands {
 		return command;
 	}
 
-	#hasCurrentSigner({ signer }: Verified): boolean {
+	#hasCurrentSigner({ signer }: SignedCommand): boolean {
 		return isOperatorKey(this.#parts.roster(), this.#parts.operatorId, signer);
 	}
 
+	/** The version that a new setting must exceed. It is -1 without a setting, and for one of a removed key. */
 	#versionInForce(key: string): number {
 		const setting = this.#settings.get(key);
 		return setting !== undefined && this.#hasCurrentSigner(setting) ? setting.version : -1;
 	}
 
-	#outranksStored(setting: Verified): boolean {
+	#outranksStored(setting: SignedCommand): boolean {
 		const stored = this.#settings.get(setting.key);
 		if (stored === undefined) return true;
 		if (this.#hasCurrentSigner(setting) !== this.#hasCurrentSigner(stored)) return this.#hasCurrentSigner(setting);
 		return setting.version > stored.version;
 	}
 
-	/** Null unless an operator key has signed the command. A key that has since been removed counts too. */
-	#verify(bytes: Uint8Array): Verified | null {
-		const { identity, operatorId } = this.#parts;
-		const roster = this.#parts.roster();
-		// A command can arrive before the roster that adds its key.
-		if (roster.keyChanges !== this.#cachedKeyChanges) this.#verifyCache = new WeakMap();
-		this.#cachedKeyChanges = roster.keyChanges;
-		const cached = this.#verifyCache.get(bytes);
-		if (cached !== undefined) return cached;
-		const keys = [...operatorKeys(roster, operatorId), ...removedKeys(roster)].map(({ id }) => id);
-		const { signer, fields } = unseal(identity, keys, bytes) ?? {};
-		const command = signer && fields ? { ...fields, key: `${fields.name}/${fields.subject}`, signer, bytes } : null;
-		this.#verifyCache.set(bytes, command);
-		return command;
+	#verify(bytes: Uint8Array): SignedCommand | null {
+		return this.#verifier.verify(bytes, this.#parts.roster());
 	}
 
-	/** Adopts newer settings. Publishes a setting again if its statement has expired or its author was removed. */
+	/** Brings this node's settings and the shared values into line with each other. */
 	async #poll(): Promise<void> {
-		const { values, log, core } = this.#parts;
+		const { values, core } = this.#parts;
 		const hasSynced = core.hasSynced(this.#wasLearnedBefore);
 		const published = values
 			.list(SETTING)
 			.flatMap(({ value }) => this.#verify(value) ?? [])
 			.filter((setting) => this.#hasCurrentSigner(setting));
-		const adopt = async ({ key, version, durable, bytes }: Verified): Promise<void> => {
-			if (!durable || version <= this.#versionInForce(key)) return;
-			await this.#accept(bytes).catch((error: unknown) =>
-				log.warn({ error, code: expected(error).code }, 'cannot adopt an operator setting'),
-			);
-		};
-		const adopted = Promise.all(published.sort((a, b) => b.version - a.version).map(adopt));
-		const isPublished = (setting: Verified): boolean =>
-			published.some(({ key, version }) => key === setting.key && version === setting.version);
-		const publishable = [...this.#settings.values()].filter((setting) => this.#hasCurrentSigner(setting));
-		const unpublished = publishable.filter((setting) => !isPublished(setting));
-		// Wait for one poll, because a command can arrive just before its statement.
-		for (const setting of unpublished) {
-			if (this.#unpublished.includes(setting)) values.publish(SETTING, setting.key, setting.bytes);
-		}
-		this.#unpublished = unpublished;
+		const newestFirst = published.toSorted((a, b) => b.version - a.version);
+		// `#adopt` applies a setting at once, and only its storing is awaited below.
+		const adopted = Promise.all(newestFirst.map((setting) => this.#adopt(setting)));
+		this.#publishMissing(published);
 		await adopted;
 		if (!hasSynced) return;
 		this.#isLearned = true;
 		this.#learned.resolve();
 		await this.#save();
+	}
+
+	/** Accepts a published setting that is newer than ours. */
+	async #adopt({ key, version, durable, bytes }: SignedCommand): Promise<void> {
+		if (!durable || version <= this.#versionInForce(key)) return;
+		await this.#accept(bytes).catch((error: unknown) =>
+			this.#parts.log.warn({ error, code: expected(error).code }, 'cannot adopt an operator setting'),
+		);
+	}
+
+	/**
+	 * A setting's shared value vanishes when it expires, or when its author is removed. This node then publishes it. It
+	 * waits for one poll, because a new command can arrive just before its shared value.
+	 */
+	#publishMissing(published: readonly SignedCommand[]): void {
+		const isPublished = (setting: SignedCommand): boolean =>
+			published.some(({ key, version }) => key === setting.key && version === setting.version);
+		const missing = [...this.#settings.values()].filter((one) => this.#hasCurrentSigner(one) && !isPublished(one));
+		for (const setting of missing) {
+			if (this.#unpublished.includes(setting)) this.#parts.values.publish(SETTING, setting.key, setting.bytes);
+		}
+		this.#unpublished = missing;
 	}
 
 	async #save(): Promise<void> {

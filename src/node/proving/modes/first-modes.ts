@@ -6,8 +6,8 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { HomePaths } from '../../base/home/home.ts';
-import { signCommand } from '../../base/messaging/operator-commands.ts';
 import { readSettings, writeSettings } from '../../base/messaging/settings-file.ts';
+import { signCommand } from '../../base/messaging/signed-commands.ts';
 import { MODE } from './miner-modes.ts';
 
 /** Replaces the home's settings. Members that join later learn the mode from this node. */

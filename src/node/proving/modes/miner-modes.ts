@@ -14,7 +14,8 @@ import { isChangeOver, type MinerMode, type OldWindowPost } from '../../../domai
 import type { Tool } from '../../../domain/program-kinds.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
-import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
+import type { OperatorCommands } from '../../base/messaging/operator-commands.ts';
+import type { OperatorCommand } from '../../base/messaging/signed-commands.ts';
 
 /** What a rescue has changed, so that it can be undone. `MinerMode` describes the fields. */
 const rescue = {

@@ -1,12 +1,16 @@
 /**
- * Tells the forecast how long the miner software needs for a deadline that it proves by itself. We cannot see its
- * prover, only when its earlier proofs landed. The slowest of those deadlines says how late it may return from an
- * outage, and the median says when it is usually done.
+ * Estimates how long the miner software needs for a deadline that it proves by itself. The forecast uses this to say
+ * when the program may be restarted. We cannot see its prover, so we go by the epochs in which its earlier proofs landed.
  *
- * Invariant: its work is never taken to be shorter than it was in those deadlines.
+ * There are two estimates. The median of those deadlines says when the program is usually done. The slowest says how
+ * late it may return from an outage, so that an answer never counts on a faster run than we have seen.
  *
- * Example: lotus-miner starts 1 epoch after the challenge, and usually lands after 32. Its message takes one of those,
- * so it works for 30. The safety margin begins at 72, and a restart costs 4, so it must be running by 38.
+ * Example, in epochs after the challenge of a deadline that closes at 80:
+ *
+ *      1    lotus-miner starts to read
+ *     32    its proof lands. The message has taken 1 epoch, so it has worked for 30
+ *     72    the safety margin begins, so it must start its 30 epochs by 42
+ *     38    a restart needs 4 epochs to warm up, so the program must be running again by now
  */
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -20,6 +24,7 @@ import { closingBetween, type Window } from './windows.ts';
 export class SoftwareTime {
 	readonly #windows: readonly Window[];
 	readonly #pathOf: (miner: ActorId) => PlannedPath;
+	/** A window is one coming deadline of one miner (windows.ts). These are its two estimates. */
 	readonly #atSlowPace = memoize((window: Window) => this.#expect(window, 'slow'));
 	readonly #atMedianPace = memoize((window: Window) => this.#expect(window, 'median'));
 
@@ -29,6 +34,7 @@ export class SoftwareTime {
 		this.#pathOf = pathOf;
 	}
 
+	/** True if earlier proofs allow an estimate. Otherwise the methods below use cautious defaults. */
 	isKnown(window: Window): boolean {
 		return this.#atSlowPace(window) !== undefined;
 	}
@@ -38,34 +44,38 @@ export class SoftwareTime {
 		return challenge + this.#pathOf(miner).startEpochs();
 	}
 
-	/** When its proofs are ready on an ordinary day. */
+	/** The epoch in which the program's proofs are usually ready. */
 	end(window: Window): number {
 		return this.#atMedianPace(window)?.ready() ?? this.start(window) + UNTIMED_EPOCHS;
 	}
 
-	/** The last epoch in which the program can start, and still prove the window. */
+	/** The last epoch in which the program can return from the outage, and still prove the window. */
 	latestStart(window: Window, outage: Outage): number {
 		const expectation = this.#atSlowPace(window);
 		if (expectation === undefined) return Math.max(this.start(window), window.open);
-		return expectation.latestReturn(outage, this.#latestBeforeOthers(window, expectation.workEpochs));
+		const startBy = this.#laterWindows(window).map((later) => this.#startBefore(later, window, expectation.workEpochs));
+		return expectation.latestReturn(outage, Math.min(...startBy));
+	}
+
+	/** The windows that the same program must prove right after this one. Only a program for several miners has any. */
+	#laterWindows({ miner, open, close }: Window): readonly Window[] {
+		const { program, kind } = this.#pathOf(miner).software();
+		if (!program.servesMany) return [];
+		return closingBetween(this.#windows, close, close + (close - open)).filter(
+			(later) => later.partitions > 0 && this.#pathOf(later.miner).software().kind === kind,
+		);
 	}
 
 	/**
-	 * A program that proves several miners has a backlog after an outage. We do not know how many proofs it can make at
-	 * once. So this window must overlap with the following ones no more than it usually does.
+	 * The epoch in which the program must start on `window`, so that `later` is not held up. We do not know how many
+	 * proofs it can make at once. So it must either finish `window` before it starts on `later`, or start the two as far
+	 * apart as on any other day, which is the distance between their closes.
 	 */
-	#latestBeforeOthers(window: Window, workEpochs: number): number {
-		const { program, kind } = this.#pathOf(window.miner).software();
-		if (!program.servesMany) return Infinity;
-		const { open, close } = window;
-		const starts = closingBetween(this.#windows, close, close + (close - open))
-			.filter((other) => other.partitions > 0 && this.#pathOf(other.miner).software().kind === kind)
-			.map((other) => {
-				const otherStart = other.close - limits.marginEpochs - (this.#atSlowPace(other)?.workEpochs ?? 0);
-				// Start early enough to finish before the other one starts, or else to keep the usual distance between the two.
-				return otherStart - Math.min(workEpochs, other.close - close);
-			});
-		return Math.min(...starts);
+	#startBefore(later: Window, window: Window, workEpochs: number): number {
+		const laterWorkEpochs = this.#atSlowPace(later)?.workEpochs ?? 0;
+		const laterStart = later.close - limits.marginEpochs - laterWorkEpochs;
+		const usualDistance = later.close - window.close;
+		return laterStart - Math.min(workEpochs, usualDistance);
 	}
 
 	/** Undefined until the mesh has seen the program prove a deadline of this size. */
