@@ -1,11 +1,10 @@
 /** The SUB body is a work id and a signed chain message. The other fields are derived from the message. */
-import { type CidText, type Epoch, epoch, type WorkId } from '../../domain/ids.ts';
+import type { CidText, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { MinerCall, SignedMessage } from '../../domain/message.ts';
 import { equalBytes } from '../cbor.ts';
 import { decodeSignedMessage, encodeSignedMessage, signedMessageCid } from '../chain/message.ts';
 import { decodeMinerCall, encodeMinerCall } from '../chain/miner-params.ts';
-import { encodeMeshBitfield } from '../chain/rle-plus.ts';
 import { type Extension, extensionData } from './extension.ts';
 import * as wire from './wire.ts';
 
@@ -49,20 +48,9 @@ export function isMisencoded({ signed, call }: Submission): boolean {
 }
 
 /**
- * Returns the extension that carries a proof's message instead of a SUB, or null if a SUB will do.
- *
- * A SUB carries only a message whose skipped sectors have the same bytes in the chain's form and in the mesh form
- * (rle-plus.ts). The two differ only if the mesh form ends in a zero byte.
+ * Release 0.15 sends a proof's message as an extension if the two forms of its skipped sectors differ (rle-plus.ts).
+ * Returns null for malformed data and for other extension types.
  */
-export function submissionExtension(submission: Submission, close: Epoch): Extension | null {
-	const { work, call } = submission;
-	if (call.kind !== 'submit-post' || encodeMeshBitfield(call.params.skipped).at(-1) !== 0) return null;
-	if (isMisencoded(submission)) return null;
-	const expires = epoch(close + limits.announcementGraceEpochs);
-	return { key: `${PREFIX}${work}`, expires, data: DATA.encode(submission) };
-}
-
-/** Returns null for malformed data and for other extension types. */
 export function readSubmissionExtension({ key, data }: Extension): Submission | null {
 	return key.startsWith(PREFIX) ? DATA.decode(data) : null;
 }

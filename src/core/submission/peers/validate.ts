@@ -11,7 +11,6 @@
  */
 
 import { recoveryExtension } from '../../../codec/mesh/recovery.ts';
-import { submissionExtension } from '../../../codec/mesh/submission.ts';
 import type { CidText, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { EventOf } from '../../api.ts';
@@ -174,12 +173,7 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	if (message.statement === null) {
 		const partition = state.partitions.get(submission.work);
 		if (partition === undefined || !selfHasRole(state, 'submitter', partition.item.miner)) return;
-		// The extension is not added to this node's extensions, which would serve a withheld message after a restart.
-		const extension = submissionExtension(submission, partition.item.close);
-		message.statement =
-			extension === null
-				? { envelope: publish(state, { kind: 'sub', body: submission }), raw: null }
-				: { envelope: publish(state, { kind: 'ext', body: extension }), raw: null };
+		message.statement = { envelope: publish(state, { kind: 'sub', body: submission }), raw: null };
 	}
 	put(state, keys.submission(message.sender, message.nonce, cid), writeStatement(message.statement));
 	noteStored(state, message);

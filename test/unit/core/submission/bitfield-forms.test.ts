@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeCbor, encodeCbor } from '../../../../src/codec/cbor.ts';
 import { encodeMeshBitfield } from '../../../../src/codec/chain/rle-plus.ts';
-import { submissionExtension } from '../../../../src/codec/mesh/submission.ts';
+import { extensionData } from '../../../../src/codec/mesh/extension.ts';
+import { SUBMISSION } from '../../../../src/codec/mesh/submission.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { DUE_CHALLENGE, published } from '../../../support/core.ts';
 import {
@@ -49,17 +50,21 @@ function misencoded(bench: SubmitBench) {
 	return messageOf(bench, params, { params: encodeCbor(fields.with(1, [[0, encodeMeshBitfield(DIFFERENT)]])) });
 }
 
-test('a message travels as a SUB only if older nodes can decode it', () => {
+test('a message travels as a SUB in either case', () => {
 	const kinds = (skipped: Bitfield) => ['sub', 'ext'].map((kind) => published(signed(skipped).effects, kind).length);
 	assert.deepEqual(kinds(SAME), [1, 0]);
-	assert.deepEqual(kinds(DIFFERENT), [0, 1]);
+	assert.deepEqual(kinds(DIFFERENT), [1, 0]);
 });
 
-test("a peer's message in an extension is adopted, survives a restart and is not signed again", () => {
+test('a message that 0.15 sends in an extension is adopted, survives a restart and is not signed again', () => {
 	const bench = new SubmitBench();
 	bench.prove(0, DIFFERENT);
 	const message = messageOf(bench, paramsOf(0, { skipped: DIFFERENT }));
-	receive(bench, message, { kind: 'ext', body: submissionExtension(message, DUE_CHALLENGE.close) });
+	const data = extensionData('submission', SUBMISSION).encode(message);
+	receive(bench, message, {
+		kind: 'ext',
+		body: { key: `submission/${message.work}`, expires: DUE_CHALLENGE.close, data },
+	});
 	restart(bench);
 	bench.prove(0, DIFFERENT);
 	const effects = [...secondsOf(bench, 24), ...bench.see(LATE - 4), ...bench.see(LATE)];
