@@ -13,11 +13,19 @@ interface Option {
 
 /** Renders all options as Markdown. */
 export function configReference(): string {
+	/** The section that has described each option. Two sections share Curio's settings. */
+	const described = new Map<OptionDoc, Section>();
+	const describe = (section: Section, option: Option): string => {
+		const first = described.get(option.doc);
+		if (first !== undefined) return `### \`${option.key}\`\n\nAs [under \`${headerOf(first)}\`](#${first.name}).\n`;
+		described.set(option.doc, section);
+		return optionReference(section, option);
+	};
 	return sections()
 		.map((section) => {
 			const title = section.name === '' ? '## Top-level options' : `## \`${headerOf(section)}\`\n\n${section.what}`;
 			const options = Object.entries(section.options).map(([key, schema]) => optionOf(key, schema));
-			return [`${title}\n`, ...options.map((option) => optionReference(section, option))].join('\n');
+			return [`${title}\n`, ...options.map((option) => describe(section, option))].join('\n');
 		})
 		.map(linkPages)
 		.join('\n');
@@ -32,7 +40,9 @@ function optionReference({ name }: Section, { key, doc, fallback }: Option): str
 	const byDefault = { none: '', required: '- Required\n' }[fallback] ?? `- Default: \`${fallback}\`\n`;
 	const example = doc.example === undefined ? '' : `- Example: \`${doc.example}\`\n`;
 	const change = reloadText(name === '' ? key : `${name}.${key}`);
-	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}${example}${change}`;
+	// The default shows what kind of value these take.
+	const value = ['true or false', 'count'].includes(doc.unit) && byDefault !== '' ? '' : `- Value: ${doc.unit}\n`;
+	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n${value}${byDefault}${example}${change}`;
 }
 
 function reloadText(key: string): string {

@@ -18,7 +18,7 @@ and has ready-made alert rules and a Grafana dashboard. Use this page to build y
 | How long will the sender's funds last? | \`poster_miner_sender_left_seconds\` |
 | Is a prover getting slower? | \`poster_proof_usual_seconds\` |
 
-Several nodes report the same miner, so combine their \`poster_miner_*\` values with \`max\` or \`min\`, and not with \`sum\`. The label \`miner\` is an address such as \`f01000\`.
+Several nodes report the same miner, so combine their \`poster_miner_*\` values with \`max\` or \`min\`, and not with \`sum\`. The label \`miner\` is an address such as \`f01000\`, and \`code\` is that of the alarm or the error.
 
 Do not page on \`poster_alarms\`. It ignores your acks and mutes, and lacks \`chain-lost\`, \`deadline-at-risk\`, \`member-down\` and \`node-isolated\`.
 
@@ -44,16 +44,16 @@ function ownSections(): string[] {
 		else sections.at(-1)?.rows.push(row(name as keyof typeof METRICS));
 	}
 	return sections.map(({ title, rows }) => {
-		return `## ${title}\n\n| Metric | Type | Unit | Labels | Meaning |\n|---|---|---|---|---|\n${rows.join('')}`;
+		return `## ${title}\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n${rows.join('')}`;
 	});
 }
 
 function row(name: keyof typeof METRICS): string {
-	const { kind, unit, labels, help } = METRICS[name];
+	const { kind, labels, help } = METRICS[name];
 	const described = Object.entries(labels).map(([label, meaning]) =>
-		label === 'miner' ? '`miner`' : `\`${label}\`: ${meaning}`,
+		label === 'miner' || label === 'code' || meaning === 'the cause' ? `\`${label}\`` : `\`${label}\`: ${meaning}`,
 	);
-	return `| \`${name}\` | ${kind} | ${unit} | ${described.join('<br>')} | ${help} |\n`;
+	return `| \`${name}\` | ${kind} | ${described.join('<br>')} | ${help} |\n`;
 }
 
 if (import.meta.main) writeFileSync(join(repository, 'docs/metrics.md'), metricsPage());

@@ -68,8 +68,7 @@ test('messages, comments and deployment files refer to existing pages and headin
 });
 
 test('an index links to every page of the manual, every guide and every page for developers', () => {
-	// Alerts of released nodes name docs/attach.md, which now only points to the guide.
-	const indexed = pages.filter((page) => page !== 'docs/attach.md' && page !== 'docs/README.md');
+	const indexed = pages.filter((page) => page !== 'docs/README.md');
 	for (const [index, folder] of [
 		['docs/README.md', 'docs'],
 		['README.md', 'docs/guides'],
