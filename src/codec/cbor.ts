@@ -66,9 +66,7 @@ export function cborText(value: unknown, maxLength: number, what: string): strin
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-	if (a.length !== b.length) return false;
-	for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-	return true;
+	return Buffer.compare(a, b) === 0;
 }
 
 export function badCbor(message: string, cause?: unknown): PosterError {

@@ -2,6 +2,7 @@
  * Parsers for the values that operators type. Flags, config and environment share them. Each throws `bad-value` with
  * the cause and an example. No message quotes the input, which could be a secret in the wrong place.
  */
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, type AttoFil, actorId, attoFil } from '../domain/ids.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
@@ -11,12 +12,9 @@ export function badValue(message: string): PosterError {
 	return new PosterError('bad-value', message);
 }
 
-const BYTE_ORDER_MARKS: Readonly<Record<string, string>> = { '255,254': 'utf-16le', '254,255': 'utf-16be' };
-
 /** Decodes a text file. Windows programs write byte order marks, CRLF and UTF-16. */
 export function decodeText(bytes: Uint8Array): string {
-	const encoding = BYTE_ORDER_MARKS[bytes.subarray(0, 2).join()] ?? 'utf-8';
-	return new TextDecoder(encoding).decode(bytes).replace(/\r+\n?/g, '\n');
+	return legacyHookDecode(bytes).replace(/\r+\n?/g, '\n');
 }
 
 /** Removes surrounding space and quotes. Docker's env files and cmd.exe leave quotes in a value. */

@@ -1,8 +1,6 @@
-/** Authenticates Lotus and Curio callers by their JWT. */
-import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { sign, verify } from 'hono/jwt';
 import { z } from 'zod';
-import { parseJson } from '../codec/json-read.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import type { RpcClient } from './rpc-client.ts';
@@ -27,8 +25,8 @@ export async function permissionsOf(
 	const token = /^Bearer (\S+)$/.exec(request.headers.authorization ?? '')?.[1];
 	if (token === undefined) return undefined;
 	const failures: unknown[] = [];
-	for (const verify of verifiers) {
-		const permissions = await verify(token, signal, miner).catch((error: unknown) => void failures.push(error));
+	for (const verifier of verifiers) {
+		const permissions = await verifier(token, signal, miner).catch((error: unknown) => void failures.push(error));
 		if (permissions !== undefined) return permissions;
 	}
 	if (failures.length > 0) throw failures[0];
@@ -53,20 +51,17 @@ export function minerVerifier(rpc: RpcClient): VerifyToken {
 /** Curio has no `AuthVerify`. Its machines share the HS256 key `StorageRPCSecret`. */
 export function secretVerifier(secret: Uint8Array): VerifyToken {
 	return async (token) => {
-		const [header = '', claims = ''] = token.split('.');
-		const given = Buffer.from(token);
-		const wanted = Buffer.from(signed(`${header}.${claims}`, secret));
-		if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return undefined;
-		return CLAIMS.safeParse(parseJson(Buffer.from(claims, 'base64url').toString())).data?.Allow;
+		const claims = await verify(token, keyOf(secret), 'HS256').catch(() => undefined);
+		return CLAIMS.safeParse(claims).data?.Allow;
 	};
 }
 
 /** Signs a token as `StorageAuth` in Curio's deps package does. No permission includes another. */
-export function clusterToken(secret: Uint8Array, permission: 'read' | 'admin' = 'admin'): string {
-	const parts = [{ alg: 'HS256', typ: 'JWT' }, { Allow: [permission] }];
-	return signed(parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.'), secret);
+export function clusterToken(secret: Uint8Array, permission: 'read' | 'admin' = 'admin'): Promise<string> {
+	return sign({ Allow: [permission] }, keyOf(secret), 'HS256');
 }
 
-function signed(content: string, secret: Uint8Array): string {
-	return `${content}.${createHmac('sha256', secret).update(content).digest('base64url')}`;
+/** The secret is binary, so it must be passed as a JSON web key. */
+function keyOf(secret: Uint8Array): { kty: string; k: string } {
+	return { kty: 'oct', k: Buffer.from(secret).toString('base64url') };
 }

@@ -1,3 +1,5 @@
+import pMap from 'p-map';
+
 /** A first-in, first-out counting semaphore with abortable waits. */
 export class Semaphore {
 	#free: number;
@@ -41,12 +43,6 @@ export class Semaphore {
 }
 
 /** Runs at most `atOnce` calls at a time, and keeps the order of `items`. */
-export async function mapAtOnce<T, R>(items: readonly T[], atOnce: number, run: (item: T) => Promise<R>): Promise<R[]> {
-	const results: R[] = [];
-	const queue = items.entries();
-	const work = async (): Promise<void> => {
-		for (const [index, item] of queue) results[index] = await run(item);
-	};
-	await Promise.all(Array.from({ length: atOnce }, work));
-	return results;
+export function mapAtOnce<T, R>(items: readonly T[], atOnce: number, run: (item: T) => Promise<R>): Promise<R[]> {
+	return pMap(items, (item) => run(item), { concurrency: atOnce });
 }

@@ -186,7 +186,7 @@ const linesOf = async (home, wanted) =>
 		.join('\n');
 const warning = (id, code, subject) => ({ id, code, subject, fix: 'Fix it.', nodes: ['one'], severity: 'warning' });
 
-test("a running node runs its own checks, with its alarms' severity, and doctor runs them for an older one", async (t) => {
+test("a running node runs its own checks, with its alarms' severity", async (t) => {
 	const paths = await makeHome({ spool: { path: at('bad-token') } });
 	const { status, answers } = await serveAnswers(t, paths);
 	const disk = () => linesOf(paths.root, ['disk']);

@@ -173,7 +173,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 	const send = (token, body) => post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, body);
 	const good = SUCCESS.request.json;
 	const changed = (fields) => ({ ...good, Sector: { ...good.Sector, ...fields } });
-	for (const token of [undefined, READ_TOKEN, 'wrong', clusterToken(Buffer.alloc(32, 2))]) {
+	for (const token of [undefined, READ_TOKEN, 'wrong', await clusterToken(Buffer.alloc(32, 2))]) {
 		const response = await send(token, good);
 		assert.deepEqual([response.status, await response.json()], [401, recording('vanilla-no-token')[0].response.json]);
 	}
@@ -192,7 +192,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 		assert.equal(response.status, 500);
 		assert.match(await response.text(), text);
 	}
-	for (const token of [ADMIN_TOKEN, clusterToken(secret)]) {
+	for (const token of [ADMIN_TOKEN, await clusterToken(secret)]) {
 		assert.equal(Buffer.from(await (await send(token, good)).bytes()).toString('base64'), SUCCESS.response.base64);
 	}
 });

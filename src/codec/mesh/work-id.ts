@@ -2,6 +2,7 @@
  * Content-derived ids of challenges, partitions and results. A work id covers every field that determines what to prove
  * and by when. Announcers that agree compute the same id, and any wrong field changes it.
  */
+import { hash } from 'node:crypto';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { type DeadlineIndex, type Hex32, hex32, type WorkId, workIdOf } from '../../domain/ids.ts';
 import {
@@ -14,8 +15,6 @@ import {
 } from '../../domain/work.ts';
 import { encodeCbor } from '../cbor.ts';
 import { encodeMeshBitfield } from '../chain/rle-plus.ts';
-import { toHex } from '../hex.ts';
-import { sha256, sha256Text } from '../sha256.ts';
 import * as wire from './wire.ts';
 
 const CHALLENGE_DOMAIN = 'poster-node/challenge/1';
@@ -36,16 +35,16 @@ export const CHALLENGE: wire.Format<Challenge> = wire.tuple({
 });
 
 export function sha256Hex(bytes: Uint8Array): Hex32 {
-	return hex32(toHex(sha256(bytes)));
+	return hex32(hash('sha256', bytes));
 }
 
 export function textHash(text: string): Hex32 {
-	return hex32(toHex(sha256Text(text)));
+	return hex32(hash('sha256', text));
 }
 
 /** First 8 bytes of SHA-256 as 16 hex digits. */
 export function shortHash(bytes: Uint8Array): string {
-	return toHex(sha256(bytes).subarray(0, wire.SHORT_HASH_BYTES));
+	return sha256Hex(bytes).slice(0, 2 * wire.SHORT_HASH_BYTES);
 }
 
 /**

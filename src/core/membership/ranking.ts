@@ -4,8 +4,7 @@
  * not bit-exact everywhere.
  */
 
-import { toHex } from '../../codec/hex.ts';
-import { sha256Text } from '../../codec/sha256.ts';
+import { textHash } from '../../codec/mesh/work-id.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Role, Roster } from '../../domain/roster.ts';
@@ -53,7 +52,7 @@ export function ranking(state: Uses<'roster'>, key: string, role: Role, miner: A
 export function score(key: string, node: Ranked): string {
 	let best = '';
 	for (let k = 0; k < node.weight; k++) {
-		const hash = toHex(sha256Text(`${key}/${node.id}/${k}`));
+		const hash = textHash(`${key}/${node.id}/${k}`);
 		if (hash > best) best = hash;
 	}
 	return best;

@@ -1,6 +1,6 @@
 /** Deterministic substitutes for random numbers, so that a replay makes the same choices. */
 
-import { sha256Text } from '../../codec/sha256.ts';
+import { textHash } from '../../codec/mesh/work-id.ts';
 import type { NodeId } from '../../domain/ids.ts';
 
 /** A pseudorandom integer from 0 to `below` - 1, determined by node, key and attempt. */
@@ -10,8 +10,7 @@ export function jitter(self: NodeId, key: string, attempt: number, below: number
 
 /** A pseudorandom integer from 0 to 2^24 - 1. */
 export function pseudorandom(self: NodeId, key: string, attempt: number): number {
-	const hash = sha256Text(`jitter/${self}/${key}/${attempt}`);
-	return ((hash[0] ?? 0) << 16) | ((hash[1] ?? 0) << 8) | (hash[2] ?? 0);
+	return Number.parseInt(textHash(`jitter/${self}/${key}/${attempt}`).slice(0, 6), 16);
 }
 
 /** The same elements, starting at index `start` and wrapping around. */

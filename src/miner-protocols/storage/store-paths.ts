@@ -4,6 +4,7 @@
 
 import { TomlError } from 'smol-toml';
 import { z } from 'zod';
+import { isPosterError } from '../../domain/errors.ts';
 import { JsonError } from '../../input/json.ts';
 import { probeStorage } from '../../io/native/storage/probe-storage.ts';
 import type { RpcClient } from '../rpc-client.ts';
@@ -34,6 +35,10 @@ export function lowerKeys(value: unknown): unknown {
 
 /** A parser's own message quotes the file, which may contain tokens. */
 export function problemOf(error: unknown, name: string): string {
+	if (isPosterError(error)) {
+		const { code } = error.meta;
+		return code === undefined ? `cannot be used (${error.message})` : `cannot be read (${code})`;
+	}
 	const { syscall, code } = error as NodeJS.ErrnoException;
 	if (syscall !== undefined) return `cannot be read (${code})`;
 	const issue = error instanceof z.ZodError ? error.issues[0] : undefined;

@@ -42,5 +42,5 @@ export function followProxy(settings: LiveConfig, source: VanillaSource | undefi
 
 async function proxyTargets({ storage }: Pick<Config, 'storage'>): Promise<RpcTarget[]> {
 	const secret = await readClusterSecret(storage?.curioSecretFile);
-	return minerTargets('storage.proxy', storage?.proxy ?? [], secret && clusterToken(secret));
+	return minerTargets('storage.proxy', storage?.proxy ?? [], secret && (await clusterToken(secret)));
 }

@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toHex } from '../../../src/codec/hex.ts';
-import { fc } from '../../support/seeded.ts';
 
-test('bytes become two lower-case digits each', async () => {
-	await fc.assert(
-		fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
-			assert.equal(toHex(bytes), Buffer.from(bytes).toString('hex'));
-		}),
-	);
+test('a view is encoded without the rest of its buffer', () => {
+	assert.equal(toHex(Uint8Array.of(1, 0, 0xab, 2).subarray(1, 3)), '00ab');
 });

@@ -1,10 +1,13 @@
 /** File helpers: bounded reads, permission checks for secrets, and atomic writes. */
 
 import { randomBytes } from 'node:crypto';
-import { access, constants, mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { access, constants, mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { decodeText } from '../../../input/values.ts';
 import { CALLS, type Calls, type FileInfo } from '../../../mounts/calls.ts';
+import { mounts } from '../../../mounts/index.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { isWithin, SERVICE_HOME, SERVICE_USER, separatedAdvice } from './location.ts';
 
@@ -29,6 +32,16 @@ export async function readSmallFile(path: string, maxBytes: number, disk: Disk =
 	return unlessMissing(disk.readFile(path), path);
 }
 
+/** Reads a file of the miner software that the config names. Rejects `file-too-long`, `file-io`. */
+export async function readNamedFile(path: string): Promise<string> {
+	const bytes = await readSmallFile(path, limits.configFileBytes, mounts);
+	if (bytes !== undefined) return decodeText(bytes);
+	throw new PosterError('file-io', `${path} does not exist`, {
+		advice: 'Check the path.',
+		meta: { path, code: 'ENOENT' },
+	});
+}
+
 /** Reading a pipe or a device could block forever. */
 function requireFile(path: string, info: FileInfo): void {
 	if (info.kind === 'file') return;
@@ -42,7 +55,7 @@ function requireFile(path: string, info: FileInfo): void {
 export async function readSecretFile(path: string, maxBytes: number, disk: Disk = CALLS): Promise<Buffer | undefined> {
 	const info = await unlessMissing(disk.stat(path), path);
 	if (info !== undefined) requireFile(path, info);
-	if (info !== undefined && (info.mode & GROUP_AND_OTHERS) !== 0 && process.platform !== 'win32') {
+	if (info !== undefined && (info.mode & GROUP_AND_OTHERS) !== 0) {
 		const mode = (info.mode & 0o777).toString(8);
 		throw new PosterError('key-mode', `${path} is accessible to other users (mode ${mode})`, {
 			advice: `Make sure that nobody has copied it, then run \`chmod 600 ${shellCommand([path])}\`.`,
@@ -69,29 +82,19 @@ export async function writeTempFile(path: string, content: Content, mode: number
 	const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
 	try {
 		await makeFolder(dirname(path));
-		const file = await open(temporary, 'wx', mode);
-		try {
-			await writeFile(file, content);
-			await file.sync();
-		} catch (error) {
-			await rm(temporary, { force: true });
-			throw error;
-		} finally {
-			await file.close();
-		}
+		await writeFile(temporary, content, { flag: 'wx', mode, flush: true });
 	} catch (error) {
+		// The first error says why. If the folder is missing or closed, the removal fails too.
+		await rm(temporary, { force: true }).catch(() => undefined);
 		throw fileError(path, error);
 	}
 	return temporary;
 }
 
-/**
- * Like `mkdir -p`. Node's `recursive` option loops forever in `MKDirpAsync` if the parent exists but allows no new
- * entries, as under /proc. Rejects `file-io`.
- */
+/** Like `mkdir -p`. Rejects `file-io`. */
 export async function makeFolder(path: string, mode = 0o700): Promise<void> {
 	try {
-		await makeWithParents(resolve(path), mode);
+		await mkdir(path, { recursive: true, mode });
 	} catch (error) {
 		throw fileError(path, error);
 	}
@@ -104,24 +107,6 @@ export async function makeWritableFolder(path: string): Promise<void> {
 		await access(path, constants.W_OK);
 	} catch (error) {
 		throw fileError(path, error);
-	}
-}
-
-async function makeWithParents(path: string, mode: number): Promise<void> {
-	try {
-		await makeOne(path, mode);
-	} catch (error) {
-		if (!hasCode(error, 'ENOENT') || dirname(path) === path) throw error;
-		await makeWithParents(dirname(path), mode);
-		await makeOne(path, mode);
-	}
-}
-
-async function makeOne(path: string, mode: number): Promise<void> {
-	try {
-		await mkdir(path, mode);
-	} catch (error) {
-		if (!hasCode(error, 'EEXIST') || !(await stat(path)).isDirectory()) throw error;
 	}
 }
 
@@ -168,8 +153,6 @@ export async function unlessMissing<T>(reading: Promise<T>, path: string): Promi
 }
 
 export async function syncFolder(path: string): Promise<void> {
-	// Windows cannot open a directory to sync it.
-	if (process.platform === 'win32') return;
 	const folder = await open(path, 'r');
 	try {
 		await folder.sync();

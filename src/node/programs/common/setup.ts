@@ -15,7 +15,6 @@ import { basename } from 'node:path';
 import { z } from 'zod';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProgramKind } from '../../../domain/program-kinds.ts';
@@ -194,7 +193,7 @@ export function unreadText({ configError }: ProgramSetup): string {
 
 /** Describes the error without quoting the file. It is logged only if it differs from the previous one, `before`. */
 export function reportConfigError({ log, core }: SetupPorts, file: string, error: unknown, before?: string): string {
-	const problem = isPosterError(error) ? `cannot be used (${error.message})` : problemOf(error, basename(file));
+	const problem = problemOf(error, basename(file));
 	const reason = `${file} on ${core.nameOf(core.self)} ${problem}`.slice(0, limits.errorChars);
 	if (reason !== before) log.warn({ reason }, 'the config of the miner software cannot be read');
 	return reason;

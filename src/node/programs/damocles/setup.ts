@@ -7,17 +7,19 @@
  * Example: the file has `Enabled = false` under [Miners.PoSt] for f01000, so that miner's setup has `isOff`. An edit
  * then leaves a syntax error. The error is logged, and the setup still has `isOff`.
  */
+
 import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText, parseFil } from '../../../input/values.ts';
+import { parseFil } from '../../../input/values.ts';
 import { RpcClient } from '../../../miner-protocols/rpc-client.ts';
 import { lowerKeys } from '../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { MinerSoftware } from '../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
+import { readNamedFile } from '../../base/home/files.ts';
 import {
 	type ProgramSetup,
 	publishSetup,
@@ -114,7 +116,7 @@ async function readConfig(ports: SetupPorts, path: string, before: Reading = {})
 	let file = path;
 	try {
 		if ((await mounts.stat(file)).kind === 'directory') file = join(file, 'sector-manager.cfg');
-		const text = decodeText(await mounts.readFile(file));
+		const text = await readNamedFile(file);
 		return { config: ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' }))) };
 	} catch (error) {
 		return { ...before, configError: reportConfigError(ports, file, error, before.configError) };

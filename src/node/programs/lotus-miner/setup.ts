@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText, parseFil, parseMiner } from '../../../input/values.ts';
+import { parseFil, parseMiner } from '../../../input/values.ts';
 import { RpcClient, type RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import { lowerKeys, minerStores } from '../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../mounts/index.ts';
@@ -24,6 +24,7 @@ import type { Config } from '../../base/config/config.ts';
 import { lotusPaths } from '../../base/config/load/storage-files.ts';
 import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
+import { readNamedFile } from '../../base/home/files.ts';
 import { pagesOf } from '../../base/messaging/pages.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import {
@@ -335,7 +336,7 @@ class SetupReader {
 		let failure: { readonly file: string; readonly error: unknown } | undefined;
 		const lastMatchFirst = new Set([...repos.filter((one) => one === this.#repo), ...repos]);
 		for (const repo of lastMatchFirst) {
-			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
+			const read = (name: string): Promise<string> => readNamedFile(join(repo, name));
 			if (repo !== recorded) {
 				if (this.#target.token === undefined) continue;
 				const token = await read('token').catch((error: unknown) => {

@@ -130,7 +130,7 @@ function keyOf(slot: string, proofType: PoStProofType): string {
 	return `${PREFIX}${encodeURIComponent(slot)}/${proofType}`;
 }
 
-/** `bench prove` and releases before 0.9 save only timings, which all come from valid proofs. */
+/** `bench prove` saves only timings, as did releases before 0.9. They all come from valid proofs. */
 function restored(stored: Stored | undefined, timedMs: number | undefined): SlotHealth {
 	if (stored?.isValid === false) return { state: 'recovering', failures: 0, proofMs: timedMs };
 	const proofMs = stored?.ms ?? timedMs;

@@ -21,8 +21,11 @@ export const STDIN = '-';
 
 const READERS = DISCOVERIES.toSorted((a, b) => Number(a.readsLast ?? false) - Number(b.readsLast ?? false));
 const STORAGE_ENTRIES = ['sealed', 'update', 'sectorstore.json'];
-/** A section or an assignment. `[f01000]` is a list, and `sep=;` starts a CSV file. */
-const TOML_LINE = /^\s*(\[+\s*(?![ft]0\d)[a-z][\w.]*\s*\]|(?!sep=)[\w.]+\s*=)/im;
+/**
+ * A section or an assignment. `[f01000]` is a list, and `sep=;` starts a CSV file.
+ * The indent must not match line ends, or many empty lines would take quadratic time.
+ */
+const TOML_LINE = /^[ \t]*(\[+[ \t]*(?![ft]0\d)[a-z][\w.]*[ \t]*\]|(?!sep=)[\w.]+[ \t]*=)/im;
 
 /** A file implies the other files of its repo. The result is empty if the path is missing or of no known kind. */
 export async function readPath(path: string, findings: Findings, env: NodeJS.ProcessEnv): Promise<PathContent> {

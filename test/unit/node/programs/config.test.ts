@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { limits } from '../../../../src/domain/limits.ts';
 import { allowList, isLoopback, parseListen } from '../../../../src/miner-protocols/listen.ts';
 import { loadConfig, parseConfig } from '../../../../src/node/base/config/config.ts';
 import { minerTargets } from '../../../../src/node/base/config/resolve/software-targets.ts';
@@ -48,6 +49,10 @@ test("storage paths come from Lotus's and Damocles' own files, which errors neve
 			advice: /^Correct that file/,
 		});
 	}
+	await write('storage.json', ' '.repeat(limits.configFileBytes + 1));
+	await assert.rejects(load(), { code: 'config-path', message: /is too large/ });
+	await write('config.toml', '[storage]\ndamocles_config = "/dev/zero"');
+	await assert.rejects(load(), { code: 'config-path', message: /not a regular file/ });
 	await write('storage.json', '{"StoragePaths":null}');
 	await write('config.toml', `[storage]\nlotus_storage = ["storage.json", "${RECORDINGS}"]`);
 	assert.deepEqual((await load()).storage.paths, ['/MINER_REPO']);

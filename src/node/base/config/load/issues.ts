@@ -6,6 +6,7 @@
  * A message never quotes a value, which could be a secret. The valid names come from the schema, which `unwrap` helps
  * to walk.
  */
+import { distance } from 'fastest-levenshtein';
 import { z } from 'zod';
 import { configSchema } from '../schema/schema.ts';
 
@@ -93,29 +94,11 @@ function alternativeFor({ options }: z.ZodUnion, value: unknown): unknown {
 	return isNumeric ? (ofType(z.ZodNumber) ?? array) : array;
 }
 
-/** The closest name, if at most a third of its letters differ. */
+/** The closest name, if at most two of its letters differ, as after a swap, or at most a third. */
 export function nearest(text: string, names: readonly string[]): string | undefined {
 	const ranked = names
-		.map((item) => ({ item, distance: editDistance(text, item) }))
+		.map((item) => ({ item, distance: distance(text, item) }))
 		.sort((a, b) => a.distance - b.distance);
 	const best = ranked[0];
-	return best !== undefined && best.distance <= Math.max(1, Math.floor(best.item.length / 3)) ? best.item : undefined;
-}
-
-/** Optimal string alignment distance: Levenshtein with adjacent transpositions. */
-function editDistance(a: string, b: string): number {
-	let above = Array.from({ length: b.length + 1 }, (_, j) => j);
-	let twoAbove = above;
-	for (let i = 1; i <= a.length; i++) {
-		const row = [i];
-		for (let j = 1; j <= b.length; j++) {
-			const replace = (above[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
-			const swapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-			const swap = swapped ? (twoAbove[j - 2] as number) + 1 : replace;
-			row.push(Math.min(replace, swap, (above[j] as number) + 1, (row[j - 1] as number) + 1));
-		}
-		twoAbove = above;
-		above = row;
-	}
-	return above[b.length] as number;
+	return best !== undefined && best.distance <= Math.max(2, Math.floor(best.item.length / 3)) ? best.item : undefined;
 }

@@ -5,9 +5,9 @@ import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { parseEditedJson } from '../../../../input/json.ts';
-import { decodeText } from '../../../../input/values.ts';
 import { lowerKeys, problemOf, scanStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { mounts } from '../../../../mounts/index.ts';
+import { readNamedFile } from '../../home/files.ts';
 
 /** Go reads null as an empty list. The config template of Damocles has an entry without a path. */
 const PATHS = z
@@ -49,9 +49,9 @@ async function readPaths(
 	let remedy = `Set ${option} to a ${name} that this user can read`;
 	try {
 		if ((await mounts.stat(path)).kind === 'directory') file = join(path, name);
-		const bytes = await mounts.readFile(file);
+		const text = await readNamedFile(file);
 		remedy = `Correct that file, set ${option} to another one`;
-		const paths = await parse(decodeText(bytes));
+		const paths = await parse(text);
 		if (paths.length > 0) return paths.map((entry) => resolve(dirname(file), entry));
 	} catch (error) {
 		if (isPosterError(error, 'storage-probe')) throw error;

@@ -23,5 +23,5 @@ function pathProblem(path: string): string | undefined {
 	if (containsCredential(path)) return 'this is a secret, not the name of a file';
 	if (/\p{Cc}/u.test(path)) return 'the path contains a control character';
 	if (/^[~$]/.test(path)) return 'only ~/ and $HOME/ are expanded';
-	return process.platform !== 'win32' && /^[a-z]:\\/i.test(path) ? 'this is a Windows path' : undefined;
+	return /^[a-z]:\\/i.test(path) ? 'this is a Windows path' : undefined;
 }

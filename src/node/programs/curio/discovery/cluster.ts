@@ -76,7 +76,7 @@ export async function findCurioCluster(
 	{ findings, isFirstNode }: Search,
 ): Promise<CurioCluster | undefined> {
 	const secret = findings.get('clusterSecret');
-	const token = secret && clusterToken(secret, 'read');
+	const token = secret && (await clusterToken(secret, 'read'));
 	const first = await firstMachine(addresses, token).catch(expected);
 	if (isPosterError(first)) {
 		const advice =
@@ -93,7 +93,7 @@ export async function findCurioCluster(
 	return {
 		api: machines.map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
 		miners: [...new Set(machines.flatMap(({ miners }) => miners))],
-		admin: secret && { ...first.target, token: clusterToken(secret, 'admin') },
+		admin: secret && { ...first.target, token: await clusterToken(secret, 'admin') },
 	};
 }
 
