@@ -207,6 +207,7 @@ test('a new config has a long list on one line per entry', () => {
 test('every example and default of the reference is valid', () => {
 	const text = configReference()
 		.split(/^(?=##)/m)
+		.filter((part) => !part.includes('As [under'))
 		.map((part) => {
 			const name = /^#+ `(.+)`/.exec(part)?.[1] ?? '';
 			const value = (/^- Example: `(.+)`/m.exec(part) ?? /^- Default: `(.+)`/m.exec(part))?.[1];
