@@ -169,7 +169,17 @@ async function serve(t, paths, listener) {
 /** Plays a node that has only the routes in `answers`, which the test may change. */
 async function serveAnswers(t, paths) {
 	const { id } = (await openHome(paths.root)).identity;
-	const status = { pid: 1, id, name: 'one', slots: [], slotsOut: [], proofTimes: [], alarms: [], meshAlarms: [] };
+	const status = {
+		pid: 1,
+		id,
+		name: 'one',
+		slots: [],
+		slotsOut: [],
+		proofTimes: [],
+		alarms: [],
+		meshAlarms: [],
+		verdicts: [],
+	};
 	const answers = { '/status': status, '/nodes': { nodes: [] } };
 	await serve(t, paths, (request, response) => {
 		const answer = answers[request.url.split('?')[0]];
@@ -198,7 +208,7 @@ test("a running node runs its own checks, with its alarms' severity", async (t) 
 	];
 	Object.assign(answers, {
 		'/config': { file: paths.config },
-		'/reload': { applied: [], needsRestart: [] },
+		'/reload': { applied: [], needsRestart: [], overrides: [] },
 		'/doctor': { checks: [] },
 		'/checks': { checks: [{ name: 'disk', shows: '', problems, isComplete: true }] },
 	});

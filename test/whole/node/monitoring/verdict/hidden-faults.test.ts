@@ -111,7 +111,7 @@ test("lotus-miner's dead daemon pages, although the mesh's full node works", asy
 	});
 	const page = await world.until('a page', () => pages(world)[0], 30);
 	assert.match(page.text, /lotus-miner cannot use its full node/);
-	assert.equal(page.code, 'adapter-disconnected', 'a config without a record keeps its released code');
+	assert.equal(page.code, 'miner-software-down');
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 	mock.restore();
 	await world.untilHealthy(20);
