@@ -56,11 +56,13 @@ interface SoftwareServers {
 	readonly areFromAdapters: boolean;
 }
 
-export function lostWithMachine(situation: Situation, member: Member): Loss {
+/** `others` are further members on that machine. */
+export function lostWithMachine(situation: Situation, member: Member, others: readonly Member[] = []): Loss {
 	const machines = new Machines(situation.members);
 	// Every miner of a cluster asks about the same addresses, and parsing one is slow.
 	const membersAt = memoize((namedBy: string) => memoize((address: string) => machines.membersAt(address, namedBy)));
-	const includes: Loss['includes'] = (address, { name }) => membersAt(name)(address).includes(member.name);
+	const includes: Loss['includes'] = (address, { name }) =>
+		[member, ...others].some((one) => membersAt(name)(address).includes(one.name));
 	const unknown = [undescribedText(situation, member), softwareText(situation), proxyText(situation, member)];
 	return { ...lossOf(situation, includes), unknown: unknown.flat() };
 }

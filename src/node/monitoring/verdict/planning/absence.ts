@@ -15,9 +15,9 @@ import type { Situation } from '../path/situation.ts';
 import { canStartSafely, machinesOf, softwareWithout } from '../software-machines.ts';
 
 export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'unknown'> {
-	/** The member whose node stops. */
-	readonly member: Member | undefined;
-	/** Its disks stop too, and with them the other members' views of those. */
+	/** The members whose nodes stop. There are several only if they share a machine. */
+	readonly members: readonly Member[];
+	/** Their disks stop too, and with them the other members' views of those. */
 	readonly hasDisks: boolean;
 	/** It is certain that the miner software can still read those disks. */
 	readonly isRestart?: boolean;
@@ -50,7 +50,7 @@ export const NO_LOSS: SoftwareLoss = {
 
 /** The mesh as it is. The other absences start from this one. */
 export const NO_ABSENCE: Absence = {
-	member: undefined,
+	members: [],
 	hasDisks: false,
 	withoutFullNode: [],
 	unknown: [],
@@ -76,8 +76,17 @@ export function allFullNodes({ members }: Situation): Absence {
 	return { ...NO_ABSENCE, withoutFullNode: members, software: () => ({ ...NO_LOSS, losesFullNode: true }) };
 }
 
-export function machineOf(situation: Situation, member: Member): Absence {
-	return { ...absenceOf(situation, lostWithMachine(situation, member)), member, hasDisks: true };
+/** A machine that the operator switches off stops its other members too. They report the same name and addresses. */
+export function wholeMachineOf(situation: Situation, member: Member): Absence {
+	const addressesOf = ({ profile }: Member): string => profile?.machine?.addresses.join() ?? '';
+	const own = addressesOf(member);
+	const others = situation.members.filter((other) => other !== member && own !== '' && addressesOf(other) === own);
+	return machineOf(situation, member, others);
+}
+
+export function machineOf(situation: Situation, member: Member, others: readonly Member[] = []): Absence {
+	const loss = lostWithMachine(situation, member, others);
+	return { ...absenceOf(situation, loss), members: [member, ...others], hasDisks: true };
 }
 
 /** A full node or a machine of the miner software, as `HOST` or `HOST:PORT`. */

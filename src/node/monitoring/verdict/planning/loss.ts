@@ -8,7 +8,7 @@
  */
 import { PosterError } from '../../../../domain/errors.ts';
 import type { Situation } from '../path/situation.ts';
-import { type Absence, findMember, machineOf, NO_ABSENCE } from './absence.ts';
+import { type Absence, findMember, NO_ABSENCE, wholeMachineOf } from './absence.ts';
 
 export interface PlannedLoss {
 	/** `member` or `member/slot`. */
@@ -24,7 +24,7 @@ export function lossOf(situation: Situation, wanted: string): PlannedLoss {
 	const namesMember = slash < 0 || situation.members.some(({ name }) => name === wanted);
 	if (namesMember) {
 		const member = findMember(situation, wanted);
-		return { name: member.name, situation, absence: machineOf(situation, member) };
+		return { name: member.name, situation, absence: wholeMachineOf(situation, member) };
 	}
 	const owner = findMember(situation, wanted.slice(0, slash));
 	const slot = wanted.slice(slash + 1);

@@ -17,7 +17,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Code } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import { minersText } from '../../../../text/lists.ts';
+import { listText, minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { sectorsLostWithMachine, soleSectors } from '../../observations/sectors/reports/holders.ts';
@@ -28,7 +28,7 @@ import { type Absence, NO_ABSENCE } from './absence.ts';
 import { Forecast, RESUME_EPOCHS } from './forecast.ts';
 import { type Gap, gapsBetween } from './gaps.ts';
 import { isCausedByAbsence, type Need, needsOf } from './needs.ts';
-import { collectInBatches, outlooksOf, unfollowedProblems, type WindowOutlook } from './outlook.ts';
+import { collectInBatches, outlooksOf, sectorsOf, unfollowedProblems, type WindowOutlook } from './outlook.ts';
 import { type PlannedPath, seriousAlarms } from './planned-path.ts';
 import type { Problem } from './problems.ts';
 import { findTarget, type Target, type TargetRequest } from './subject.ts';
@@ -116,7 +116,9 @@ export async function maintenance(
 		minutes,
 		interval: intervalOf(situation, first),
 		longest: intervalOf(situation, longest),
-		down: situation.members.flatMap((other) => (other === absence.member || other.state === 'up' ? [] : other.name)),
+		down: situation.members.flatMap((other) =>
+			absence.members.includes(other) || other.state === 'up' ? [] : other.name,
+		),
 		alarms: seriousAlarms(situation.incidents),
 		problems: [...new Set(problems)],
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectorsOf(summary, absence), 0),
@@ -154,9 +156,8 @@ function intervalOf({ epoch, epochMs, wallMs }: Situation, gap: Gap | undefined)
 	return { ...start, endWallMs: wallMs + (gap.end - epoch) * epochMs, endedBy };
 }
 
-function soleSectorsOf(summary: MinerSummary, { member, hasDisks }: Absence): number {
-	if (member === undefined) return 0;
-	return hasDisks ? sectorsLostWithMachine(summary, member.name) : soleSectors(summary, member.name);
+function soleSectorsOf(summary: MinerSummary, { members, hasDisks }: Absence): number {
+	return sectorsOf(summary, members, hasDisks ? sectorsLostWithMachine : soleSectors);
 }
 
 function notesOf(
@@ -166,6 +167,9 @@ function notesOf(
 	endedBy?: Need,
 ): readonly string[] {
 	const notes = [...forecast.unknowns()];
+	const others = forecast.absence.members.slice(1).map(({ name }) => name);
+	if (others.length > 0)
+		notes.push(`The same machine also runs ${listText(others, 'members')}. Mute and stop every node on it.`);
 	const paths = miners.map(forecast.pathOf);
 	const affected = paths.filter(losesBlocks).map(({ address }) => address);
 	if (affected.length > 0) notes.push(`${minersText(affected)} may lose a block that is won during the downtime.`);
@@ -206,17 +210,19 @@ function hasNoSafeOrder({ situation, miner, absence }: PlannedPath): boolean {
 
 /** The mute of a code also hides other machines' faults, so a code that would only warn is left out. */
 function muteCodesOf({ absence, pathOf }: Forecast, miners: readonly ActorId[]): readonly Code[] {
-	const { member, withoutFullNode, software } = absence;
+	const { members, withoutFullNode, software } = absence;
 	const stopped = miners.filter((miner) => software(miner).losesAllProvers || software(miner).losesFullNode);
 	// If the sectors' storage node is down too, the alarm blames that member.
-	const skipsSectors = !member?.roles.includes('storage') && miners.some((miner) => software(miner).skippedSectors > 0);
+	const skipsSectors =
+		!members.some(({ roles }) => roles.includes('storage')) &&
+		miners.some((miner) => software(miner).skippedSectors > 0);
 	const codes: Code[] = [];
 	if (stopped.length > 0 || skipsSectors) codes.push('miner-software-down');
 	// An adapter that Damocles does not use yet has only a warning, but it also pages when the manager stops.
 	const hasAdapter = (path: PlannedPath): boolean => path.attached().length > 0 || path.faults('adapter').length > 0;
 	if (stopped.some((miner) => hasAdapter(pathOf(miner)))) codes.push('adapter-disconnected');
 	// A full node returns with its old head, and lags until it has synced.
-	if (withoutFullNode.some((other) => other !== member)) codes.push('chain-lost', 'chain-stalled');
+	if (withoutFullNode.some((other) => !members.includes(other))) codes.push('chain-lost', 'chain-stalled');
 	return codes;
 }
 
@@ -227,8 +233,8 @@ function losesBlocks(path: PlannedPath): boolean {
 	const { losesProver, losesFullNode, skippedSectors } = absence.software(miner);
 	if (losesProver || losesFullNode || skippedSectors > 0) return true;
 	const losesLastOf = (members: readonly Member[]): boolean =>
-		members.some((one) => one === absence.member) &&
-		members.every((one) => one === absence.member || one.state !== 'up');
+		members.some((one) => absence.members.includes(one)) &&
+		members.every((one) => absence.members.includes(one) || one.state !== 'up');
 	// Software that can get its WinningPoSt only from the mesh needs one prover for that, and one adapter.
 	const dependent = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
 	if (dependent.length === 0) return false;

@@ -15,6 +15,7 @@
 import type { Fit } from '../../../../core/reader.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Clock } from '../../../../ports/clock.ts';
+import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { dueSectors } from '../../observations/sectors/chain/due-sectors.ts';
 import {
@@ -63,7 +64,7 @@ const WINDOWS_PER_TURN = 16;
 /** The results are ordered by close, and computed as the iterator advances. */
 export function* outlooksOf(forecast: Forecast): Generator<WindowOutlook, void> {
 	const { situation, absence, pathOf } = forecast;
-	const present = situation.members.filter((member) => member.state === 'up' && member !== absence.member);
+	const present = situation.members.filter((member) => member.state === 'up' && !absence.members.includes(member));
 	const reads = new ReadSchedule(present.map(({ name }) => name));
 	const shortageOfMiner = memoize((miner: ActorId) => shortageOf(pathOf(miner)));
 	for (const window of forecast.windows) {
@@ -160,17 +161,16 @@ function missingSectors(
 	lostHolders: readonly string[],
 ): Pick<WindowOutlook, 'lostSectors' | 'absentSectors'> {
 	if (partitions === 0) return { lostSectors: 0, absentSectors: 0 };
-	const { member } = path.absence;
+	const absent = path.absence.members.filter((member) => path.members('storage').includes(member));
 	const indirect = indirectlyLostSectors(path, summary);
 	const lostSectors = Math.min(summary.live, summary.atRisk + sectorsLostWith(summary, lostHolders) + indirect);
-	if (member === undefined || !path.members('storage').includes(member))
-		return { lostSectors, absentSectors: indirect };
-	// The absent member is a storage node. If it is down already, the summary does not say which of the missing sectors
+	if (absent.length === 0) return { lostSectors, absentSectors: indirect };
+	// A storage node is absent. If it is down already, the summary does not say which of the missing sectors
 	// are its own, so they all count.
-	if (member.state === 'down') return { lostSectors, absentSectors: lostSectors };
+	if (absent.some(({ state }) => state === 'down')) return { lostSectors, absentSectors: lostSectors };
 	// Nor does it say which nodes share a sector. If a second node is lost too, any shared sector may have no copy left.
 	const shared = lostHolders.length > 1 ? sharedSectors(summary) : 0;
-	return { lostSectors, absentSectors: soleSectors(summary, member.name) + shared + indirect };
+	return { lostSectors, absentSectors: sectorsOf(summary, absent, soleSectors) + shared + indirect };
 }
 
 /**
@@ -181,10 +181,9 @@ function missingSectors(
  */
 function indirectlyLostSectors(path: PlannedPath, summary: DeadlineSummary): number {
 	const { situation, miner, absence } = path;
-	// The member whose disks are absent, if any.
-	const owner = absence.hasDisks ? absence.member : undefined;
+	const owners = absence.hasDisks ? absence.members : [];
 	// 1. Other storage nodes mount the absent disks.
-	const mounted = owner ? sectorsLostWithMachine(summary, owner.name) - soleSectors(summary, owner.name) : 0;
+	const mounted = sectorsOf(summary, owners, sectorsLostWithMachine) - sectorsOf(summary, owners, soleSectors);
 
 	// 2. The mesh reads some sectors only through the miner software, which loses a machine.
 	const loss = absence.software(miner);
@@ -193,9 +192,18 @@ function indirectlyLostSectors(path: PlannedPath, summary: DeadlineSummary): num
 
 	// 3. The miner software skips sectors. Those on the absent disks are counted already. We do not know in which
 	// deadlines the others are, so each deadline may have them all.
-	const onAbsentDisks = owner ? sectorsLostWithMachine(path.summary as MinerSummary, owner.name) : 0;
+	const onAbsentDisks = sectorsOf(path.summary as MinerSummary, owners, sectorsLostWithMachine);
 	const skipped = Math.min(dueSectors(summary), skippedSectors(path) - onAbsentDisks);
 	return Math.max(mounted + proxied, skipped);
+}
+
+/** Adds up a count of sectors over these members. */
+export function sectorsOf(
+	summary: DeadlineSummary | MinerSummary,
+	members: readonly Member[],
+	count: typeof sectorsLostWithMachine,
+): number {
+	return members.reduce((sum, { name }) => sum + count(summary, name), 0);
 }
 
 /** The sectors that the rest of the miner software would leave out of the proofs that it sends. */

@@ -64,7 +64,7 @@ export class PlannedPath extends MinerPath {
 	softwareMaySend(): boolean {
 		const { situation, miner, absence } = this;
 		const { losesAllProvers, isStopped } = absence.software(miner);
-		const isUnsafeRestart = absence.member === undefined && losesAllProvers && !isStopped;
+		const isUnsafeRestart = absence.members.length === 0 && losesAllProvers && !isStopped;
 		return situation.modeOf(miner) !== 'active' || situation.oldWindowPost(miner) !== 'off' || isUnsafeRestart;
 	}
 
@@ -88,7 +88,7 @@ export class PlannedPath extends MinerPath {
 	isAbsent(member: Member, role: Role): boolean {
 		const { absence } = this;
 		if (absence === NO_ABSENCE) return false;
-		if (member === absence.member) return true;
+		if (absence.members.includes(member)) return true;
 		if (role !== 'chain' && role !== 'submitter') return false;
 		return absence.withoutFullNode.includes(member) || (role === 'submitter' && this.#losesKey(member));
 	}
@@ -120,7 +120,7 @@ export class PlannedPath extends MinerPath {
 	 * take its last adapter away. If that adapter is only broken, the verdict reports the fallback instead.
 	 */
 	lacksAdapter(): boolean {
-		const isAbsent = ({ member }: { readonly member: Member }): boolean => member === this.absence.member;
+		const isAbsent = ({ member }: { readonly member: Member }): boolean => this.absence.members.includes(member);
 		return this.requesters().some(({ provesItself, adapters }) => {
 			if (provesItself && !adapters.some(isAbsent)) return false;
 			return adapters.every((adapter) => isAbsent(adapter) || isBroken(adapter.check));

@@ -53,7 +53,7 @@ export function slotStates(slots: readonly ForecastSlot[], path: PlannedPath): R
 		miners?.includes(path.miner) !== false &&
 		proofTypes?.includes(path.summary?.proofType ?? -1) !== false;
 	const stateOf = ({ member, name, isOutOfService }: ForecastSlot): Availability => {
-		const isAbsent = member === path.absence.member;
+		const isAbsent = path.absence.members.includes(member);
 		const isIntact = (isAbsent || working.has(member)) && !isOutOfService && path.hasWorkingSlot(member, name);
 		if (!isIntact) return 'broken';
 		return isAbsent ? 'absent' : 'working';

@@ -28,11 +28,11 @@ import {
 	allFullNodes,
 	allSoftware,
 	findMember,
-	machineOf,
 	NO_ABSENCE,
 	NO_LOSS,
 	type SoftwareLoss,
 	serverAt,
+	wholeMachineOf,
 } from './absence.ts';
 import { PlannedPath } from './planned-path.ts';
 
@@ -74,10 +74,10 @@ export function findTarget(situation: Situation, request: TargetRequest): Target
 /** A member stands for its whole machine, unless the request says that only its node stops. */
 function memberTarget(situation: Situation, member: Member, request: TargetRequest): Omit<Target, 'miners'> {
 	const { name } = member;
-	if (request.restart) return { part: 'node', name, absence: { ...NO_ABSENCE, member, isRestart: true } };
-	const machine = machineOf(situation, member);
+	if (request.restart) return { part: 'node', name, absence: { ...NO_ABSENCE, members: [member], isRestart: true } };
+	const machine = wholeMachineOf(situation, member);
 	const stopsOnlyNode = request.onlyNode && !softwareStopsWithDisks(situation, member, machine);
-	if (stopsOnlyNode) return { part: 'node', name, absence: { ...NO_ABSENCE, member } };
+	if (stopsOnlyNode) return { part: 'node', name, absence: { ...NO_ABSENCE, members: [member] } };
 	return { part: 'machine', name, absence: machine };
 }
 

@@ -74,6 +74,18 @@ test('one of two provers must be back for the proofs that the other cannot make'
 	assert.deepEqual(await windowOf(situation, { node: 'a' }), [0, 50]);
 });
 
+test('a machine takes its second member with it', async () => {
+	const situation = beside(
+		'lotus',
+		situationOf([minerWith(1000, { 0: 4 }, OPEN)], [prover('a', 10), prover('b', 10)]),
+		{ mode: 'active' },
+	);
+	const machine = { addresses: ['gpus', '192.0.2.5'], software: [], proxies: [], resolved: {} };
+	for (const { name, profile } of situation.members) if (['a', 'b'].includes(name)) Object.assign(profile, { machine, rehearsal: { enabled: false } });
+	assert.deepEqual(await windowOf(situation, { node: 'a', onlyNode: true }), [0, 50]);
+	assert.deepEqual(await windowOf(situation, { node: 'a' }), [0, 30]);
+});
+
 test('a deadline leaves room for one that closes soon after it', async () => {
 	const situation = situationOf([everyDeadline(1000), everyDeadline(2000, 10)], [prover('a', 10)]);
 	assert.deepEqual(await windowOf(situation, { node: 'a' }), [0, 40]);
