@@ -1,16 +1,20 @@
 /** The dashboard in a real browser, served by a simulated mesh that loses a disk and a prover. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { rmSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ProcessClock } from '../sim/whole/fakes/time.ts';
 import type { Machine } from '../sim/whole/machine.ts';
 import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/whole/steps/deadline-steps.ts';
+import { inject } from '../sim/whole/steps/monitored.ts';
 import { World } from '../sim/whole/world.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 
 const MINER = 1100;
-const MARKUP = '<img src=x onerror=alert(1)>';
+const MARKUP = '<img src=`x` onerror=alert(1)>';
+const LONG_NAME = `prover-${'n'.repeat(56)}`;
 
 /** Serves a machine's dashboard on a real port. Virtual time stands still between the changes of `act`. */
 async function tunnel(t: TestContext, world: World, machine: Machine) {
@@ -42,31 +46,33 @@ async function tunnel(t: TestContext, world: World, machine: Machine) {
 }
 
 test('the dashboard follows a mesh', needsBrowser, async (t) => {
-	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };
+	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4, 6, 7] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };
 	using world = await World.create({
 		...TIMING,
 		proveMs: 6 * TIMING.epochMs,
-		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5] } }],
+		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5], 11: [6, 7] } }],
 		machines: [
 			{ name: 'viewer', roles: ['bootstrap'] },
 			{ name: 'main', roles: ['chain', 'submitter', 'storage'], disks },
 			{ name: 'prover-1', roles: ['prover'] },
-			{ name: 'prover-2', roles: ['prover'] },
+			{ name: LONG_NAME, roles: ['prover'] },
 		],
 	});
-	const [viewer, main] = world.machines;
+	const [viewer, main, ...provers] = world.machines;
 	await viewer.start();
 	const { url, act } = await tunnel(t, world, viewer);
 	await using browser = await launchBrowser();
 	const { page, problems } = await openPage(browser, url);
+	// Some browsers block the storage of sites.
+	await page.addInitScript(() => Object.defineProperty(window, 'localStorage', { get: () => new URL('') }));
 	const section = (name) => page.getByRole('region', { name, exact: true });
 	const verdict = (name) => page.getByRole('heading', { level: 1, name }).waitFor();
 	const reached = (state) =>
 		world.until(state, async () => (await viewer.get('/verdicts')).verdicts[0].state === state);
 	const fitsPhone = async (name) => {
 		await page.setViewportSize({ width: 375, height: 700 });
-		assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375);
 		await screenshot(page, name);
+		await page.waitForFunction(() => document.documentElement.scrollWidth === 375);
 		await page.setViewportSize({ width: 1280, height: 800 });
 	};
 
@@ -95,7 +101,13 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await section('Miners')
 			.getByText(/Sender pays for(over a year|[\d.]+ days)/)
 			.waitFor();
-		assert.match(await section('Miners').textContent(), /f01100 safe.*Tested within the last.*Quality-adjusted192 GiB/);
+		assert.match(await section('Miners').textContent(), /f01100 safe.*Tested within the last.*Quality-adjusted256 GiB/);
+		// The time is that to the challenge, and not to the close.
+		const [, minutes, seconds] = /Proving starts in(\d+)m(?: (\d+)s)?/.exec(
+			await page.locator('dl').first().textContent(),
+		);
+		const shownEpochs = ((60 * minutes + Number(seconds ?? 0)) * 1000) / TIMING.epochMs;
+		assert.ok(Math.abs(epochsOf(3).challenge - world.chain.height - shownEpochs) <= 2);
 		await screenshot(page, 'safe');
 	});
 
@@ -109,7 +121,9 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 			return name;
 		});
 		await section('Open partitions').getByText(`took over from ${victim}`).waitFor();
+		await page.getByText('Provingnowf01100 deadline 3 closes in').waitFor();
 		await screenshot(page, 'takeover');
+		await fitsPhone('takeover-phone');
 	});
 
 	await t.test('the page plots the history, and works by keyboard, in the dark and on a phone', async () => {
@@ -120,13 +134,17 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await page.reload();
 		await section('History').locator('canvas').nth(1).waitFor();
 		await verdict('Your power is safe for now');
+		// The viewer has no role for the miner, and so does not get its proofs.
+		await section('Open partitions')
+			.getByText(/landed\s*prover-/)
+			.waitFor();
 		await screenshot(page, 'light');
 		const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
 		const light = await background();
 		await page.keyboard.press('Tab');
 		await page.keyboard.press('Enter');
 		assert.notEqual(await background(), light);
-		assert.equal(await page.getByRole('toolbar').getByRole('button').count(), 48);
+		assert.equal(await section('Deadlines').getByRole('toolbar').getByRole('button').count(), 48);
 		await page.getByRole('button', { name: /^Deadline 6 / }).press('ArrowRight');
 		await section('Deadlines')
 			.getByText(/Deadline 7 .* 2 sectors/)
@@ -146,6 +164,7 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await verdict('Your power is at risk');
 		await page.getByRole('heading', { name: MARKUP }).waitFor();
 		assert.equal(await page.locator('img').count(), 0);
+		await section('Alarms').locator('code', { hasText: MARKUP }).first().waitFor();
 		await section('Alarms')
 			.getByText(/^acknowledged for/)
 			.first()
@@ -164,6 +183,65 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		assert.match(await rows('Bad sectors').textContent(), /^50active/);
 		await screenshot(page, 'at-risk');
 		await fitsPhone('at-risk-phone');
+		await page.getByRole('button', { name: 'Close', exact: true }).click();
+		assert.match(await page.locator(':focus').getAttribute('aria-label'), /^Deadline 9 /);
+	});
+
+	await t.test('a landed, a skipping and a missed deadline show what `history` has', async () => {
+		const { rows } = await act(async () => {
+			for (const prover of provers) if (!prover.isRunning) await prover.start();
+			for (const deadline of [7, 9]) {
+				await world.warpTo(epochsOf(deadline).open);
+				await untilLanded(world, [MINER], deadline);
+				await world.epochs(10);
+			}
+			for (const prover of provers) prover.kill();
+			await world.warpTo(epochsOf(11).challenge);
+			await world.runTo(epochsOf(11).close + 20);
+			for (const prover of provers) await prover.start();
+			await world.epochs(10);
+			return JSON.parse((await viewer.cli('history', '--json')).stdout);
+		});
+		await section('Last 24 hours').getByText('4 deadlines · 2 on chain · 1 with skips · 1 missed').waitFor();
+		await section('History').getByText('3 partitions on chain · 1 missed · 1 sector skipped').waitFor();
+		await section('Deadlines')
+			.getByRole('button', { name: /^Deadline 11 .* 1 partition, no proof due/ })
+			.waitFor();
+		for (const { deadline, outcome, skipped, prover } of rows) {
+			await section('Deadlines')
+				.getByRole('button', { name: `Deadline ${deadline} opens` })
+				.click();
+			const detail = section(`Deadline ${deadline} of f01100`);
+			await detail.getByText(`UTC${outcome}${skipped ?? '–'}of 2${prover ?? '–'}`).waitFor();
+			const cause = { 9: 'A storage path is unavailable', 11: 'A member is down: prover-' }[deadline];
+			if (cause) await detail.getByText(`Cause: ${cause}`).waitFor();
+			await screenshot(page, `past-${deadline}`);
+		}
+		await fitsPhone('past-phone');
+	});
+
+	await t.test(
+		'without a full node the chain data is marked as old, and without the node the verdict too',
+		async () => {
+			await act(async () => {
+				await inject(world, `full-node-killed ${world.chain.fullNodes[0].host.split('.')[0]}`);
+				await world.epochs(10);
+			});
+			await page
+				.locator('.top')
+				.getByText(/Chain data is \d+s old/)
+				.waitFor();
+			await screenshot(page, 'old-chain');
+			await act(() => viewer.stop());
+			await section('Miners').getByText('was at risk').waitFor();
+		},
+	);
+
+	await t.test('a revoked token clears the page, at the same port', async () => {
+		rmSync(join(viewer.home.paths.root, 'dashboard.json'));
+		await act(() => viewer.start());
+		await page.getByText('was revoked').waitFor();
+		assert.equal(await page.locator('.card').count(), 0);
 	});
 
 	await t.test('a link without the token shows no data', async () => {

@@ -1,70 +1,34 @@
 /** The dashboard of 40 miners on 400 paths, in a browser. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { serveDashboard } from '../../src/node/operations/dashboard/server.ts';
+import { claimRow } from '../../src/node/operations/control/views.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
-import { fleetSituation } from '../support/fleet-situation.ts';
-import { silentLog } from '../support/silent-log.ts';
-import { systemClock } from '../support/system-clock.ts';
-import { host } from '../support/system-host.ts';
+import { HOUR_MS, NOW_MS, pastRow, serveFleet } from '../support/fleet-dashboard.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { holder, item, result } from '../support/views.ts';
 
-const WALL_MS = Date.UTC(2026, 2, 1, 23, 30);
-const HOUR_MS = 3_600_000;
-
-/** The page shows a change to the fleet after `update`. */
-async function openFleet(t, browser) {
-	const folder = temporaryFolder('poster-dashboard-', t);
-	const fleet = fleetSituation();
-	const { situation, modes, settle } = fleet;
-	const { summaries, members } = situation;
-	let verdicts = settle();
-	const details = { slotsInUse: 0, proofTimes: [], version: '1.0.0', cpu: { cores: 64 }, memoryBytes: 2 ** 38 };
-	const rows = Array.from({ length: 60 }, (_, hour) => ({
-		wallMs: WALL_MS + hour * HOUR_MS,
-		outcome: 'landed',
-		marginMs: 1_200_000 + (hour % 7) * 30_000,
-		gasUsed: 30e6,
-		fee: '3000000000000000',
-	}));
-	const dashboard = await serveDashboard({
-		...host,
-		file: join(folder, 'dashboard.json'),
-		clock: systemClock,
-		log: silentLog,
-		reports: () => ({
-			claims: { node: 'chain-0', network: 'testing', epoch: 0, epochMs: 30_000, claims: [] },
-			alerts: { incidents: situation.incidents, verdicts, notifiers: [] },
-			miners: summaries,
-			funds: [],
-			nodes: members.map((one) => ({ ...one, ...details })),
-			members,
-			modes,
-		}),
-		summaries: () => summaries,
-		history: () => ({ totals: { landed: rows.length, posted: 0, missed: 0 }, rows }),
-		blocks: () => ({
-			blocks: [],
-			sinceWallMs: WALL_MS,
-			untilWallMs: WALL_MS + 60 * HOUR_MS,
-			miners: [],
-			requests: 1,
-			rows: [{ miner: 'f01003', wallMs: WALL_MS + 50 * HOUR_MS, outcome: 'lost', totalMs: 31_000 }],
-		}),
-	});
-	t.after(() => dashboard[Symbol.asyncDispose]());
-	const { page, problems } = await openPage(browser, dashboard.url);
+/** `prepare` changes the fleet before the page opens. */
+async function openFleet(t, browser, prepare = (_fleet) => undefined) {
+	const fleet = await serveFleet(temporaryFolder('poster-dashboard-', t), 3);
+	t.after(() => fleet.dashboard[Symbol.asyncDispose]());
+	prepare(fleet);
+	fleet.update();
+	const { page, problems } = await openPage(browser, fleet.dashboard.url);
 	t.after(async () => {
 		await page.close();
 		assert.deepEqual(problems, []);
 	});
 	const section = (name) => page.getByRole('region', { name, exact: true });
-	await section('Blocks').locator('canvas').first().waitFor();
-	const update = () => {
-		verdicts = settle();
-	};
-	return { ...fleet, page, section, update, url: dashboard.url };
+	const rows = (name) => section(name).locator('tbody tr').allTextContents();
+	await section('History').locator('canvas').first().waitFor();
+	return { ...fleet, page, section, rows, url: fleet.dashboard.url };
+}
+
+function stopMembers({ situation, raise }, names, facts = {}) {
+	for (const name of names) {
+		situation.members.find((one) => one.name === name).state = 'down';
+		raise('chain-0', 'member-down', name, { node: name, reason: 'no heartbeat arrives', ...facts });
+	}
 }
 
 /** The elements must be on the first screen of a desktop and of a phone, and nothing may be cut off at the side. */
@@ -94,10 +58,25 @@ test('the page of a fleet', needsBrowser, async (t) => {
 	await t.test('a lost disk is on the first screen, with the power and the time', (t) => lostDisk(t, browser));
 	await t.test('a lost rack is one alarm', (t) => lostRack(t, browser));
 	await t.test('the fleet table puts attention first, sorts, and leads to each miner', (t) => fleetTable(t, browser));
+	await t.test('nothing at risk is folded away, and the alarm of the headline comes first', (t) =>
+		manyFaults(t, browser),
+	);
+	await t.test('the strips, the plots and their list lead to a past deadline', (t) => pastLosses(t, browser));
+	await t.test('it shows modes, adapters, GPUs, draining and joining members, and 600 partitions', (t) =>
+		busySite(t, browser),
+	);
 });
 
 async function lostBlock(t, browser) {
-	const { page, section, raise, update } = await openFleet(t, browser);
+	const { page, section, raise, update } = await openFleet(t, browser, ({ blocks }) => {
+		const at = (hoursAgo) => ({ miner: 'f01003', epoch: -120 * hoursAgo, wallMs: NOW_MS - hoursAgo * HOUR_MS });
+		blocks.requests = 1;
+		blocks.rows.push({ ...at(10), outcome: 'lost', totalMs: 31_000 });
+		blocks.blocks.push(at(50), at(49), at(20));
+		blocks.miners.push({ miner: 'f01003', onChain: 3, expected: 14, tooFew: true, ineligibleReason: null });
+	});
+	await section('Blocks').getByText('Expected 14 On chain 3 Lost 1').waitFor();
+	await section('Blocks').getByText('Too few blocks f01003').waitFor();
 	assert.equal(await page.locator('.scroll tbody tr').count(), 0);
 	await assertFirstScreen(page, 'healthy', [page.getByRole('heading', { name: 'Your power is safe', exact: true })]);
 	const facts = { miner: 'f01003', reason: 'The proof took 31 s.', advice: 'Run `poster-node blocks`.' };
@@ -110,11 +89,11 @@ async function lostBlock(t, browser) {
 	const devtools = await page.context().newCDPSession(page);
 	await devtools.send('Emulation.setTimezoneOverride', { timezoneId: 'Asia/Tokyo' });
 	for (const [name, time] of [
-		['History', '2026-03-01 23:30'],
+		['History', '2026-03-01 11:30'],
 		['Blocks', '2026-03-01 21:00'],
 	]) {
 		const plot = section(name).locator('.u-over').first();
-		await plot.hover({ position: { x: 2, y: 50 } });
+		await plot.hover({ position: { x: 1, y: 50 } });
 		await section(name).getByText(`${time} UTC`).waitFor();
 	}
 }
@@ -140,18 +119,17 @@ async function lostDisk(t, browser) {
 }
 
 async function lostRack(t, browser) {
-	const { page, section, situation, raise, update } = await openFleet(t, browser);
-	for (const name of ['store-1', 'store-2', 'store-3']) {
-		situation.members.find((one) => one.name === name).state = 'down';
-		raise('chain-0', 'member-down', name, { node: name, site: 'rack-b', reason: 'no heartbeat arrives' });
-	}
-	update();
+	const { page, section, rows } = await openFleet(t, browser, (fleet) =>
+		stopMembers(fleet, ['store-1', 'store-2', 'store-3'], { site: 'rack-b' }),
+	);
 	const title = section('Alarms').getByRole('heading', { name: /rack-b: store-1, store-2, store-3/ });
 	await assertFirstScreen(page, 'lost-rack', [title], [section('Nodes').locator('tbody')]);
 	assert.equal(await section('Nodes').locator('tbody tr').count(), 3);
 	assert.doesNotMatch(await section('Alarms').textContent(), /A member is down/);
 	await section('Storage coverage').getByText('280 of 400 paths readable').waitFor();
-	assert.match(await section('Storage coverage').locator('tbody tr').first().textContent(), /^store-1node down/);
+	await section('Storage coverage').getByText('112 more paths cannot be read').waitFor();
+	// It has no read time, and nothing more to lose.
+	assert.match((await rows('Storage coverage'))[0], /^store-1node down.*––$/);
 }
 
 async function fleetTable(t, browser) {
@@ -168,8 +146,8 @@ async function fleetTable(t, browser) {
 	await miners.nth(39).waitFor();
 	assert.deepEqual(await first(), ['f01028', 'f01020', 'f01000']);
 	for (const [direction, expected] of [
-		['ascending', ['f01000', 'f01001', 'f01002']],
-		['descending', ['f01039', 'f01038', 'f01037']],
+		['ascending', ['f01028', 'f01000', 'f01001']],
+		['descending', ['f01028', 'f01039', 'f01038']],
 	]) {
 		await page.getByRole('button', { name: 'Miner', exact: true }).click();
 		await page
@@ -198,4 +176,121 @@ async function fleetTable(t, browser) {
 	const { origin, hash } = new URL(url);
 	const snapshot = await fetch(`${origin}/api/snapshot`, { headers: { authorization: `Bearer ${hash.slice(1)}` } });
 	assert.ok((await snapshot.text()).length < 100_000);
+}
+
+async function manyFaults(t, browser) {
+	const debtors = ['f01030', 'f01031', 'f01032', 'f01033', 'f01034', 'f01035', 'f01036'];
+	const provers = Array.from({ length: 7 }, (_, index) => `prover-${index}`);
+	const { page, section, rows } = await openFleet(t, browser, (fleet) => {
+		for (const code of ['sender-refused', 'fee-debt', 'block-lost'])
+			for (const miner of debtors) fleet.raise('chain-0', code, miner, { miner, reason: 'It failed.', debtFil: 3 });
+		stopMembers(fleet, provers);
+		// Its deadline comes first, so the headline names this fault.
+		const facts = { miner: 'f01000', reason: 'They are gone.', count: 8, powerBytes: 2 ** 38, epochsLeft: 5 };
+		fleet.raise('chain-1', 'sectors-at-risk', 'f01000', facts);
+		fleet.raise('store-1', 'storage-unavailable', '/mnt/x', { miner: 'f01001', reason: 'It is gone.' });
+	});
+	const titles = await section('Alarms').getByRole('heading', { level: 3 }).allTextContents();
+	const headline = await page.getByRole('status').locator('p').textContent();
+	assert.ok(headline.startsWith(titles[0].trim()), `${headline} / ${titles}`);
+	assert.ok((await section('Alarms').getByText('critical', { exact: true }).count()) > 3);
+	assert.equal((await rows('Nodes')).length, provers.length);
+	await page.getByRole('button', { name: 'Miner', exact: true }).click();
+	const atRisk = (await rows('Miners')).filter((row) => row.includes('at risk')).map((row) => row.slice(0, 6));
+	assert.partialDeepStrictEqual(atRisk, debtors);
+	await screenshot(page, 'many-faults');
+}
+
+async function pastLosses(t, browser) {
+	const noProof = { prover: null, signer: null, message: null, stepMs: null, proveMs: null, skipped: null };
+	const notLanded = { marginMs: null, gasUsed: null, fee: null };
+	const { page, section, rows } = await openFleet(t, browser, ({ history }) => {
+		const missed = pastRow('f01007', 20, { partition: 1, outcome: 'missed', ...noProof, ...notLanded });
+		history.add(missed);
+		history.add(pastRow('f01021', 9, { partition: 1, outcome: 'posted', postedSkips: 3, leadMs: 90_000 }));
+		const { wallMs } = missed;
+		const event = { kind: 'incident', severity: 'critical', miners: [], wallMs, endWallMs: wallMs + HOUR_MS };
+		history.events.add({ ...event, id: 'a', code: 'member-down', summary: 'A member is down: prover-3' });
+		for (const [id, name, cause] of [
+			['b', 'f01007 deadline 28', 'member-down'],
+			['c', 'f01007 deadline 29', 'chain-lost'],
+		])
+			history.events.add({ ...event, id, code: 'deadline-missed', summary: `A deadline was missed: ${name}`, cause });
+	});
+	await section('Last 24 hours')
+		.getByText('40 miners: 1,920 deadlines · 1,918 on chain · 1 with skips · 1 missed')
+		.waitFor();
+	assert.equal(await section('Last 24 hours').getByRole('toolbar').count(), 2);
+	const miss = section('Deadline 28 of f01007, close at epoch -1,200');
+	const showsMiss = async () => {
+		await miss.getByText('Cause: A member is down: prover-3').waitFor();
+		assert.doesNotMatch(await miss.textContent(), /deadline 29/);
+	};
+
+	const cell = page.getByRole('button', { name: /^Deadline 28 .* 1 partition missed/ });
+	await cell.press('Enter');
+	await showsMiss();
+	await assertFirstScreen(page, 'past', []);
+	await page.keyboard.press('Escape');
+	assert.ok(await cell.evaluate((button) => button === document.activeElement));
+
+	// The plot spans 143 deadlines, and the miss is the 20th from its end.
+	const plot = section('History').locator('.u-over').first();
+	const { width } = await plot.boundingBox();
+	await plot.click({ position: { x: (width * 124) / 143, y: 50 } });
+	await section('History').locator('.u-legend').getByText('UTC · f01007 deadline 28').waitFor();
+	await showsMiss();
+
+	await section('History').getByRole('button', { name: 'f01021 deadline 39' }).click();
+	await page.getByText('outside the mesh').waitFor();
+	const [landed, posted] = await rows('Deadline 39 of f01021, close at epoch -540');
+	assert.match(landed, /landed0of 2,349prover-1chain-1bafy.*5sfind 0s, open 0\.9s, transfer 4s.*3mverify.*FIL25M gas/);
+	assert.match(posted, /posted3of 2,349prover-11m 30s earlieroutside the mesh/);
+}
+
+async function busySite(t, browser) {
+	const longName = 'n'.repeat(63);
+	const { page, section, rows } = await openFleet(t, browser, (fleet) => {
+		const named = (name) => fleet.situation.members.find((one) => one.name === name);
+		const proofTimes = [{ proof: 'window 32GiB', device: 'gpu', p50Ms: 170_000 }];
+		const gpus = Array(8).fill('NVIDIA GeForce RTX 4090');
+		Object.assign(named('prover-1'), { state: 'draining', gpus, proofTimes, slots: 8, slotsInUse: 3 });
+		Object.assign(named('prover-2'), { name: longName, state: 'down', joining: true, silentMs: null, cpu: null });
+		stopMembers(fleet, ['chain-2']);
+		const work = (partition, change) => claimRow(item({ work: `${partition}`, partition, ...change }), 30_000, String);
+		const holders = [holder({ phase: 'prove', permille: 400 }), holder({ name: longName, backup: true })];
+		for (let partition = 0; partition < 588; partition++) fleet.claims.push(work(partition, { holders }));
+		for (let partition = 588; partition < 599; partition++)
+			fleet.claims.push(work(partition, { missed: true, epochsLeft: -1 }));
+		fleet.claims.push(work(599, { posted: true, result: { ...result, skipped: 4 } }));
+	});
+	const [, draining, joining] = await rows('Nodes');
+	assert.match(draining, /^prover-1draining.*3 of 82m 50s window 32GiB gpu.*8 × NVIDIA GeForce RTX 4090/);
+	assert.match(joining, /njoining/);
+	await section('Adapters').getByText('27 ready · 13 on a node that is down').waitFor();
+	assert.match((await rows('Adapters'))[0], /^chain-2node downDamocles.*WindowPoSt, WinningPoSt/);
+	const partitions = section('Open partitions');
+	assert.equal(
+		await partitions
+			.getByRole('listitem')
+			.getByText(/^(missed|4 skipped)$/)
+			.count(),
+		12,
+	);
+	await section('History').getByText('11 missed (11 not final yet)').waitFor();
+	await screenshot(page, 'busy');
+	await partitions.getByRole('button', { name: 'Show all 600' }).click();
+	assert.equal(await partitions.getByText('proving 40%').count(), 588);
+	await section('Miners').getByRole('button', { name: 'Show all 40' }).click();
+	for (const [miner, mode] of [
+		['f01001', 'standbysends if needed'],
+		['f01002', 'shadowsends nothing'],
+	]) {
+		await section('Miners').getByRole('button', { name: miner }).click();
+		await section(miner).getByText(mode).waitFor();
+	}
+	await page.setViewportSize({ width: 390, height: 664 });
+	await page.waitForFunction(() => document.documentElement.scrollWidth === 390);
+	const { width } = await section('f01002').getByRole('toolbar').getByRole('button').first().boundingBox();
+	assert.ok(width >= 22, `a deadline is ${width} px wide`);
 }

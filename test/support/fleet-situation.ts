@@ -140,6 +140,7 @@ export function fleetSituation() {
 			startedWallMs: 0,
 			addresses: times(4, (i) => `/ip4/192.0.2.${i}/tcp/4150`),
 			unnamedMiners: [],
+			inactiveRoles: [],
 			chain: 'following',
 			loopDelayP99Ms: 1,
 			proofTimes: times(8, (i) => ({ slot: `gpu-${i}`, proof: 'window 32GiB', engine: 'own', whole })),

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- NAME [OPTION…]`: runs one benchmark. Without a name, it lists them.
  * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works: a
- * wrong result fails one, and a missed performance target does not. They need the git history, Go and FUSE.
+ * wrong result fails one, and a missed performance target does not. They need the git history, Go, FUSE and Chromium.
  */
 import type { Need } from '../../../scripts/needs.ts';
 import { runStages, type Stage } from '../../../scripts/stages.ts';
@@ -29,6 +29,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],
 	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
 	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.8', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
+	dashboard: ["the dashboard's load time with 40 miners and 90 days", own('dashboard'), '--runs 1'],
 	machines: ['the faults and the CPU time of a site with 200 members and 40 miners, in virtual time', own('machines', '--max-old-space-size=16000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2 --disks 2'],
 };
 

@@ -14,6 +14,8 @@ export interface Banner {
 	readonly powerBytes?: number;
 	/** The least time that one of them has left for a repair. */
 	readonly leftMs?: number;
+	/** The id of the incident that `reason` describes, if the most pressing one may be another. */
+	readonly incident?: string | undefined;
 }
 
 const POWER_TITLES = {
@@ -44,40 +46,40 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	const titles = isAboutRequests ? REQUEST_TITLES : POWER_TITLES;
 	const banner = (level: Banner['level'], reason: string): Banner => ({ level, title: titles[level], reason });
 	if (worst.length > 0) {
-		const reason = [causeOf(worst, all.length > 1), jointRescueAdvice(worst) ?? []].flat().join(' ');
-		return { ...banner(atRisk.length > 0 ? 'critical' : 'unknown', reason), ...stakesOf(worst) };
+		const urgent = worst.reduce((a, b) => ((b.leftMs ?? Infinity) < (a.leftMs ?? Infinity) ? b : a));
+		const cause = all.length > 1 ? fleetReason(urgent, worst) : urgent.reason;
+		const reason = [cause, jointRescueAdvice(worst) ?? []].flat().join(' ');
+		const level = atRisk.length > 0 ? 'critical' : 'unknown';
+		return { ...banner(level, reason), ...stakesOf(worst), incident: urgent.causes[0] };
 	}
 	const [first] = verdicts;
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
 	const groups = groupsOf(incidents);
 	const critical = groups.find((group) => severityOf(group) === 'critical');
-	// A verdict's `despite` names a critical alarm in spite of which the miner is safe.
-	const criticalAlarm = verdicts.find((one) => one.despite)?.despite ?? (critical && headline(leadOf(critical)));
-	if (criticalAlarm !== undefined) {
-		const reason = `${criticalAlarm}. This does not threaten the next deadline.`;
-		return { level: 'warning', title: `${titles.ok}, but an alarm is critical`, reason };
+	if (critical !== undefined) {
+		const reason = `${headline(leadOf(critical))}. This does not threaten the next deadline.`;
+		return { level: 'warning', title: `${titles.ok}, but an alarm is critical`, reason, incident: critical.cause.id };
 	}
-	if (groups.length > 0) return banner('warning', warningsText(groups.length, incidents));
+	const losses = incidents.filter(({ component }) => component === 'power');
+	if (groups.length > 0) return { ...banner('warning', warningsText(groups.length, losses)), incident: losses[0]?.id };
 	const hasOneReason = verdicts.every(({ reason }) => reason === first.reason);
 	return banner('ok', hasOneReason ? first.reason : 'The mesh can prove every miner.');
 }
 
 /** Counts the warnings. If some are about lost power, it describes the first, and names the miners of the others. */
-function warningsText(count: number, incidents: readonly Incident[]): string {
+function warningsText(count: number, [firstLoss, ...otherLosses]: readonly Incident[]): string {
 	const summary = `${countOf(count, 'warning')} ${count === 1 ? 'needs' : 'need'} your attention.`;
-	const [firstLoss, ...otherLosses] = incidents.filter(({ component }) => component === 'power');
 	const otherMiners = otherLosses.flatMap(({ miners = [] }) => miners);
 	const more = otherLosses.length > 0 && `Sectors of ${minersText(otherMiners)} are faulty too.`;
 	return [summary, firstLoss?.detail, more].filter(Boolean).join(' ');
 }
 
-/** The reason of the miner that has the least time left. */
-function causeOf(verdicts: readonly Verdict[], isFleet: boolean): string {
-	const { reason } = verdicts.reduce((a, b) => ((b.leftMs ?? Infinity) < (a.leftMs ?? Infinity) ? b : a));
+/** Adds to one verdict's reason which miners share it, and which have another. */
+function fleetReason({ reason }: Verdict, verdicts: readonly Verdict[]): string {
 	const { same = [], other } = Object.groupBy(verdicts, (one) => (one.reason === reason ? 'same' : 'other'));
 	const names = (group: readonly Verdict[]): string => minersText(group.map(({ miner }) => miner));
 	const rest = other === undefined ? '' : ` Another cause affects ${names(other)}.`;
-	return isFleet ? `${reason} This affects ${names(same)}.${rest}` : reason;
+	return `${reason} This affects ${names(same)}.${rest}`;
 }
 
 function stakesOf(verdicts: readonly Verdict[]): Pick<Banner, 'powerBytes' | 'leftMs'> {

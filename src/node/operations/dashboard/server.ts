@@ -5,16 +5,19 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { Hono } from 'hono';
 import { bearerAuth } from 'hono/bearer-auth';
 import { z } from 'zod';
+import type { CoreReader } from '../../../core/reader.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId, type DeadlineIndex, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hostPort, parseListen } from '../../../miner-protocols/listen.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { HistoryReport } from '../../monitoring/observations/history/row.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
+import type { History } from '../../monitoring/observations/history/history.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { fleetPaths } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
 import type { DeadlineReport } from '../../monitoring/observations/sectors/reports/reports.ts';
@@ -22,6 +25,7 @@ import type { Blocks } from '../blocks/start.ts';
 import type { DashboardApi } from './api.ts';
 import { loadAssets } from './assets.ts';
 import { blockTrendOf } from './block-trend.ts';
+import { pastDeadlines, pastDetailOf } from './past.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 
@@ -35,15 +39,17 @@ const DASHBOARD_MS_PER_ROW = 0.5;
 export interface DashboardOptions extends Needs<'clock' | 'log' | 'http'> {
 	/** Undefined for the loopback port of the previous run, or else a free one. */
 	readonly address: string | undefined;
-	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
-	readonly file: string;
+	/** The token and the port are kept here, so that an open page and a tunnel survive a restart. */
+	readonly folder: string;
+	readonly core: Pick<CoreReader, 'epoch' | 'longEpochMs'>;
 	/** Each request for data waits for this. */
 	readonly beforeRead?: () => Promise<void>;
 	readonly reports: () => Reports;
 	readonly summaries: () => readonly MinerSummary[];
 	/** Rejects if no chain node answers. */
 	readonly deadline: (miner: ActorId, index: DeadlineIndex) => Promise<DeadlineReport>;
-	readonly history: (sinceWallMs: number) => HistoryReport;
+	readonly history: History;
+	readonly incidents: () => readonly Incident[];
 	readonly blocks: Blocks;
 }
 
@@ -53,19 +59,29 @@ export interface Dashboard extends AsyncDisposable {
 }
 
 const DAY_MS = 86_400_000;
-const SavedAccess = z.object({ token: z.hex().length(32), port: z.int().min(1).max(65_535) });
+const Port = z.int().min(1).max(65_535);
+/** Up to release 0.15, the token's file had the port too. */
+const SavedToken = z.object({ token: z.hex().length(32), port: Port.optional() });
 
 /** Rejects `port-in-use` and `config-invalid` for a configured address. */
 export async function serveDashboard(options: DashboardOptions): Promise<Dashboard> {
-	const { address, file, log } = options;
+	const { address, folder, log } = options;
 	const { listen } = options.http;
-	// A missing, damaged or exposed file is replaced with a new token.
-	const saved = await readSecretFile(file, limits.keyFileBytes)
-		.then((bytes) => SavedAccess.parse(JSON.parse(String(bytes))))
-		.catch(() => undefined);
+	const load = <T>(name: string, schema: z.ZodType<T>): Promise<T | undefined> =>
+		readSecretFile(join(folder, name), limits.keyFileBytes)
+			.then((bytes) => schema.parse(JSON.parse(String(bytes))))
+			.catch(() => undefined);
+	const save = (name: string, value: unknown): Promise<void> =>
+		writeFileAtomic(join(folder, name), `${JSON.stringify(value)}\n`, 0o600).catch((error: unknown) =>
+			log.warn({ error }, `cannot save ${name}; the dashboard's URL will change at the next start`),
+		);
+	// A missing, damaged or exposed file is replaced with a new token. Deleting it is how an operator revokes the token,
+	// so the port has its own file.
+	const saved = await load('dashboard.json', SavedToken);
+	const savedPort = await load('dashboard.port', Port);
 	const token = saved?.token ?? randomBytes(16).toString('hex');
 	const app = dashboardApp(options, token);
-	const preferred = address ?? `127.0.0.1:${saved?.port ?? 0}`;
+	const preferred = address ?? `127.0.0.1:${savedPort ?? saved?.port ?? 0}`;
 	const listener = await listen(app, 'dashboard.address', preferred).catch((error: unknown) => {
 		if (address !== undefined) throw error;
 		// Another program may have taken the previous run's port.
@@ -73,17 +89,14 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 	});
 	const { port } = listener;
 	const { host } = address === undefined ? listener : parseListen(address);
-	if (port !== saved?.port) {
-		await writeFileAtomic(file, `${JSON.stringify({ token, port })}\n`, 0o600).catch((error: unknown) =>
-			log.warn({ error }, 'cannot save the dashboard token; its URL will change at the next start'),
-		);
-	}
+	if (saved === undefined) await save('dashboard.json', { token });
+	if (port !== savedPort) await save('dashboard.port', port);
 	const reachable = host === '0.0.0.0' || host === '::' ? hostname() : host;
 	return { ...listener, url: `http://${hostPort(reachable, port)}/#${token}` };
 }
 
 function dashboardApp(
-	{ clock, log, beforeRead, reports, summaries, deadline, history, blocks }: DashboardOptions,
+	{ clock, core, log, beforeRead, reports, summaries, deadline, history, incidents, blocks }: DashboardOptions,
 	token: string,
 ): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
@@ -102,6 +115,7 @@ function dashboardApp(
 		await beforeRead?.();
 		return next();
 	});
+	app.use('/api/:route{trend|last-day|past}/*', (_context, next) => history.catchUp().then(next));
 	const serveCached = <Path extends keyof DashboardApi>(
 		path: Path,
 		build: () => DashboardApi[Path],
@@ -134,7 +148,7 @@ function dashboardApp(
 	for (const days of [1, 7, 90]) {
 		serveCached(
 			`api/trend/${days}`,
-			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
+			() => trendOf(history.report({ sinceWallMs: clock.wallMs() - days * DAY_MS }), core.epoch()),
 			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * DASHBOARD_MS_PER_ROW,
 		);
 		serveCached(
@@ -143,6 +157,16 @@ function dashboardApp(
 			({ requests }) => requests * DASHBOARD_MS_PER_ROW,
 		);
 	}
+	serveCached(
+		'api/last-day',
+		() => pastDeadlines(history.report({ sinceWallMs: clock.wallMs() - DAY_MS }).rows, core.epoch()),
+		({ length }) => length * DASHBOARD_MS_PER_ROW,
+	);
+	app.get('/api/past/:miner/:close', (context) => {
+		const { miner, close } = context.req.param();
+		const rows = history.report({ miner }).rows.filter((row) => row.kind === 'post' && row.close === Number(close));
+		return context.json(pastDetailOf(rows, history.events.list({ miner }), incidents(), core.longEpochMs()));
+	});
 	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {
 		const { miner, index } = context.req.param();
 		const read = (): Promise<DeadlineReport> => deadline(actorId(Number(miner)), deadlineIndex(Number(index)));

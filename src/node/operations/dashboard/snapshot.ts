@@ -9,11 +9,13 @@ import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../monitorin
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { AlertsReport } from '../../monitoring/notifications/alerts.ts';
 import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/notifications/notification.ts';
+import { type HistoryRow, shownSkips } from '../../monitoring/observations/history/row.ts';
 import type { Member } from '../../monitoring/observations/members/members.ts';
 import type { NodeRow } from '../../monitoring/observations/members/report.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { type FleetPath, fleetPaths } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
+import { windowsOf } from '../../monitoring/verdict/planning/windows.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
@@ -23,6 +25,8 @@ import { type Banner, bannerOf } from './banner.ts';
 
 /** Storage paths in a snapshot. The page loads the others when you ask for them. */
 const DASHBOARD_PATHS = 8;
+/** Null rounds leave shorter gaps between epochs. After a longer one, the page marks its chain data as old. */
+const OLD_CHAIN_EPOCHS = 4;
 
 export interface Reports {
 	readonly claims: ClaimsReport;
@@ -34,10 +38,14 @@ export interface Reports {
 	readonly nodes: readonly NodeRow[];
 	readonly members: readonly Member[];
 	readonly modes: readonly ModeRow[];
+	/** The time since this node learned of a new epoch. */
+	readonly epochAgeMs: number;
+	readonly recorded: (row: ClaimRow & { readonly close: number }) => HistoryRow | undefined;
 }
 
 export interface PartitionBar
 	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
+	readonly close: number;
 	/** The member that works on the partition, or that proved it. */
 	readonly node: string | null;
 	/** A second prover that works on it too, in case the first is late. */
@@ -59,7 +67,9 @@ export interface Fault extends Incident {
 /** The deadline of a miner that needs a proof next. */
 export interface NextProof {
 	readonly deadline: number;
-	readonly close: number;
+	/** The time until its challenge. It is 0 once proving has started. */
+	readonly startsInMs: number;
+	readonly closesInMs: number;
 }
 
 /** Its size does not grow with the number of paths or consequences, because every open page reads it each second. */
@@ -69,6 +79,8 @@ export interface Snapshot
 		Pick<AlertsReport, 'notifiers'>,
 		Pick<Reports, 'funds' | 'nodes' | 'modes'> {
 	readonly wallMs: number;
+	/** Set if no new epoch has arrived for a while. All that comes from the chain is then this old. */
+	readonly chainAgeMs: number | null;
 	readonly verdict: Banner;
 	readonly verdicts: readonly (Omit<Verdict, 'causes' | 'warnings'> & { readonly alarms: number })[];
 	readonly incidents: readonly Fault[];
@@ -87,10 +99,14 @@ export interface Snapshot
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
-	const { claims, alerts, funds, miners, nodes, members, modes, takeovers } = reports;
+	const { claims, alerts, funds, miners, nodes, members, modes, epochAgeMs } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers, verdicts } = alerts;
-	const groups = groupsOf(incidents);
+	const banner = bannerOf(verdicts, incidents);
+	const isInBanner = ({ cause, consequences }: Group): number =>
+		Number([cause, ...consequences].some(({ id }) => id === banner.incident));
+	const groups = groupsOf(incidents).sort((a, b) => isInBanner(b) - isInBanner(a));
+	const chainAgeMs = epochAgeMs > OLD_CHAIN_EPOCHS * epochMs ? epochAgeMs : null;
 	const down = new Set(nodes.flatMap(({ name, state }) => (state === 'down' ? name : [])));
 	const isBroken = (path: FleetPath): number => Number(path.problem !== null || down.has(path.node));
 	const paths = fleetPaths(miners).sort((a, b) => isBroken(b) - isBroken(a));
@@ -100,7 +116,8 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		epoch,
 		epochMs,
 		wallMs,
-		verdict: bannerOf(verdicts, incidents),
+		chainAgeMs,
+		verdict: banner,
 		verdicts: verdicts.map(({ causes, warnings, ...verdict }) => {
 			const ids = new Set([...causes, ...warnings]);
 			const concerns = ({ id }: Incident): boolean => ids.has(id);
@@ -115,7 +132,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 			...miner,
 			paths: [],
 			deadlines: verdicts.length > 1 ? [] : miner.deadlines,
-			next: nextProof(miner, epoch),
+			next: chainAgeMs === null ? nextProof(miner, claims) : null,
 		})),
 		paths: paths.slice(0, DASHBOARD_PATHS),
 		pathCount: paths.length,
@@ -124,7 +141,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		modes,
 		...connectionsOf(members, incidents),
 		programNames: Object.fromEntries(Object.entries(PROGRAMS).map(([kind, { name }]) => [kind, name])),
-		partitions: claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null)),
+		partitions: claims.claims.map((row) => barOf(row, reports)),
 	};
 }
 
@@ -145,19 +162,18 @@ function faultOf(group: Group): Fault {
 	};
 }
 
-/** A deadline that is proven or closed is due again one proving period later. */
-function nextProof({ deadlines, provingPeriod }: MinerSummary, epoch: number): NextProof | null {
-	const coming = deadlines
-		.filter(({ duePartitions }) => duePartitions > 0)
-		.map(({ index, close, duePartitions, provenPartitions }) => ({
-			deadline: index,
-			close: duePartitions > provenPartitions && close > epoch ? close : close + provingPeriod,
-		}));
-	return coming.filter(({ close }) => close > epoch).sort((a, b) => a.close - b.close)[0] ?? null;
+function nextProof(miner: MinerSummary, { epoch, epochMs }: ClaimsReport): NextProof | null {
+	const next = windowsOf({ epoch, summaries: [miner], proofsMade: () => 0 }).find(({ partitions }) => partitions > 0);
+	if (next === undefined) return null;
+	const startsInMs = Math.max(0, next.challenge - epoch) * epochMs;
+	return { deadline: next.summary.index, startsInMs, closesInMs: (next.close - epoch) * epochMs };
 }
 
-function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {
+function barOf(row: ClaimRow, { claims, takeovers, recorded }: Reports): PartitionBar {
 	const { work, kind, miner, deadline, partition, phase, leftMs, result } = row;
+	const close = claims.epoch + row.epochsLeft;
+	// A member without a role for the miner gets no proofs, and only the history knows the skips of the miner software.
+	const past = recorded({ ...row, close });
 	const [holder, backup] = row.holders;
 	return {
 		work,
@@ -167,11 +183,12 @@ function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {
 		partition,
 		phase,
 		leftMs,
-		node: result?.prover ?? holder?.name ?? null,
+		close,
+		node: result?.prover ?? holder?.name ?? past?.prover ?? null,
 		backup: backup?.name ?? null,
-		takenFrom,
+		takenFrom: takeovers.get(work) ?? null,
 		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
 		permille: holder?.permille ?? 0,
-		skipped: result?.skipped ?? 0,
+		skipped: (past === undefined ? result?.skipped : shownSkips(past)) ?? 0,
 	};
 }

@@ -1,5 +1,4 @@
 /** Connects the dashboard to the node's reports. */
-import { join } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -10,6 +9,7 @@ import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Demand } from '../../monitoring/demand.ts';
+import { rowKey } from '../../monitoring/observations/history/row.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { readDeadline } from '../../monitoring/observations/sectors/reports/reports.ts';
 import type { Monitors } from '../../monitoring/start.ts';
@@ -39,8 +39,9 @@ export async function startDashboard(
 	});
 	const options: DashboardOptions = {
 		address: node.config.dashboard.address,
-		file: join(node.home.paths.root, 'dashboard.json'),
+		folder: node.home.paths.root,
 		clock,
+		core,
 		log,
 		http: node.http,
 		beforeRead: () => monitors.demand.read(),
@@ -53,15 +54,25 @@ export async function startDashboard(
 			miners: health.summaries(),
 			funds: latestFunds(node.values),
 			takeovers,
+			epochAgeMs: epochAgeMs(node),
+			recorded: (row) => history.get(rowKey(row)),
 		}),
 		summaries: () => health.summaries(),
 		deadline: (miner, index) => readDeadline(health, chooseMiner(minerIds(node.roster()), miner), index),
-		history: (sinceWallMs) => history.report({ sinceWallMs }),
+		history,
+		incidents: () => alerts.report().incidents,
 		blocks: monitors.blocks,
 	};
 	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));
 	dashboardRoutes(node.control, dashboard);
 	return dashboard()?.url;
+}
+
+/** A member with quiet roles hears of few epochs. It counts them by its own clock, so its countdowns never stop. */
+function epochAgeMs({ clock, core }: Needs<'clock' | 'core'>): number {
+	const { own, others } = core.epochMarks();
+	const newest = (others?.epoch ?? -1) > (own?.epoch ?? -1) ? others : own;
+	return newest === null || core.hasQuietRoles() ? 0 : clock.now() - newest.at;
 }
 
 export function dashboardRoutes(control: ControlServer, dashboard: () => Dashboard | undefined) {

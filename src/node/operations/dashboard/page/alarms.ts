@@ -6,7 +6,7 @@ import { count, duration } from './format.ts';
 import { card, empty, tag, useFirst, withCode } from './parts.ts';
 
 export function Alarms({ incidents, omitted, wallMs }: Snapshot): VNode | null {
-	const [shown, more] = useFirst(incidents, 3);
+	const [shown, more] = useFirst(incidents, 3, ({ severity }) => severity === 'critical');
 	if (incidents.length === 0) return null;
 	return card('Alarms', null, html`<ul>${shown.map((fault) => row(fault, wallMs))}</ul>${more}${omitted.map(empty)}`);
 }
@@ -27,6 +27,6 @@ function row(incident: Fault, wallMs: number): VNode {
 			<p><b>Fix:</b> ${withCode(fix)}</p>
 			${consequences > 0 && list}
 		</div>
-		<small>${code} · ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
+		<small>${code} · open for ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
 	</li>`;
 }

@@ -1,11 +1,11 @@
 /** Blocks over time, against the expected number. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import uPlot from 'uplot';
+import type uPlot from 'uplot';
 import type { BlockBar, BlockTrend } from '../api.ts';
-import { chart, useDays } from './chart.ts';
+import { barStyle, chart, colorOf, useDays } from './chart.ts';
 import { duration, number, sum } from './format.ts';
-import { card, empty, tag } from './parts.ts';
+import { card, empty, pollNote, tag } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 const REFRESH_MS = 5_000;
@@ -35,10 +35,11 @@ const TIMES: readonly Series[] = [
 	{ label: 'Seconds', tone: 'busy', value: ({ slowestMs }) => slowestMs && slowestMs / 1000 },
 ];
 
-export function Blocks({ theme }: { theme: string }): VNode | null {
+export function Blocks({ theme }: { theme: string }): VNode {
 	const [days, ranges] = useDays();
-	const { data } = usePoll(`api/blocks/${days}`, REFRESH_MS);
-	if (data === undefined) return null;
+	const polled = usePoll(`api/blocks/${days}`, REFRESH_MS);
+	const { data } = polled;
+	if (data === undefined) return card('Blocks', ranges, pollNote(polled));
 	const { miners, requests, barMs, bars } = data;
 	const warnings = [...Map.groupBy(miners, ({ ineligibleReason }) => ineligibleReason)].map(
 		([why, group]) =>
@@ -56,7 +57,7 @@ export function Blocks({ theme }: { theme: string }): VNode | null {
 	return card(
 		'Blocks',
 		ranges,
-		html`<p>${totals}</p>${warnings}
+		html`${pollNote(polled)}<p>${totals}</p>${warnings}
 		<div class="plots">
 			${plot(`Blocks per ${duration(barMs)}`, COUNTS, data, theme)}
 			${plot('Slowest answer, in seconds', TIMES, data, theme)}
@@ -80,25 +81,11 @@ function seriesOf(series: readonly Series[], bars: readonly BlockBar[], element:
 	return series.map(({ label, tone, value, top }) => {
 		const stroke = colorOf(tone, element);
 		const lineStyle = { width: 1.5, spanGaps: true, points: { show: bars.length < 60, fill: stroke } };
-		const shape = top === undefined ? lineStyle : barStyle(stroke);
+		const shape = top === undefined ? lineStyle : barStyle(stroke, [0.7, 40]);
 		const legend = (index: number | null): string => {
 			const shown = index === null ? null : value(bars[index] as BlockBar);
 			return shown === null ? '--' : number(shown);
 		};
 		return { label, stroke, ...shape, value: (_plot, _top, _series, index) => legend(index) };
 	});
-}
-
-function barStyle(fill: string): uPlot.Series {
-	const paths = uPlot.paths.bars?.({ size: [0.7, 40] }) as uPlot.Series.PathBuilder;
-	return { width: 0, fill, points: { show: false }, paths };
-}
-
-/** A canvas cannot use CSS variables. */
-function colorOf(tone: string, parent: HTMLElement): string {
-	const probe = parent.appendChild(Object.assign(document.createElement('span'), { className: tone }));
-	probe.style.color = 'var(--tone)';
-	const { color } = getComputedStyle(probe);
-	probe.remove();
-	return color;
 }

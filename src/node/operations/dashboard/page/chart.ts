@@ -19,6 +19,8 @@ interface ChartProps {
 	readonly minTop: number;
 	readonly axis: uPlot.Axis;
 	readonly seriesIn: (element: HTMLElement) => readonly uPlot.Series[];
+	/** Set if each point stands for something that a click opens. */
+	readonly pick?: { nameAt(index: number): string; open(index: number): void };
 }
 
 /** Returns the chosen number of days, and the buttons that choose it. */
@@ -37,6 +39,7 @@ function Chart(props: ChartProps): VNode {
 	useEffect(() => {
 		const element = box.current as HTMLDivElement;
 		const plot = new uPlot(optionsOf(props, element), props.data, element);
+		plot.over.addEventListener('click', ({ offsetX }) => props.pick?.open(plot.posToIdx(offsetX)));
 		const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: HEIGHT }));
 		observer.observe(element);
 		return () => {
@@ -44,13 +47,15 @@ function Chart(props: ChartProps): VNode {
 			plot.destroy();
 		};
 	}, [JSON.stringify(props.data), props.theme]);
-	return html`<div class="plot" ref=${box} aria-hidden="true" />`;
+	return html`<div class="plot ${props.pick && 'pickable'}" ref=${box} aria-hidden="true" />`;
 }
 
-function optionsOf({ padSeconds, minTop, axis, seriesIn }: ChartProps, element: HTMLElement): uPlot.Options {
+function optionsOf({ padSeconds, minTop, axis, seriesIn, pick }: ChartProps, element: HTMLElement): uPlot.Options {
 	// A canvas cannot use CSS variables, so `.plot` resolves them into these properties.
 	const { color, borderTopColor } = getComputedStyle(element);
 	const style = { stroke: color, grid: { stroke: borderTopColor, width: 1 }, ticks: { show: false }, gap: 10 };
+	const timeText = (seconds: number, index: number): string =>
+		[utc(seconds * 1000), pick?.nameAt(index) ?? []].flat().join(' · ');
 	return {
 		width: element.clientWidth,
 		height: HEIGHT,
@@ -60,12 +65,16 @@ function optionsOf({ padSeconds, minTop, axis, seriesIn }: ChartProps, element: 
 		scales: {
 			x: { range: ({ data: [times] }) => [(times[0] ?? 0) - padSeconds, (times.at(-1) ?? 0) + padSeconds] },
 			y: { range: (_plot, _min, max) => [0, Math.max(minTop, max * 1.15)] },
+			share: { range: [0, 1] },
 		},
 		axes: [
 			{ ...style, grid: { show: false }, space: 80, values: (_plot, ticks) => timeLabels(ticks) },
 			{ ...style, ...axis, size: 64 },
 		],
-		series: [{ value: (_plot, seconds) => (seconds === null ? '--' : utc(seconds * 1000)) }, ...seriesIn(element)],
+		series: [
+			{ value: (_plot, seconds, _series, index) => (index === null ? '--' : timeText(seconds, index)) },
+			...seriesIn(element),
+		],
 	};
 }
 
@@ -74,4 +83,19 @@ function timeLabels(ticks: readonly number[]): string[] {
 	const parts = ticks.map((seconds) => utc(seconds * 1000).split(' '));
 	if (ticks.every((seconds) => seconds % DAY_SECONDS === 0)) return parts.map(([date = '']) => date);
 	return parts.map(([date, time], index) => (date === parts[index - 1]?.[0] ? `${time}` : `${time} UTC\n${date}`));
+}
+
+/** `size` is the share of the space between two points, and then the largest and the smallest width in pixels. */
+export function barStyle(fill: string, size: [number, number, number?]): uPlot.Series {
+	const paths = uPlot.paths.bars?.({ size }) as uPlot.Series.PathBuilder;
+	return { width: 0, fill, points: { show: false }, paths };
+}
+
+/** A canvas cannot use CSS variables. */
+export function colorOf(tone: string, parent: HTMLElement): string {
+	const probe = parent.appendChild(Object.assign(document.createElement('span'), { className: tone }));
+	probe.style.color = 'var(--tone)';
+	const { color } = getComputedStyle(probe);
+	probe.remove();
+	return color;
 }

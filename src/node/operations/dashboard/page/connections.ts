@@ -6,7 +6,7 @@ import { count, duration } from './format.ts';
 import { card, table, tag, tally, useFolded } from './parts.ts';
 
 export const isFailing = ({ state }: Connection): boolean => state !== 'ready';
-const stateText = ({ state }: Connection): string => state.replace('-', ' ');
+const stateText = ({ state }: Connection): string => (state === 'node-down' ? 'on a node that is down' : state);
 
 export function Adapters({ adapters, programNames, wallMs }: Snapshot): VNode | null {
 	const [shown, more] = useFolded(failingFirst(adapters), isFailing);

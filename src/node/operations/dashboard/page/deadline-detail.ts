@@ -1,29 +1,31 @@
-/** The partitions and the bad sectors of the deadline that was clicked. */
+/** The partitions and the bad sectors of the deadline that was clicked, and what became of its latest proofs. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { DeadlineReport, MinerSummary } from '../api.ts';
+import type { DeadlineReport, DeadlineSummary, MinerSummary } from '../api.ts';
 import { count, number } from './format.ts';
-import { empty, table, tag, useFirst } from './parts.ts';
+import { Panel } from './panel.ts';
+import { empty, pollNote, table, tag, useFirst } from './parts.ts';
+import { Outcomes } from './past-detail.ts';
 import { usePoll } from './poll.ts';
 
 const REFRESH_MS = 5_000;
 
-export function DeadlineDetail({
-	miner,
-	index,
-	close,
-}: {
-	miner: MinerSummary;
-	index: number;
-	close: () => void;
-}): VNode {
-	const { state, data } = usePoll(`api/deadline/${miner.minerId}/${index}`, REFRESH_MS);
-	const title = `Deadline ${index} of ${miner.miner}`;
-	const waiting = state === 'loading' ? 'Loading.' : 'The node does not answer.';
-	return html`<section class="detail" aria-label=${title}>
-		<div class="heading"><h3>${title}</h3><button onClick=${close}>Close</button></div>
-		${data === undefined ? empty(waiting) : content(data)}
-	</section>`;
+interface DetailProps {
+	readonly miner: MinerSummary;
+	readonly deadline: DeadlineSummary;
+	readonly epoch: number;
+	readonly close: () => void;
+}
+
+export function DeadlineDetail({ miner, deadline, epoch, close }: DetailProps): VNode {
+	const polled = usePoll(`api/deadline/${miner.minerId}/${deadline.index}`, REFRESH_MS);
+	const hasStarted = epoch >= deadline.challenge;
+	return html`<${Panel} title="Deadline ${deadline.index} of ${miner.miner}" close=${close}>
+		<h4>${hasStarted ? 'Proofs of this proving period' : 'Proofs of the last proving period'}</h4>
+		<${Outcomes} miner=${miner.miner} close=${deadline.close - (hasStarted ? 0 : miner.provingPeriod)} />
+		<h4>Sectors now</h4>
+		${pollNote(polled)}${polled.data && content(polled.data)}
+	<//>`;
 }
 
 function content(answer: DeadlineReport | { readonly error: string }): VNode {
@@ -34,6 +36,7 @@ function Tables({ miner, deadline, partitions, bad, badCount }: DeadlineReport):
 	const [somePartitions, morePartitions] = useFirst(
 		partitions.toSorted((a, b) => Math.sign(b.bad) - Math.sign(a.bad)),
 		10,
+		(row) => row.bad > 0,
 	);
 	const [someSectors, moreSectors] = useFirst(bad, 10);
 	if (partitions.length === 0) return empty('This deadline has no partitions.');
@@ -56,7 +59,7 @@ function Tables({ miner, deadline, partitions, bad, badCount }: DeadlineReport):
 				? 'no storage node has the files'
 				: holders.map(
 						({ node, path, problem }) =>
-							html`<div class="copy"><b>${node}</b> ${path}<br /><small>${problem ?? 'readable'}</small></div>`,
+							html`<div class="wrap"><b>${node}</b> ${path}<br /><small>${problem ?? 'readable'}</small></div>`,
 					),
 	});
 	const listed = bad.length < badCount ? `These are the first ${bad.length} of ${number(badCount)} bad sectors. ` : '';

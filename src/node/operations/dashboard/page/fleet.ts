@@ -3,19 +3,19 @@ import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FleetPath, Snapshot } from '../api.ts';
-import { legend, Timeline } from './deadlines.ts';
+import { LEGEND, timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';
 import { copies, pathTable } from './machines.ts';
 import { daysText, minerFacts, modeName, type ShownVerdict, stateText, verdictTag } from './miners.ts';
-import { card, cell, empty, tag, tally, useFirst, useFolded } from './parts.ts';
+import { card, cell, pollNote, tag, tally, useFirst, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
+import { legend } from './strip.ts';
 
 interface Row {
 	readonly verdict: ShownVerdict;
 	readonly summary: Snapshot['miners'][number] | undefined;
 	readonly mode: string | undefined;
 	readonly daysLeft: number | undefined;
-	readonly nextMs: number | undefined;
 }
 
 interface Column {
@@ -46,7 +46,7 @@ const COLUMNS = {
 			2 * WORST_FIRST.indexOf(cause === 'no-sectors' ? 'safe' : state) + Number(alarms === 0),
 		cell: ({ verdict }) => verdictTag(verdict),
 	},
-	'Time left': numberColumn(
+	'Time to repair': numberColumn(
 		({ verdict }) => verdict.leftMs ?? undefined,
 		(ms) => (ms === 0 ? 'none' : duration(ms)),
 	),
@@ -58,7 +58,10 @@ const COLUMNS = {
 	},
 	'At risk': problemColumn('critical', ({ summary }) => summary?.atRisk),
 	Faulty: problemColumn('critical', ({ summary }) => summary?.faulty),
-	'Next proof due': numberColumn(({ nextMs }) => nextMs, duration),
+	'Proving starts': numberColumn(
+		({ summary }) => summary?.next?.startsInMs,
+		(ms) => (ms === 0 ? 'started' : `in ${duration(ms)}`),
+	),
 	'Sender pays for': numberColumn(({ daysLeft }) => daysLeft, daysText),
 } satisfies Record<string, Column>;
 type Title = keyof typeof COLUMNS;
@@ -66,10 +69,20 @@ type Title = keyof typeof COLUMNS;
 export function Fleet(snapshot: Snapshot): VNode | null {
 	const [order, setOrder] = useState<{ by: Title; sign: number }>({ by: 'Verdict', sign: 1 });
 	const [openMiner, setOpenMiner] = useState<string | null>(null);
+	// In any order, the miners at risk come first.
+	const atRisk = ({ verdict }: Row): number => Number(verdict.state === 'at-risk');
 	const sorted = rowsOf(snapshot).sort(
-		(a, b) => compare(order.by, order.sign, a, b) || compare('Time left', 1, a, b) || compare('Miner', 1, a, b),
+		(a, b) =>
+			atRisk(b) - atRisk(a) ||
+			compare(order.by, order.sign, a, b) ||
+			compare('Time to repair', 1, a, b) ||
+			compare('Miner', 1, a, b),
 	);
-	const [shown, more] = useFolded(sorted, ({ verdict }) => needsAttention(verdict) || verdict.miner === openMiner);
+	const [shown, more] = useFolded(
+		sorted,
+		({ verdict }) => needsAttention(verdict) || verdict.miner === openMiner,
+		({ verdict }) => verdict.alarms > 0,
+	);
 	if (sorted.length < 2) return null;
 	const columns = Object.entries(COLUMNS) as [Title, Column][];
 	const sortDirection = order.sign > 0 ? 'ascending' : 'descending';
@@ -96,11 +109,11 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	return card('Miners', tally(sorted.map(({ verdict }) => stateText(verdict))), [rows.length > 0 && table, more]);
 }
 
-function needsAttention({ state, cause, alarms }: ShownVerdict): boolean {
-	return alarms > 0 || (state !== 'safe' && cause !== 'no-sectors');
+function needsAttention({ state, cause, despite }: ShownVerdict): boolean {
+	return despite !== undefined || (state !== 'safe' && cause !== 'no-sectors');
 }
 
-function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): Row[] {
+function rowsOf({ verdicts, miners, modes, funds }: Snapshot): Row[] {
 	return verdicts.map((verdict) => {
 		const isThisMiner = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
 		const summary = miners.find(isThisMiner);
@@ -110,7 +123,6 @@ function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): R
 			summary,
 			mode: verdict.requestsOnly ? 'on request' : mode?.known ? modeName(mode) : undefined,
 			daysLeft: funds.find(isThisMiner)?.daysLeft ?? undefined,
-			nextMs: summary?.next ? (summary.next.close - epoch) * epochMs : undefined,
 		};
 	});
 }
@@ -129,11 +141,12 @@ function detail({ verdict, summary }: Row, snapshot: Snapshot): VNode {
 	</section>`;
 }
 
-function Sectors({ id, epoch, epochMs, nodes }: Snapshot & { id: number }): VNode {
-	const { state, data: miner } = usePoll(`api/miner/${id}`, REFRESH_MS);
-	const [paths, more] = useFirst<FleetPath>(miner?.paths ?? [], 4);
-	if (miner === undefined) return empty(state === 'loading' ? 'Loading.' : 'The node does not answer.');
-	return html`<${Timeline} ...${{ miner, epoch, epochMs }} />
-		<div class="aside">${legend()}</div>
-		${copies([miner])}${pathTable(paths, [miner], nodes)}${more}`;
+function Sectors({ id, ...snapshot }: Snapshot & { id: number }): VNode | null {
+	const polled = usePoll(`api/miner/${id}`, REFRESH_MS);
+	const { data: miner } = polled;
+	const [paths, more] = useFirst<FleetPath>(miner?.paths ?? [], 4, ({ problem }) => problem !== null);
+	if (miner === undefined) return pollNote(polled);
+	return html`${pollNote(polled)}${timeline(miner, snapshot)}
+		<div class="aside">${legend(LEGEND)}</div>
+		${copies([miner])}${pathTable(paths, [miner], snapshot.nodes)}${more}`;
 }

@@ -1,6 +1,8 @@
 /** Numbers, sizes and times as text. */
 const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 2 });
+const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
+export const compact = (value: number): string => COMPACT.format(value);
 export const number = (value: number): string => NUMBER.format(value);
 export const count = (value: number, noun: string): string => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
 export const sum = <T>(items: readonly T[], of: (item: T) => number): number =>

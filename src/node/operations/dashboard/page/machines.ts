@@ -4,24 +4,28 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FleetPath, MinerSummary, Snapshot } from '../api.ts';
 import { count, duration, number, size, sum } from './format.ts';
-import { card, empty, folded, moreButton, table, tag, tally, useFolded } from './parts.ts';
+import { card, empty, FEW_ROWS, moreButton, pollNote, table, tag, tally, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 const PATHS_REFRESH_MS = 10_000;
-const TONES = { up: 'ok', draining: 'warning', down: 'critical' };
+const TONES = { up: 'ok', draining: 'warning', joining: 'warning', down: 'critical' };
+
+type Node = Snapshot['nodes'][number];
+
+const stateOf = ({ state, joining }: Node): keyof typeof TONES => (joining ? 'joining' : state);
+export const isDown = (node: Node): boolean => stateOf(node) === 'down';
 
 export function Nodes({ nodes, notifiers }: Snapshot): VNode {
-	const sorted = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
-	const [shown, more] = useFolded(sorted, ({ state }) => state !== 'up');
+	const sorted = nodes.toSorted((a, b) => stateOf(a).localeCompare(stateOf(b)));
+	const [shown, more] = useFolded(sorted, isDown, ({ state }) => state !== 'up');
 	const rows = table('Node table', shown, {
 		Node: ({ name }) => html`<b>${name}</b>`,
-		State: ({ state }) => tag(TONES[state], state),
-		Roles: ({ roles }) => roles.join(', ') || null,
+		State: (node) => tag(TONES[stateOf(node)], stateOf(node)),
+		Roles: ({ roles, winningOnly }) => [...roles, ...(winningOnly ? ['winning'] : [])].join(', ') || null,
 		'Slots busy': ({ slots, slotsInUse, state }) =>
 			slots === 0 || state === 'down' ? null : `${slotsInUse} of ${slots}`,
 		'Proof time': ({ proofTimes }) => (proofTimes.length === 0 ? null : proofTimes.map(proofTime)),
-		Hardware: ({ cpu, memoryBytes, gpus }) =>
-			cpu && [count(cpu.cores, 'core'), size(memoryBytes ?? 0), ...(gpus ?? [])].join(' · '),
+		Hardware: hardware,
 		Version: ({ version }) => version,
 		Heartbeat: heartbeat,
 	});
@@ -31,17 +35,22 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 			: `Notifications are set up on ${count(notifiers.length, 'node')}`;
 	return card(
 		'Nodes',
-		[tally(sorted.map(({ state }) => state)), alerts].map((text) => html`<span>${text}</span>`),
+		[tally(sorted.map(stateOf)), alerts].map((text) => html`<span>${text}</span>`),
 		[rows, more],
 	);
 }
 
-function proofTime({ proof, p50Ms }: { proof: string; p50Ms: number }): VNode {
-	return html`<div>${duration(Math.max(p50Ms, 1000))} <small>${proof}</small></div>`;
+function proofTime({ proof, device, p50Ms }: Node['proofTimes'][number]): VNode {
+	return html`<div>${duration(Math.max(p50Ms, 1000))} <small>${proof} ${device}</small></div>`;
+}
+
+function hardware({ cpu, memoryBytes, gpus }: Node): VNode | null {
+	const cards = [...Map.groupBy(gpus ?? [], String)].map(([name, { length }]) => html`<div>${length} × ${name}</div>`);
+	return cpu && html`<div>${count(cpu.cores, 'core')} · ${size(memoryBytes ?? 0)}</div>${cards}`;
 }
 
 /** A healthy storage node of a large mesh is quiet for minutes, so the age matters only for a member that is down. */
-function heartbeat({ self, state, silentMs }: Snapshot['nodes'][number]): string {
+function heartbeat({ self, state, silentMs }: Node): string {
 	if (self) return 'this node';
 	if (silentMs === null) return 'none';
 	return state === 'down' ? `${duration(silentMs)} ago` : 'on time';
@@ -59,20 +68,23 @@ function faultOf({ node, problem }: FleetPath, nodes: Snapshot['nodes']): string
 export function Storage({ miners, nodes, paths, pathCount, brokenPaths }: Snapshot): VNode | null {
 	const [isOpen, setOpen] = useState(false);
 	if (miners.length === 0) return null;
-	const first = folded(paths, (path) => faultOf(path, nodes) !== undefined, pathCount);
+	const first = pathCount <= FEW_ROWS ? paths : paths.filter((path) => faultOf(path, nodes) !== undefined);
+	const unlisted = isOpen ? 0 : brokenPaths - first.length;
 	const readable = `${pathCount - brokenPaths} of ${count(pathCount, 'path')} readable`;
 	const rows = isOpen ? html`<${AllPaths} ...${{ first, miners, nodes }} />` : pathTable(first, miners, nodes);
 	return card('Storage coverage', readable, [
 		copies(miners),
 		pathCount === 0 ? empty('No storage node reports a path with sectors.') : rows,
+		unlisted > 0 && html`<p>${tag('critical', `${count(unlisted, 'more path')} cannot be read`)}</p>`,
 		pathCount > first.length && moreButton(pathCount, isOpen, setOpen),
 	]);
 }
 
-function AllPaths({ first, miners, nodes }: Mesh & { first: readonly FleetPath[] }): VNode | null {
-	const all = usePoll('api/paths', PATHS_REFRESH_MS).data ?? first;
+function AllPaths({ first, miners, nodes }: Mesh & { first: readonly FleetPath[] }): VNode {
+	const polled = usePoll('api/paths', PATHS_REFRESH_MS);
+	const all = polled.data ?? first;
 	const brokenFirst = all.toSorted((a, b) => Number(!faultOf(a, nodes)) - Number(!faultOf(b, nodes)));
-	return pathTable(brokenFirst, miners, nodes);
+	return html`${pollNote(polled)}${pathTable(brokenFirst, miners, nodes)}`;
 }
 
 export function pathTable(
@@ -87,7 +99,10 @@ export function pathTable(
 		Path: ({ path }) => path,
 		Sectors: ({ sectors }) => number(sectors),
 		'Read time': (path) => (path.speed && !faultOf(path, nodes) ? `${number(path.speed.readMs)} ms` : null),
-		'Lost if the node fails': ({ node }) => {
+		'Lost if the node fails': (path) => {
+			// The counts are those of readable sectors. A node that is down has already lost its own.
+			if (faultOf(path, nodes) === 'node down') return null;
+			const { node } = path;
 			// Both map a node's name to a number of sectors.
 			const counts = miners.flatMap(({ lostWith, alsoLostWithMachine = {} }) => [lostWith, alsoLostWithMachine]);
 			return number(sum(counts, (byNode) => (Object.hasOwn(byNode, node) ? (byNode[node] ?? 0) : 0)));

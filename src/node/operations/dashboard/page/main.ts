@@ -9,11 +9,12 @@ import { Adapters, FullNodes, isFailing } from './connections.ts';
 import { Deadlines } from './deadlines.ts';
 import { Fleet } from './fleet.ts';
 import { number, utc } from './format.ts';
-import { Nodes, Storage } from './machines.ts';
+import { LastDay } from './last-day.ts';
+import { isDown, Nodes, Storage } from './machines.ts';
 import { Miners } from './miners.ts';
 import { Overview } from './overview.ts';
 import { Partitions } from './partitions.ts';
-import { tag } from './parts.ts';
+import { oldChainTag, tag } from './parts.ts';
 import { Plots } from './plots.ts';
 import { type Polled, usePoll } from './poll.ts';
 
@@ -23,40 +24,46 @@ const ICON_COLORS = { ok: 'seagreen', warning: 'orange', critical: 'crimson', un
 function Page(): VNode {
 	const polled = usePoll('api/snapshot', REFRESH_MS);
 	const [theme, toggleTheme] = useTheme();
-	const { data } = polled;
 	const isLive = polled.state === 'live';
+	const data = polled.data && (isLive ? polled.data : markedOld(polled.data));
 	const verdict = currentVerdict(polled);
 	useEffect(() => showInTab(verdict), [verdict.title]);
 	return html`
 		<header class="top">
 			<strong>poster-node</strong>
 			<span class="muted">${data && `${data.network} · seen from ${data.node}${data.epoch < 0 ? '' : ` · epoch ${number(data.epoch)}`}`}</span>
-			${isLive ? tag('ok', 'Live') : tag('unknown', 'Offline')}
+			${isLive ? (oldChainTag(data?.chainAgeMs ?? null) ?? tag('ok', 'Live')) : tag('unknown', 'Offline')}
 			<button onClick=${toggleTheme}>${theme === 'dark' ? 'Light theme' : 'Dark theme'}</button>
 		</header>
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
 			${data && sectionsOf(data).map((Section) => html`<${Section} key=${Section.name} ...${data} />`)}
-			${data && html`<${Plots} theme=${theme} /><${Blocks} theme=${theme} />`}
+			${data && html`<${Plots} theme=${theme} partitions=${data.partitions} /><${Blocks} theme=${theme} />`}
 		</main>`;
+}
+
+function markedOld(snapshot: Snapshot): Snapshot {
+	return { ...snapshot, verdicts: snapshot.verdicts.map((verdict) => ({ ...verdict, isOld: true })) };
 }
 
 /** The alarms come first, and then the sections that show something broken. */
 function sectionsOf({ nodes, brokenPaths, fullNodes, adapters }: Snapshot): ((snapshot: Snapshot) => VNode | null)[] {
 	const broken = [
-		nodes.some(({ state }) => state === 'down') ? Nodes : [],
+		nodes.some(isDown) ? Nodes : [],
 		brokenPaths > 0 ? Storage : [],
 		fullNodes.some(isFailing) ? FullNodes : [],
 		adapters.some(isFailing) ? Adapters : [],
 	].flat();
-	return [...new Set([Alarms, ...broken, Miners, Fleet, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage])];
+	const usual = [Miners, Fleet, Adapters, Deadlines, Partitions, LastDay, Nodes, FullNodes, Storage];
+	return [...new Set([Alarms, ...broken, ...usual])];
 }
 
 function currentVerdict({ state, data }: Polled<Snapshot>): Banner {
 	if (state === 'live' && data !== undefined) return data.verdict;
 	if (state === 'loading') return { level: 'unknown', title: 'Connecting', reason: '' };
 	if (state === 'refused') {
-		const reason = 'Run `poster-node dashboard` on the node and open the whole URL, including the part after #.';
+		const reason =
+			'The token is missing, or was revoked. Run `poster-node dashboard` on the node and open the whole URL, including the part after #.';
 		return { level: 'unknown', title: 'This link has no valid token', reason };
 	}
 	const age = data === undefined ? '' : ` The data below is from ${utc(data.wallMs)}.`;
@@ -74,14 +81,23 @@ function showInTab({ level, title }: Banner): void {
 /** Follows the system, unless the user chose the other theme. Each refresh reads the system's choice again. */
 function useTheme(): readonly [string, () => void] {
 	const system = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
-	const [chosen, setChosen] = useState(() => localStorage.getItem('theme') ?? '');
+	const [chosen, setChosen] = useState(() => storage()?.getItem('theme') ?? '');
 	useLayoutEffect(() => {
 		document.documentElement.style.colorScheme = chosen;
-		localStorage.setItem('theme', chosen);
+		storage()?.setItem('theme', chosen);
 	}, [chosen]);
 	const theme = chosen || system;
 	const other = theme === 'dark' ? 'light' : 'dark';
 	return [theme, () => setChosen(other === system ? '' : other)];
+}
+
+/** Undefined in a browser that blocks site data. */
+function storage(): typeof localStorage | undefined {
+	try {
+		return localStorage;
+	} catch {
+		return undefined;
+	}
 }
 
 render(html`<${Page} />`, document.getElementById('page') as HTMLElement);

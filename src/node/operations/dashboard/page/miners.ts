@@ -5,7 +5,8 @@ import type { Snapshot } from '../api.ts';
 import { count, duration, number, size } from './format.ts';
 import { card, tag, withCode } from './parts.ts';
 
-export type ShownVerdict = Snapshot['verdicts'][number];
+/** `isOld` is set while the page is disconnected. */
+export type ShownVerdict = Snapshot['verdicts'][number] & { readonly isOld?: true };
 
 const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
 const MODE_NOTES = {
@@ -22,12 +23,14 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return only === undefined || others.length > 0 ? null : card('Miners', null, minerFacts(only, snapshot));
 }
 
-export function stateText({ state, requestsOnly, awaitsRequest }: ShownVerdict): string {
-	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state.replace('-', ' ');
+export function stateText({ state, requestsOnly, awaitsRequest, isOld }: ShownVerdict): string {
+	const text = state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state.replace('-', ' ');
+	return isOld ? `was ${text}` : text;
 }
 
 export function verdictTag(verdict: ShownVerdict): ComponentChildren {
-	return [tag(TONES[verdict.state], stateText(verdict)), verdict.despite && [' ', tag('critical', 'critical alarm')]];
+	const tone = verdict.isOld ? 'unknown' : TONES[verdict.state];
+	return [tag(tone, stateText(verdict)), verdict.despite && [' ', tag('critical', 'critical alarm')]];
 }
 
 export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
@@ -37,7 +40,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 	const mode = modes.find((one) => one.miner === miner);
 	const stakes: string[] = [];
 	if (powerBytes !== null) stakes.push(`${size(powerBytes)} at stake`);
-	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`);
+	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left to repair it`);
 	const modeText = mode?.known ? modeName(mode) : null;
 	const modeNote = mode?.known && (mode.onlyWatched ? 'no prover yet' : MODE_NOTES[mode.mode]);
 	const rawPower = summary && `${size(summary.active * summary.sectorSize)} raw`;

@@ -18,17 +18,20 @@ export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Sna
 }
 
 /**
- * Three figures. The first two are usually the power and the next proof, or describe the adapters in a mesh that only
+ * Three figures. The first two are usually the power and when proving starts, or describe the adapters in a mesh that only
  * serves requests. During a problem, the power at stake and the time left replace them.
  */
-function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
+function figures({ verdict, miners, nodes, adapters, verdicts, chainAgeMs, wallMs }: Snapshot): VNode {
 	const [next] = miners
 		.flatMap(({ miner, next }) => (next === null ? [] : { miner, ...next }))
-		.sort((a, b) => a.close - b.close);
+		.sort((a, b) => a.startsInMs - b.startsInMs || a.closesInMs - b.closesInMs);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
 	const activeSectors = sum(miners, ({ active }) => active);
-	const slots = `${sum(up, (node) => node.slotsInUse)} of ${sum(up, (node) => node.slots)} slots busy`;
+	const slots = `${sum(up, (node) => node.slotsInUse)} of ${count(
+		sum(up, (node) => node.slots),
+		'slot',
+	)} busy`;
 	const figure = (label: string, value = '–', note = ''): VNode =>
 		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
 	const lastRequestMs = Math.max(...adapters.map(({ lastRequestWallMs }) => lastRequestWallMs ?? 0), 0);
@@ -36,13 +39,13 @@ function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, w
 		figure('Adapters ready', `${adapters.filter(({ state }) => state === 'ready').length} of ${adapters.length}`),
 		figure('Last request', lastRequestMs === 0 ? 'none' : `${duration(wallMs - lastRequestMs)} ago`),
 	];
+	const noNext = chainAgeMs === null ? '' : 'the chain data is old';
+	const nextName = next === undefined ? noNext : `${next.miner} deadline ${next.deadline}`;
 	const chainFigures = [
 		miners.length === 0 ? figure('Raw power') : figure('Raw power', power, count(activeSectors, 'active sector')),
-		figure(
-			'Next proof in',
-			next && duration((next.close - epoch) * epochMs),
-			next && `${next.miner} deadline ${next.deadline}`,
-		),
+		next?.startsInMs === 0
+			? figure('Proving', 'now', `${nextName} closes in ${duration(next.closesInMs)}`)
+			: figure('Proving starts in', next && duration(next.startsInMs), nextName),
 	];
 	const servesOnlyRequests = miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly);
 	const usual = servesOnlyRequests ? requestFigures : chainFigures;

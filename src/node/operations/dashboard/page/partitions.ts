@@ -3,7 +3,7 @@ import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import type { PartitionBar, Snapshot } from '../api.ts';
 import { duration, number } from './format.ts';
-import { card, empty, tag, useFirst } from './parts.ts';
+import { card, empty, oldChainTag, tag, useFirst } from './parts.ts';
 
 const STAGES = ['Read', 'Prove', 'Submit', 'Confirm'];
 
@@ -33,19 +33,23 @@ function phaseOf({ kind, phase, permille }: PartitionBar): Phase {
 	return [label, phase === 'prove' ? stages + permille / 1000 : stages, tone];
 }
 
-/** Lowest first: missed or silent, taken over, being read or proven, waiting or being sent, and finished. */
+const isTroubled = ({ phase, isSilent, skipped }: PartitionBar): boolean =>
+	phase === 'missed' || isSilent || skipped > 0;
+
+/** Lowest first: troubled, taken over, being read or proven, waiting or being sent, and finished. */
 function priority(bar: PartitionBar): number {
 	const [, stages, tone] = phaseOf(bar);
-	if (tone === 'critical' || bar.isSilent) return 0;
+	if (isTroubled(bar)) return 0;
 	if (tone === 'ok') return 4;
 	if (bar.takenFrom !== null) return 1;
 	return stages > 0 && stages < 2 ? 2 : 3;
 }
 
-export function Partitions({ partitions, epoch }: Snapshot): VNode {
+export function Partitions({ partitions, epoch, chainAgeMs }: Snapshot): VNode {
 	const [first, more] = useFirst(
 		partitions.toSorted((a, b) => priority(a) - priority(b)),
 		10,
+		isTroubled,
 	);
 	if (partitions.length === 0) {
 		const idle = 'Nothing is due. Proving starts 20 epochs before a deadline opens.';
@@ -60,10 +64,10 @@ export function Partitions({ partitions, epoch }: Snapshot): VNode {
 	const shown = more === null ? partitions : first;
 	return card(
 		'Open partitions',
-		totals,
+		[oldChainTag(chainAgeMs), totals],
 		html`<div class="partition titles" aria-hidden="true">
 			<span>Partition</span><span class="bar">${STAGES.map((stage) => html`<span>${stage}</span>`)}</span>
-			<span>Stage</span><span>Node</span><span class="left">Closes in</span>
+			<span>Stage</span><span>Node</span><span class="left">Deadline</span>
 		</div>
 		<ul>${shown.map(row)}</ul>${more}`,
 	);
@@ -88,6 +92,6 @@ function row(bar: PartitionBar): VNode {
 			${bar.skipped > 0 && tag('critical', `${number(bar.skipped)} skipped`)}
 			${bar.kind === 'dry' && tag('unknown', 'dry run')}
 		</span>
-		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : afterClose}</span>
+		<span class="left muted">${bar.leftMs > 0 ? `closes in ${duration(bar.leftMs)}` : afterClose}</span>
 	</li>`;
 }

@@ -2,10 +2,16 @@
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { duration } from './format.ts';
+import type { Polled } from './poll.ts';
 
 /** A table with more rows than this is folded. */
-const FEW_ROWS = 6;
-const TROUBLED_ROWS = 5;
+export const FEW_ROWS = 6;
+/**
+ * A command between backticks. A path can contain backticks too, but those stand inside a word, or inside the quotes
+ * of a command.
+ */
+const COMMAND = /(?<=^|[\s(])`((?:'[^']*'|\\.|[^`'\\])+)`(?=$|[\s.,:;)])/;
 
 export function card(title: string, aside: ComponentChildren, body: ComponentChildren): VNode {
 	return html`<section class="card" aria-label=${title}>
@@ -17,9 +23,22 @@ export function card(title: string, aside: ComponentChildren, body: ComponentChi
 export const empty = (text: string): VNode => html`<p class="empty">${withCode(text)}</p>`;
 export const tag = (tone: string, text: string): VNode => html`<span class="tag ${tone}">${text}</span>`;
 
-/** Shows the parts between backticks as code. */
+/** Says why a response is missing, or that it is old. */
+export function pollNote({ state, data }: Polled<unknown>): VNode | null {
+	if (state === 'live') return null;
+	if (data !== undefined) return html`<p>${tag('warning', 'Not up to date')}</p>`;
+	return empty(state === 'loading' ? 'Loading.' : 'The node does not answer.');
+}
+
+export function oldChainTag(chainAgeMs: number | null): VNode | null {
+	return chainAgeMs === null ? null : tag('warning', `Chain data is ${duration(chainAgeMs)} old`);
+}
+
+/** Shows commands as code. Each word has its own box, so that a line does not break at the hyphens of a flag. */
 export function withCode(text: string): ComponentChildren {
-	return text.split('`').map((part, index) => (index % 2 === 0 ? part : html`<code>${part}</code>`));
+	const words = (command: string): ComponentChildren =>
+		command.split(/( +)/).map((word, index) => (index % 2 === 0 ? html`<span>${word}</span>` : word));
+	return text.split(COMMAND).map((part, index) => (index % 2 === 0 ? part : html`<code>${words(part)}</code>`));
 }
 
 /** A narrow screen shows the column's title in each cell, and hides an empty cell. */
@@ -40,26 +59,25 @@ export function table<T>(
 	</table></div>`;
 }
 
-/** Returns the first items of a long list, and a button that shows the rest. */
-export function useFirst<T>(items: readonly T[], first: number): readonly [readonly T[], VNode | null] {
+type Folded<T> = readonly [shown: readonly T[], more: VNode | null];
+
+/** Returns the first items of a long list and all troubled ones, and a button that shows the rest. */
+export function useFirst<T>(items: readonly T[], first: number, isTroubled = (_item: T): boolean => false): Folded<T> {
 	const [isOpen, setOpen] = useState(false);
-	if (items.length <= first) return [items, null];
-	return [isOpen ? items : items.slice(0, first), moreButton(items.length, isOpen, setOpen)];
+	const kept = items.filter((item, index) => index < first || isTroubled(item));
+	if (kept.length === items.length) return [items, null];
+	return [isOpen ? items : kept, moreButton(items.length, isOpen, setOpen)];
 }
 
-/** The rows that a table of `total` rows shows until it is unfolded. */
-export function folded<T>(rows: readonly T[], isTroubled: (row: T) => boolean, total = rows.length): readonly T[] {
-	return total <= FEW_ROWS ? rows : rows.filter(isTroubled).slice(0, TROUBLED_ROWS);
-}
-
-/** Returns the rows of a long table that need attention, and a button that shows all rows. */
+/** Returns all troubled rows of a long table, a few notable ones if there is room, and a button that shows the rest. */
 export function useFolded<T>(
 	rows: readonly T[],
 	isTroubled: (row: T) => boolean,
-): readonly [readonly T[], VNode | null] {
-	const [isOpen, setOpen] = useState(false);
-	const first = folded(rows, isTroubled);
-	return [isOpen ? rows : first, first.length === rows.length ? null : moreButton(rows.length, isOpen, setOpen)];
+	isNotable = (_row: T): boolean => false,
+): Folded<T> {
+	const room = Math.max(0, FEW_ROWS - rows.filter(isTroubled).length);
+	const notable = rows.filter((row) => !isTroubled(row) && isNotable(row)).slice(0, room);
+	return useFirst(rows, 0, (row) => rows.length <= FEW_ROWS || isTroubled(row) || notable.includes(row));
 }
 
 /** Counts the rows by their state, as in "2 down · 48 up". */

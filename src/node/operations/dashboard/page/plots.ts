@@ -1,15 +1,17 @@
-/** Margin and gas over time. */
+/** Margin and gas over time, and the deadlines that lost sectors. */
 import { html } from 'htm/preact';
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
-import type { TrendPoint } from '../api.ts';
-import { chart, useDays } from './chart.ts';
-import { duration, number } from './format.ts';
-import { card, empty } from './parts.ts';
+import type { PartitionBar, Trend, TrendPoint, Window } from '../api.ts';
+import { barStyle, chart, colorOf, useDays } from './chart.ts';
+import { compact, count, duration, number, sum, utc } from './format.ts';
+import { outcomeText } from './last-day.ts';
+import { card, empty, pollNote, table, tag, useFirst } from './parts.ts';
+import { pastPanel } from './past-detail.ts';
 import { usePoll } from './poll.ts';
 
 const REFRESH_MS = 5_000;
-const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 interface Measure {
 	readonly title: string;
@@ -17,57 +19,113 @@ interface Measure {
 	readonly value: (point: TrendPoint) => number | null;
 	readonly format: (value: number) => string;
 	readonly axis: uPlot.Axis;
+	readonly marks: typeof LOSSES;
 }
+
+/** Bars behind the line. `height` is a share of the plot's. */
+const LOSSES = [
+	{ label: 'missed', unit: 'partition', tone: 'critical', height: 1, value: ({ missed }: TrendPoint) => missed },
+	{ label: 'skipped', unit: 'sector', tone: 'warning', height: 0.3, value: ({ skipped }: TrendPoint) => skipped },
+];
 
 const MEASURES: readonly Measure[] = [
 	{
 		title: 'Margin to the close',
-		label: 'Smallest margin',
-		value: ({ marginMs, missed }) => (missed > 0 ? 0 : marginMs),
+		label: 'smallest margin',
+		value: ({ marginMs }) => marginMs,
 		format: duration,
 		axis: { incrs: [1, 5, 15, 30, 60, 120, 300, 600, 1800, 7200, 36_000].map((seconds) => seconds * 1000) },
+		marks: LOSSES,
 	},
-	{
-		title: 'Gas per message',
-		label: 'Mean gas',
-		value: ({ gas }) => gas,
-		format: (gas) => COMPACT.format(gas),
-		axis: {},
-	},
+	{ title: 'Gas per message', label: 'mean gas', value: ({ gas }) => gas, format: compact, axis: {}, marks: [] },
 ];
 
-export function Plots({ theme }: { theme: string }): VNode {
+const nameOf = ({ miner, deadline }: Window): string => `${miner} deadline ${deadline}`;
+
+export function Plots({ theme, partitions }: { theme: string; partitions: readonly PartitionBar[] }): VNode {
 	const [days, ranges] = useDays();
-	const { data } = usePoll(`api/trend/${days}`, REFRESH_MS);
-	if (data === undefined) return card('History', ranges, empty('Loading the history.'));
-	const { totals, feeFil, points } = data;
-	if (points.length === 0) return card('History', ranges, empty('No proof of this mesh has landed in this period.'));
-	return card(
-		'History',
-		ranges,
-		html`<p class="muted">${number(totals.landed + totals.posted)} on chain · ${number(totals.missed)} missed · ${COMPACT.format(feeFil)} FIL in fees for the proofs that the mesh sent</p>
-		<div class="plots">${MEASURES.map((measure) => plot(measure, points, theme))}</div>`,
-	);
+	const [opened, open] = useState<Window | null>(null);
+	const polled = usePoll(`api/trend/${days}`, REFRESH_MS);
+	const [shown, more] = useFirst(polled.data?.troubles ?? [], 5);
+	if (polled.data === undefined) return card('History', ranges, pollNote(polled));
+	const { points, troubles, troubleCount } = polled.data;
+	const link = (window: Window): VNode =>
+		html`<button class="plain link" onClick=${() => open(window)}>${nameOf(window)}</button>`;
+	const troubleTable = table('Deadlines with losses', shown, {
+		Deadline: link,
+		Time: ({ wallMs }) => utc(wallMs),
+		Loss: (past) => tag(past.missed > 0 ? 'critical' : 'warning', outcomeText(past)),
+	});
+	const listed = `These are the newest ${troubles.length} of ${number(troubleCount)} deadlines with losses.`;
+	return card('History', ranges, [
+		pollNote(polled),
+		html`<p class="muted">${totalsText(polled.data, partitions)}</p>`,
+		points.length > 0 && html`<div class="plots">${MEASURES.map((one) => plot(one, points, theme, open))}</div>`,
+		opened && pastPanel(opened, () => open(null)),
+		troubleTable,
+		more,
+		shown.length === troubles.length &&
+			troubles.length < troubleCount &&
+			empty(`${listed} \`poster-node history\` has all.`),
+	]);
 }
 
-function plot({ title, label, value, format, axis }: Measure, points: readonly TrendPoint[], theme: string): VNode {
+function totalsText(
+	{ totals, feeFil, points, troubles }: Trend,
+	partitions: readonly PartitionBar[],
+): ComponentChildren {
+	// The history records a miss only when a reorg can no longer undo it. The open partitions show it sooner.
+	const isRecorded = (bar: PartitionBar): boolean =>
+		troubles.some(({ miner, close, missed }) => miner === bar.miner && close === bar.close && missed > 0);
+	const fresh = partitions.filter((bar) => bar.kind === 'post' && bar.phase === 'missed' && !isRecorded(bar)).length;
+	const onChain = totals.landed + totals.posted;
+	if (onChain + totals.missed + fresh === 0) return 'No proof has landed in this period.';
+	return [
+		`${count(onChain, 'partition')} on chain`,
+		`${number(totals.missed + fresh)} missed${fresh > 0 ? ` (${number(fresh)} not final yet)` : ''}`,
+		`${count(
+			sum(points, ({ skipped }) => skipped),
+			'sector',
+		)} skipped`,
+		`${compact(feeFil)} FIL in fees for the proofs that the mesh sent`,
+	].join(' · ');
+}
+
+function plot(measure: Measure, points: readonly TrendPoint[], theme: string, open: (window: Window) => void): VNode {
+	const { title, label, value, format, axis, marks } = measure;
 	const values = points.map(value);
 	const known = values.filter((one) => one !== null);
 	const range =
 		known.length === 0 ? 'no data' : [...new Set([Math.min(...known), Math.max(...known)].map(format))].join(' to ');
+	const pointAt = (index: number): TrendPoint => points[index] as TrendPoint;
 	const seriesIn = (element: HTMLElement): uPlot.Series[] => {
-		const stroke = getComputedStyle(element).accentColor;
+		const bars = marks.map(
+			(mark): uPlot.Series => ({
+				...barStyle(colorOf(mark.tone, element), [0.7, 6, 3]),
+				label: mark.label,
+				scale: 'share',
+				value: (_plot, _height, _series, index) =>
+					index === null ? '--' : count(mark.value(pointAt(index)), mark.unit),
+			}),
+		);
+		const stroke = colorOf('busy', element);
 		const dots = { show: points.length < 60, fill: stroke };
 		const legend = (_plot: uPlot, one: number | null): string => (one === null ? '--' : format(one));
-		return [{ label, stroke, width: 1.5, spanGaps: true, points: dots, value: legend }];
+		return [...bars, { label, stroke, width: 1.5, spanGaps: true, points: dots, value: legend }];
 	};
+	const heights = marks.map((mark) => points.map((point) => (mark.value(point) > 0 ? mark.height : null)));
 	const drawn = chart({
-		data: [points.map(({ wallMs }) => wallMs / 1000), values],
+		data: [points.map(({ wallMs }) => wallMs / 1000), ...heights, values],
 		theme,
 		padSeconds: 120,
 		minTop: 1000,
 		axis: { ...axis, values: (_plot, ticks) => ticks.map(format) },
 		seriesIn,
+		pick: { nameAt: (index) => nameOf(pointAt(index).worst), open: (index) => open(pointAt(index).worst) },
 	});
-	return html`<div><h3>${title} <small>${range}</small></h3>${drawn}</div>`;
+	const keys = marks.map((mark) => html`<span class="key ${mark.tone}">${mark.label}</span>`);
+	return html`<div>
+		<div class="heading"><h3>${title} <small>${range}</small></h3><div class="aside">${keys}</div></div>
+		${drawn}
+	</div>`;
 }

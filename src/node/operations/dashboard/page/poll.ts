@@ -7,14 +7,15 @@ const RETRY_MS = 2_000;
 
 export interface Polled<T> {
 	readonly state: 'loading' | 'live' | 'disconnected' | 'refused';
-	/** The last good response. */
-	readonly data?: T;
+	/** The last good response. It is dropped when the node refuses the token. */
+	readonly data?: T | undefined;
 }
 
 export function usePoll<Path extends keyof DashboardApi>(path: Path, intervalMs: number): Polled<DashboardApi[Path]> {
 	const [polled, setPolled] = useState<Polled<DashboardApi[Path]>>({ state: 'loading' });
 	useEffect(() => {
 		let isActive = true;
+		setPolled({ state: 'loading' });
 		const poll = async (): Promise<void> => {
 			while (isActive) {
 				const next = await request(path);
@@ -35,7 +36,8 @@ async function request<Path extends keyof DashboardApi>(path: Path): Promise<Pol
 		const headers = { authorization: `Bearer ${location.hash.slice(1)}` };
 		const response = await fetch(path, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
 		if (response.ok) return { state: 'live', data: await response.json() };
-		return { state: response.status === 400 || response.status === 401 ? 'refused' : 'disconnected' };
+		const isRefused = response.status === 400 || response.status === 401;
+		return isRefused ? { state: 'refused', data: undefined } : { state: 'disconnected' };
 	} catch {
 		return { state: 'disconnected' };
 	}
