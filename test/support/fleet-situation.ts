@@ -4,6 +4,7 @@ import { delaysFor } from '../../src/node/monitoring/alarms/delays.ts';
 import { incidentsOf } from '../../src/node/monitoring/alarms/describe.ts';
 import { mergeIncidents } from '../../src/node/monitoring/alarms/incident.ts';
 import { Judge } from '../../src/node/monitoring/verdict/judge.ts';
+import { WINNING } from '../../src/node/monitoring/verdict/path/miner-path.ts';
 import { connectionsOf } from '../../src/node/operations/control/connections.ts';
 import { statusReport } from '../../src/node/operations/control/views.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -67,7 +68,9 @@ export function fleetSituation() {
 	const clock = new ManualClock();
 	const reads = members.filter(({ roles }) => roles.includes('storage')).map(({ id }) => ['storage', id]);
 	const owed = ({ roles }) =>
-		roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : [['submission', 'f3sender']];
+		roles.includes('prover')
+			? [['proof', 'gpu0'], ['proof', WINNING], ['spool', ''], ...reads]
+			: [['submission', 'f3sender']];
 	const passed = ([step, target]) => ({ step, target, passed: true, wallMs: -MINUTE, validMs: 10 * MINUTE });
 	const steps = new Map(members.map((one) => [one.id, owed(one).map(passed)]));
 	const modeOf = (id) => MODES[id % MODES.length];

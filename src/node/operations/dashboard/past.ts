@@ -9,7 +9,7 @@ import { limits } from '../../../domain/limits.ts';
 import { deadlineText } from '../../monitoring/alarms/describe.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { PastEvent } from '../../monitoring/observations/history/past-event.ts';
-import { gatherMs, type HistoryRow, shownSkips } from '../../monitoring/observations/history/row.ts';
+import { gatherMs, type HistoryRow, shownSkips, skipsOnChain } from '../../monitoring/observations/history/row.ts';
 
 /** One occurrence of a deadline, which its close identifies. */
 export type Window = Pick<HistoryRow, 'miner' | 'deadline' | 'close'>;
@@ -34,11 +34,6 @@ export interface PastDetail {
 	/** What the alarms blamed for a miss or for skips. Null if they blamed nothing. */
 	readonly cause: string | null;
 	readonly events: readonly NearbyEvent[];
-}
-
-/** The sectors that the partition's proof on chain has skipped. A proof that has not landed costs none. */
-export function skipsOnChain(row: HistoryRow): number {
-	return row.outcome === 'landed' || row.outcome === 'posted' ? (shownSkips(row) ?? 0) : 0;
 }
 
 /** Keeps the order of the rows. Requests of the miner software belong to no deadline, and are left out. */

@@ -1,6 +1,6 @@
 /** Reduces the history to the points of the margin and gas plots, and to the deadlines that lost sectors. */
-import type { HistoryReport, HistoryRow } from '../../monitoring/observations/history/row.ts';
-import { type PastDeadline, pastDeadlines, skipsOnChain, type Window } from './past.ts';
+import { type HistoryReport, type HistoryRow, skipsOnChain } from '../../monitoring/observations/history/row.ts';
+import { type PastDeadline, pastDeadlines, type Window } from './past.ts';
 
 /** Points per series in a dashboard plot. */
 export const DASHBOARD_POINTS = 400;

@@ -9,7 +9,7 @@
 import type { Clock } from '../../../../ports/clock.ts';
 import type { Store } from '../../../../ports/store.ts';
 import { EventLog } from './events.ts';
-import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey, shownSkips } from './row.ts';
+import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey, skipsOnChain } from './row.ts';
 import { Table, type TableKind } from './table.ts';
 
 const PARTITIONS: TableKind<HistoryRow> = {
@@ -35,8 +35,7 @@ export class History extends Table<HistoryRow> {
 		const rows = this.byTime().filter((row) => row.wallMs >= sinceWallMs && (miner ?? row.miner) === row.miner);
 		const totals = { proven: 0, missed: 0, posted: 0, landed: 0 };
 		for (const { outcome } of rows) totals[outcome]++;
-		const onChain = rows.filter(({ outcome }) => outcome === 'landed' || outcome === 'posted');
-		const skippedSectors = onChain.reduce((sum, row) => sum + (shownSkips(row) ?? 0), 0);
+		const skippedSectors = rows.reduce((sum, row) => sum + skipsOnChain(row), 0);
 		return { totals, skippedSectors, rows: rows.slice(Math.max(0, rows.length - limit)) };
 	}
 }

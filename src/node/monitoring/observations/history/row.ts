@@ -123,3 +123,8 @@ export function shownSkips({ kind, outcome, skipped, postedSkips }: HistoryRow):
 	// unknown.
 	return kind === 'request' ? skipped || null : skipped;
 }
+
+/** The sectors that the partition's proof on chain has skipped. A proof that has not landed costs none. */
+export function skipsOnChain(row: HistoryRow): number {
+	return row.outcome === 'landed' || row.outcome === 'posted' ? (shownSkips(row) ?? 0) : 0;
+}

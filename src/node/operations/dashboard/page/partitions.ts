@@ -53,7 +53,11 @@ export function Partitions({ partitions, epoch, chainAgeMs }: Snapshot): VNode {
 	);
 	if (partitions.length === 0) {
 		const idle = 'Nothing is due. Proving starts 20 epochs before a deadline opens.';
-		return card('Open partitions', null, empty(epoch < 0 ? 'This node knows of no partition.' : idle));
+		return card(
+			'Open partitions',
+			oldChainTag(chainAgeMs),
+			empty(epoch < 0 ? 'This node knows of no partition.' : idle),
+		);
 	}
 	const byLabel = Map.groupBy(
 		partitions.map(phaseOf).sort((a, b) => a[1] - b[1]),
