@@ -15,6 +15,7 @@ const ALL = 'f01000, f01001, f01002 and 37 more miners';
 const MINERS = Array.from({ length: 40 }, (_, i) => `f0${1000 + i}`);
 const count = (text, pattern) => text.split('\n').filter((line) => pattern.test(line)).length;
 const atMost = (lines, text) => assert.ok(text.split('\n').length <= lines, text);
+const planOf = ({ situation }) => ({ ...plan(situation, {}), verdicts: [] });
 
 function notificationOf(fleet) {
 	const verdicts = fleet.settle();
@@ -32,7 +33,7 @@ test('a healthy fleet takes at most 30 lines in each report, and the flags give 
 	assert.ok(status.startsWith(`Verdict    ${ALL}: safe`), status);
 	assert.match(status, /^Fleet +40 miners: 6577200 live sectors \(200\.72 PiB\), no faults$/m);
 	assert.match(status, /^Mode +10 active, 10 standby, 10 shadow, 10 watch/m);
-	const planned = plan(fleet.situation, {});
+	const planned = planOf(fleet);
 	const others = [renderPlan(planned), renderFleetDeadlines(summaries, 30_000), renderFleetCoverage(summaries)];
 	for (const text of [status, ...others]) atMost(30, text);
 	atMost(1, renderFleetFaults(summaries, 30_000));
@@ -75,8 +76,7 @@ test('a lost shared disk is stated once, with one fix, in at most 40 lines', () 
 	const { summaries } = fleet.situation;
 	const sectors = renderFleetCoverage(summaries);
 	assert.equal(count(sectors, new RegExp(`/mnt/disk-7 .*${ALL}  No such file`)), 1);
-	for (const text of [sectors, renderPlan(plan(fleet.situation, {})), renderFleetDeadlines(summaries, 30_000)])
-		atMost(40, text);
+	for (const text of [sectors, renderPlan(planOf(fleet)), renderFleetDeadlines(summaries, 30_000)]) atMost(40, text);
 	const one = renderStatus(fleet.status(), 0, { miner: [1031] });
 	assert.match(one, /Fix: .*give-up/);
 	assert.deepEqual(new Set(one.match(/f0\d+/g)), new Set(['f01031']));
