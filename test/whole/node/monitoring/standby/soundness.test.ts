@@ -99,6 +99,8 @@ for (const [witness, caller, two, sent] of sweep(1, [
 ] as const)) {
 	test(`if ${witness} covers a restart of our node beside old faults, it sends ${sent} proofs`, SWEPT, async () => {
 		using world = await start(caller, [ONE, two]);
+		// After a gap, only a whole batch goes first.
+		world.machine('one').hardware.proveMs = EPOCH_MS;
 		await inject(world, 'disk-unmounted /old');
 		world.callers[0].parts.at(1)?.kill();
 		await world.runTo(challenge + 2);
