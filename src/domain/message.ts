@@ -60,3 +60,6 @@ export interface Gas {
 export interface IncludedGas extends Gas {
 	readonly cid: CidText;
 }
+
+/** Lower exit codes come from the VM and not from the actor. For example, 10 may mean that the full node's state is damaged. */
+export const FIRST_ACTOR_EXIT = 16;

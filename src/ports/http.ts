@@ -21,6 +21,8 @@ export interface Posted {
 	readonly type: string;
 	/** The target of a redirect. */
 	readonly location?: string | undefined;
+	/** The header `Retry-After`. */
+	readonly retryAfter?: string | undefined;
 	readonly body: Buffer<ArrayBuffer>;
 	/** This machine's address on the route to the server. */
 	readonly localAddress: string | undefined;

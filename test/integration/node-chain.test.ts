@@ -24,7 +24,13 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 	const miners = [{ miner: MINER, sender }];
 	const follower = new ChainFollower(
 		{ ...ports, chain: bench.following },
-		{ views: bench.newReader(enqueue), miners: () => miners, readsPool: true, enqueue },
+		{
+			views: bench.newReader(enqueue),
+			miners: () => miners,
+			readsPool: true,
+			whyNoneServes: () => bench.chain.whyNoneServes,
+			enqueue,
+		},
 	);
 	const submitter = bench.newSubmitter(enqueue);
 	t.after(async () => {

@@ -15,6 +15,7 @@ export interface NodeRequest {
 export interface NodeAnswer {
 	readonly status?: number;
 	readonly location?: string;
+	readonly retryAfter?: string;
 	/** Defaults to JSON. */
 	readonly type?: string;
 	/** Sent as is; an object is sent as JSON. */
@@ -79,8 +80,12 @@ export async function scriptedNode(script: NodeScript, port = 0): Promise<Script
 		const call: NodeRequest = { id, method: method.replace('Filecoin.', ''), params, authorization, headers };
 		requests.push(call);
 		if (script.call === undefined) throw new Error(`no answer is scripted for ${method}`);
-		const { status = 200, location, type = 'application/json', body } = await script.call(call);
-		response.writeHead(status, { 'content-type': type, ...(location && { location }) });
+		const { status = 200, location, retryAfter, type = 'application/json', body } = await script.call(call);
+		response.writeHead(status, {
+			'content-type': type,
+			...(location && { location }),
+			...(retryAfter && { 'retry-after': retryAfter }),
+		});
 		response.end(typeof body === 'string' || body instanceof Uint8Array ? body : JSON.stringify(body));
 	}
 }

@@ -206,7 +206,7 @@ export type Event =
 			readonly nextNonce: number;
 			/** Estimated by executing the call at the head. */
 			readonly gas: Gas;
-			/** The estimate timed out, so `gas` rests on the expected gas. */
+			/** The estimate failed, so `gas` rests on the expected gas. */
 			readonly isPredicted?: boolean;
 	  }
 	/** Answer to one entry of `request-proofs`. The proof is verified. */
@@ -226,6 +226,7 @@ export type Event =
 				/** The predicted gas limit of each declared partition's next proof. */
 				readonly proofGas: readonly number[];
 				readonly gas: Gas;
+				readonly isPredicted?: boolean;
 			} | null;
 			/** The sender's nonce in the state from which the faults were read. */
 			readonly actorNonce: number;
@@ -252,7 +253,14 @@ export type Event =
 	/**
 	 * Answer to `push`. `code` is null if the mpool has the message. `detail` is the full node's reason for rejecting it.
 	 */
-	| { readonly type: 'pushed'; readonly cid: CidText; readonly code: string | null; readonly detail?: string }
+	| {
+			readonly type: 'pushed';
+			readonly cid: CidText;
+			readonly code: string | null;
+			readonly detail?: string;
+			/** Another message has the nonce, or this one has already landed. */
+			readonly isLostRace?: boolean;
+	  }
 	/**
 	 * Answer to `search`. `lookup` is null if neither the message nor a replacement is on chain at `epoch`, which is -1
 	 * if the search failed. `posted` reflects the state right after the including tipset.

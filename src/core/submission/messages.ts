@@ -119,11 +119,16 @@ export function isInMpool({ sender: { pool } }: ChainView, { inMpool, seenInMpoo
 }
 
 /**
- * The epoch of the miner's local view, or -1. Message timers use only this epoch, because a false epoch from peers
+ * The epoch of the miner's local view, or -1. Message timers use only local epochs, because a false epoch from peers
  * could delay a message past the close.
  */
 export function viewEpoch({ chain }: Uses<'chain'>, { item }: Target): number {
 	return chain.views.get(item.miner)?.epoch ?? -1;
+}
+
+/** The epoch of the local full node's head, which is later than the view's while reads are slow or fail. */
+export function headEpoch(state: Uses<'chain'>, target: Target): number {
+	return Math.max(viewEpoch(state, target), state.clock.own?.epoch ?? -1);
 }
 
 /** A message for the partition that has landed or still can. */

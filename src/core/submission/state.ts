@@ -124,6 +124,8 @@ export interface Progress {
 	retryEpoch: number;
 	/** How often preparing or pushing a message failed. */
 	rejections: number;
+	/** The sender's fault as last seen by `wouldFailAgain`, and the epoch in which it changed. */
+	senderFault: { readonly text: string; readonly sinceEpoch: number } | null;
 	/** Why nothing has been sent yet. Shown to the operator. */
 	reason: string;
 	readonly skipChecks: SkipChecks;
@@ -187,6 +189,7 @@ function createProgress(): Progress {
 		readyEpoch: null,
 		retryEpoch: -1,
 		rejections: 0,
+		senderFault: null,
 		reason: 'no-result',
 		skipChecks: { open: null, attempts: new SortedMap() },
 		fallback: null,

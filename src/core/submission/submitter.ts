@@ -37,6 +37,8 @@ export function driveSubmissions(state: SubmissionContext): void {
 		const reason = whyViewUnusable(state, view);
 		if (reason !== null) {
 			for (const partition of unpostedOf(state, view)) progressOf(state, partition).reason = reason;
+			// A message that is already signed needs no usable view.
+			if (maySend(view)) repushMissing(state, view);
 			continue;
 		}
 		const sender = senderAt(state, address);

@@ -9,7 +9,7 @@
  */
 
 import { minerAddress } from '../../codec/chain/address.ts';
-import type { Code, Facts } from '../../domain/alarms.ts';
+import type { Alarm, Code, Facts } from '../../domain/alarms.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
@@ -45,6 +45,12 @@ export function carriesProof({ submission }: Pick<Message, 'submission'>): boole
 	return submission.call.kind === 'submit-post';
 }
 
+/** Marks an alarm about a message as one about a recovery, which has until the fault cutoff and not until the close. */
+export function recoveryFacts({ miner, deadline }: Recovery['item']): Alarm['facts'] {
+	const title = 'A recovery cannot be declared';
+	return { miner: minerAddress(miner), deadline, method: 'DeclareFaultsRecovered', title };
+}
+
 export function raiseTargetAlarm<C extends Code>(
 	state: Uses<'partitions'>,
 	code: C,
@@ -52,8 +58,7 @@ export function raiseTargetAlarm<C extends Code>(
 	facts: Facts<C>,
 ): void {
 	if (item.kind === 'recovery') {
-		const location = { miner: minerAddress(item.miner), deadline: item.deadline, method: 'DeclareFaultsRecovered' };
-		raiseAlarm(state, code, item.id, { ...location, ...facts });
+		raiseAlarm(state, code, item.id, { ...recoveryFacts(item), ...facts });
 	} else {
 		raisePartitionAlarm(state, code, item.id, facts);
 	}

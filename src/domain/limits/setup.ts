@@ -4,7 +4,7 @@ import { KIB } from './units.ts';
 export const setupLimits = {
 	/** Timeout of each question that `init` asks a full node, a miner or the GPU driver. An operator is waiting. */
 	discoveryMs: 10_000,
-	/** How long `init` and `evaluate` wait for a rate limit. A public endpoint may count the calls of a whole minute. */
+	/** How long a full node's rate limit may refuse every call before that is an outage. A public endpoint may count the calls of a whole minute. */
 	rateLimitMs: 90_000,
 	/** Maximum size of a join request. */
 	joinRequestBytes: KIB,

@@ -13,8 +13,9 @@ import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
+import { ask } from './ask.ts';
 import { badResponse, isRpcError, mostInformative } from './errors.ts';
-import { ask, type Failover, retryRateLimited } from './failover.ts';
+import type { Failover } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** Pushed messages for which the node remembers which full nodes have accepted them. */
@@ -110,8 +111,7 @@ export class Broadcast {
 		} as const;
 		if (!offers.has(endpoint)) offers.set(endpoint, undefined);
 		try {
-			const send = () => this.#failover.use(endpoint, () => ask(endpoint, request, this.#signal));
-			const answer = await retryRateLimited(this.#ports.clock, send, endpoint.timeoutMs, this.#signal);
+			const answer = await this.#failover.use(endpoint, () => ask(endpoint, request, this.#signal));
 			if (answer !== cid) throw badResponse(method, `${answer} is not the CID of the message that was pushed`);
 		} catch (error) {
 			if (!isRpcError(error, ALREADY_POOLED)) {

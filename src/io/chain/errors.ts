@@ -7,6 +7,7 @@ import type { Step } from '../../domain/setup.ts';
 import { failureOf } from '../../internet/connections.ts';
 import { ProxyError } from '../../internet/proxy-rules.ts';
 import { type Answer, answerText, isWebPage } from '../../internet/server-text.ts';
+import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { INVALID_PARAMS, METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
@@ -17,6 +18,8 @@ const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const TOKEN_SOURCES =
 	'Lotus has `lotus auth create-token --perm PERMISSION`, Forest has `forest-cli auth create-token --perm PERMISSION`, and Venus writes ~/.venus/token at every start.';
 const NEW_TOKEN = `Save a new token in the token_file of that full node under [chain]. It needs read permission, or write for a submitter with a key file, or sign for wallet = "node". ${TOKEN_SOURCES} Forest's tokens expire after two months unless you set --expire-in.`;
+const FAILING_ADVICE =
+	"Check the full node's log. If this address is a load balancer, list each daemon behind it in chain.url and chain.fallback instead, and run `poster-node reload`.";
 /** JSON-RPC's own code, and Ankr's for a method that it has disabled. */
 const MISSING_METHOD_CODES: readonly unknown[] = [METHOD_NOT_FOUND, -32075];
 const ERROR_TEXT_MAX = 2000;
@@ -71,9 +74,11 @@ export function isRpcError(error: unknown, text: RegExp): error is PosterError {
  * it would hide why the full node that has the method failed.
  *
  * A failed execution comes first. If a sick full node's error hid it, we would pay for a message that we know will fail.
+ * A full node with damaged state fails the execution too, so the actor's own refusal goes before that.
  */
 export function mostInformative(all: readonly unknown[]): unknown {
-	const execution = all.find((error) => isRpcError(error, EXECUTION_FAILED));
+	const executions = all.filter((error) => isRpcError(error, EXECUTION_FAILED));
+	const execution = executions.find(actorRefusal) ?? executions.find(isOutOfGas) ?? executions[0];
 	if (execution !== undefined) return execution;
 	const errors = all.every(isMissingMethod) ? all : all.filter((error) => !isMissingMethod(error));
 	const of = (...codes: string[]): unknown => errors.find((error) => isPosterError(error, ...codes));
@@ -99,10 +104,22 @@ export function unreachable(url: string, cause: Error): PosterError {
 	});
 }
 
-export function rateLimited(method: string, why: string): PosterError {
+export function rateLimited(method: string, why: string, retryAfterMs = 0): PosterError {
 	return new PosterError('chain-unreachable', `a rate limit of the full node refused ${method}: ${why}`, {
 		advice: 'Raise the limit of the gateway or proxy, or add another full node to chain.fallback.',
-		meta: { method, isRateLimited: true },
+		meta: { method, isRateLimited: true, retryAfterMs },
+	});
+}
+
+export function throttled(url: string, cause: PosterError): PosterError {
+	const message = `the full node at ${url} limits our rate, which slows every call. Example: ${cause.message}`;
+	return new PosterError('chain-rpc', message, { cause, advice: cause.advice, meta: { url, optional: true } });
+}
+
+export function slow(url: string, evidence: string): PosterError {
+	return new PosterError('chain-rpc', `the full node at ${url} is slow: it ${evidence}`, {
+		advice: "Check the full node's load and disk, or add another one to chain.fallback.",
+		meta: { url, optional: true },
 	});
 }
 
@@ -139,12 +156,13 @@ export function missingWanted(url: string, methods: readonly string[]): PosterEr
 }
 
 export function flaky(url: string, cause: PosterError): PosterError {
-	return new PosterError('chain-rpc', `the full node at ${url} fails some calls at random. Example: ${cause.message}`, {
-		cause,
-		advice:
-			"Check the full node's log. If this address is a load balancer, list each daemon behind it in chain.url and chain.fallback instead, and run `poster-node reload`.",
-		meta: { url, optional: true },
-	});
+	const message = `the full node at ${url} fails some calls at random. Example: ${cause.message}`;
+	return new PosterError('chain-rpc', message, { cause, advice: FAILING_ADVICE, meta: { url, optional: true } });
+}
+
+export function failing(url: string, cause: PosterError): PosterError {
+	const message = `the full node at ${url} fails too many calls to serve a deadline. Example: ${cause.message}`;
+	return new PosterError('chain-rpc', message, { cause, advice: FAILING_ADVICE, meta: { url } });
 }
 
 export function unusableState(url: string, method: string, cause: Error): PosterError {

@@ -13,7 +13,8 @@ import type { TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { ask, type Failover } from './failover.ts';
+import { ask } from './ask.ts';
+import type { Failover } from './failover.ts';
 import type { Method } from './methods.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
@@ -29,8 +30,6 @@ interface Tip extends TipSet {
 }
 
 export class ForkChoice {
-	/** How many epochs each full node was behind the heaviest head at their last comparison. */
-	readonly lags = new WeakMap<RpcEndpoint, number>();
 	readonly #failover: Failover;
 	readonly #clock: Clock;
 	#followed: { readonly endpoint: RpcEndpoint; readonly replaced: AbortController } | undefined;
@@ -68,30 +67,26 @@ export class ForkChoice {
 		followed.replaced.abort();
 	}
 
-	/** Updates the list of forks. A candidate that does not answer is neither in sync nor out of sync. */
+	/** Records each full node's lag and fork. A candidate that does not answer is neither in sync nor out of sync. */
 	async #compare(
 		candidates: readonly RpcEndpoint[],
 		signal: AbortSignal,
 	): Promise<{ readonly firstInSync?: RpcEndpoint | undefined; readonly outOfSync: readonly RpcEndpoint[] }> {
 		if (candidates.length === 1) return { outOfSync: [] };
-		const { forks } = this.#failover;
 		const answers = await Promise.all(candidates.map((endpoint) => this.#readTip(endpoint, 'ChainHead', [], signal)));
 		const tips = answers.filter((tip) => tip !== undefined);
 		const [heaviest, ...others] = tips.toSorted(
 			(a, b) => Number(b.parentWeight - a.parentWeight) || b.height - a.height,
 		);
 		if (heaviest === undefined) return { outOfSync: [] };
-		for (const { endpoint, height } of tips) this.lags.set(endpoint, heaviest.height - height);
+		for (const { endpoint, height } of tips) endpoint.health.lagEpochs = heaviest.height - height;
 		// A node that alone has answered was compared with nobody, so it may still be on a lighter fork.
-		if (others.length > 0) forks.delete(heaviest.endpoint);
+		if (others.length > 0) heaviest.endpoint.health.heavierUrl = undefined;
 		await Promise.all(others.map((tip) => this.#updateFork(tip, heaviest, signal)));
-		// The list may have been replaced meanwhile.
-		const { endpoints } = this.#failover;
-		for (const [lighter, heavier] of forks) {
-			if (!endpoints.includes(lighter) || !endpoints.includes(heavier)) forks.delete(lighter);
-		}
 		const outOfSync = tips
-			.filter(({ endpoint, height }) => forks.has(endpoint) || height < heaviest.height - limits.headBehindEpochs)
+			.filter(
+				({ endpoint, height }) => endpoint.health.heavierUrl || height < heaviest.height - limits.headBehindEpochs,
+			)
 			.map(({ endpoint }) => endpoint);
 		return { firstInSync: tips.find(({ endpoint }) => !outOfSync.includes(endpoint))?.endpoint, outOfSync };
 	}
@@ -112,8 +107,8 @@ export class ForkChoice {
 		// full node did not deliver its own ancestor.
 		const isTooLight = tip.parentWeight < heaviestAncestor.parentWeight;
 		const hasOtherAncestor = ancestor !== undefined && ancestor.key.join() !== heaviestAncestor.key.join();
-		if (isTooLight || hasOtherAncestor) this.#failover.forks.set(tip.endpoint, heaviest.endpoint);
-		else if (ancestor !== undefined) this.#failover.forks.delete(tip.endpoint);
+		if (isTooLight || hasOtherAncestor) tip.endpoint.health.heavierUrl = heaviest.endpoint.url;
+		else if (ancestor !== undefined) tip.endpoint.health.heavierUrl = undefined;
 	}
 
 	/** Returns undefined if the full node does not deliver the tipset in time. */

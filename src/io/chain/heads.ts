@@ -66,9 +66,9 @@ export async function* followHeads(
 	let candidates = failover.fromCurrent;
 	let failures = 0;
 	while (!signal.aborted) {
-		const slowLast = candidates.toSorted((a, b) => Number(failover.isSlow(a)) - Number(failover.isSlow(b)));
+		const impairedLast = candidates.toSorted((a, b) => Number(isImpaired(a)) - Number(isImpaired(b)));
 		/** Aborts when this round must give way to another full node. That is not a failure. */
-		const switched = await forkChoice.choose(slowLast, signal);
+		const switched = await forkChoice.choose(impairedLast, signal);
 		const endpoint = failover.current;
 		const startedAt = clock.now();
 		try {
@@ -117,8 +117,8 @@ async function* subscribeOrPoll(
 		// With several full nodes, the subscription ends regularly, so that we return to the preferred one.
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
 		for await (const changes of subscribeHeads(clock, endpoint, silenceMs, signal)) {
-			// Calls have timed out on this node and moved to another one. Its next head must not move them back.
-			if (failover.isSlow(endpoint) && failover.current !== endpoint) break;
+			// Calls have failed on this node and moved to another one. Its next head must not move them back.
+			if (isImpaired(endpoint) && failover.current !== endpoint) break;
 			// Read state from the node that sent the tipset. Another node may not have it yet.
 			failover.prefer(endpoint);
 			polled.last = undefined;
@@ -156,6 +156,11 @@ async function* pollHeads(
 		}
 		await pause(clock, intervalMs, signal);
 	}
+}
+
+/** A full node that is down is not passed over, because the comparison of heads shows whether it is back. */
+function isImpaired({ health }: RpcEndpoint): boolean {
+	return ['degraded', 'unfit'].includes(health.status.state);
 }
 
 async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {

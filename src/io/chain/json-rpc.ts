@@ -67,6 +67,7 @@ async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
 		status,
 		type: headers['content-type'] ?? '',
 		location: headers.location,
+		retryAfter: headers['retry-after'],
 		body: Buffer.concat(chunks),
 		localAddress,
 	};

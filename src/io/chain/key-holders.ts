@@ -8,7 +8,8 @@
 import { readBoolean } from '../../codec/json-read.ts';
 import { expected, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { ask, type ChainRequest, type Failover } from './failover.ts';
+import { ask, type ChainRequest } from './ask.ts';
+import type { Failover } from './failover.ts';
 import { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** The URLs of the only full nodes to ask for a key. Undefined if every full node should have it. */
@@ -16,8 +17,6 @@ export type LendersOf = (address: string) => readonly string[] | undefined;
 
 interface KeyHoldersParts {
 	readonly failover: Pick<Failover, 'endpoints' | 'current' | 'call'>;
-	/** The full nodes that were found on the wrong network. */
-	readonly refused: ReadonlySet<RpcEndpoint>;
 	readonly lendersOf: LendersOf | undefined;
 	readonly signal: AbortSignal;
 }
@@ -52,11 +51,11 @@ export class KeyHolders {
 
 	/** Undefined if no wallet has the key. If one of them could not be asked, it rejects instead. */
 	async #firstWithKey(address: string, endpoints: readonly RpcEndpoint[]): Promise<RpcEndpoint | undefined> {
-		const { failover, refused, signal } = this.#parts;
+		const { failover, signal } = this.#parts;
 		const request = { ...walletHas(address), timeoutMs: limits.chainOthersMs };
 		let failure: PosterError | undefined;
 		for (const endpoint of endpoints) {
-			if (refused.has(endpoint) && endpoint !== failover.current) continue;
+			if (endpoint.health.wrongNetwork && endpoint !== failover.current) continue;
 			const answer = await ask(endpoint, request, signal).catch(expected);
 			if (answer === true) return endpoint;
 			if (answer !== false) failure ??= answer;

@@ -37,19 +37,21 @@ import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
+import { ask, BRIEF_CALL_MS, type ChainRequest } from './ask.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
 import { badResponse, rpcError } from './errors.ts';
-import { ask, BRIEF_CALL_MS, type ChainRequest, Failover, retryRateLimited } from './failover.ts';
+import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
-import { HealthCheck } from './health-check.ts';
+import type { Fault, FullNodeHealth } from './health.ts';
+import { checkHealth } from './health-check.ts';
 import { openSocket, post } from './json-rpc.ts';
 import { KeyHolders, type LendersOf, walletHas } from './key-holders.ts';
 import { searchMessage } from './message-search.ts';
 import { WINDOWED_POST_CHALLENGE_SEED } from './method-check.ts';
 import type { Method } from './methods.ts';
-import { NETWORK_NAME, NetworkCheck } from './network-check.ts';
+import { checkNetwork, NETWORK_NAME } from './network-check.ts';
 import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
@@ -75,7 +77,7 @@ export interface LotusChainOptions {
 	readonly endpoints: readonly EndpointOptions[];
 	/** Full nodes on any other network are not used. Undefined accepts every network. */
 	readonly network?: string;
-	/** Timeout of one call, and how long a call waits for a rate limit. */
+	/** Timeout of one call. */
 	readonly timeoutMs?: number;
 	readonly lendersOf?: LendersOf;
 }
@@ -92,8 +94,6 @@ export class LotusChain implements StateSource {
 	readonly #failover: Failover;
 	readonly #forkChoice: ForkChoice;
 	readonly #broadcast: Broadcast;
-	readonly #network: NetworkCheck;
-	readonly #health: HealthCheck;
 	readonly #keyHolders: KeyHolders;
 	readonly #decoder: BulkDecoder;
 	readonly #closing = new AbortController();
@@ -113,24 +113,32 @@ export class LotusChain implements StateSource {
 		this.#components = components;
 		this.#createEndpoint = (options) =>
 			new RpcEndpoint({ clock, metrics, http, reader: this.#decoder }, options, timeoutMs);
-		this.#network = new NetworkCheck(network, log);
-		const checkNetwork = (endpoint: RpcEndpoint): Promise<void> => this.#network.run(endpoint, signal);
-		const failover = new Failover(endpoints.map(this.#createEndpoint), checkNetwork, { clock, log });
+		const admit = async (endpoint: RpcEndpoint): Promise<void> => {
+			if (network !== undefined) await checkNetwork(endpoint, network, log, signal);
+		};
+		const failover = new Failover(endpoints.map(this.#createEndpoint), admit, { clock, log });
 		this.#failover = failover;
 		this.#forkChoice = new ForkChoice(failover, clock);
 		this.#broadcast = new Broadcast(failover, components, signal);
-		this.#health = new HealthCheck({ failover, forkChoice: this.#forkChoice, clock, signal });
-		this.#keyHolders = new KeyHolders({ failover, refused: this.#network.refused, lendersOf, signal });
+		this.#keyHolders = new KeyHolders({ failover, lendersOf, signal });
 	}
 
 	get hasFallback(): boolean {
 		return this.#failover.endpoints.length > 1;
 	}
 
-	/** Undefined unless every full node fails too many calls to count as working (flakiness.ts). */
-	get whyUnfit(): string | undefined {
-		const reasons = this.#failover.endpoints.map((endpoint) => this.#health.whyUnfit(endpoint));
-		return reasons.includes(undefined) ? undefined : reasons[0];
+	/** Undefined if some full node can serve a deadline. */
+	get whyNoneServes(): Fault | undefined {
+		return this.#failover.whyNoneServes;
+	}
+
+	/** True unless the full node in use is sound. */
+	get isDegraded(): boolean {
+		return this.#failover.current.health.status.state !== 'serving';
+	}
+
+	healthAt(url: string): FullNodeHealth | undefined {
+		return this.#failover.endpoints.find((endpoint) => endpoint.url === url)?.health;
 	}
 
 	/** The program of the full node in use. Undefined until it has answered. */
@@ -151,7 +159,6 @@ export class LotusChain implements StateSource {
 	/** Moves the head subscription and all later calls to these full nodes. */
 	replaceEndpoints(endpoints: readonly EndpointOptions[]): void {
 		this.#failover.replace(endpoints.map(this.#createEndpoint));
-		this.#network.refused.clear();
 		this.#forkChoice.restart();
 	}
 
@@ -160,8 +167,7 @@ export class LotusChain implements StateSource {
 	 * `chain-network`, or the most informative error if all of them fail.
 	 */
 	async admit(): Promise<void> {
-		const admitAll = () => this.#failover.each((endpoint) => this.#failover.admit(endpoint));
-		await retryRateLimited(this.#components.clock, admitAll, this.#failover.current.timeoutMs, this.#closing.signal);
+		await this.#failover.each((endpoint) => this.#failover.admit(endpoint));
 	}
 
 	async close(): Promise<void> {
@@ -205,7 +211,9 @@ export class LotusChain implements StateSource {
 		senders: readonly string[] = [],
 	): ReadonlyMap<string, () => Promise<void>> {
 		const permissionAt = typeof permission === 'string' ? (): string => permission : permission;
-		const check = (endpoint: RpcEndpoint): Promise<void> => this.#health.run(endpoint, permissionAt, senders);
+		const parts = { failover: this.#failover, senders, signal: this.#closing.signal };
+		const check = (endpoint: RpcEndpoint) =>
+			checkHealth(endpoint, { ...parts, permission: permissionAt(endpoint.url) });
 		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}
 
@@ -229,7 +237,7 @@ export class LotusChain implements StateSource {
 	/** Moves to the heaviest chain. Returns the URL of each full node on a lighter fork, with that of a heavier one. */
 	async compareHeads(): Promise<readonly (readonly [lighter: string, heavier: string])[]> {
 		await this.#forkChoice.check(this.#closing.signal);
-		return [...this.#failover.forks].map(([lighter, heavier]) => [lighter.url, heavier.url]);
+		return this.#failover.endpoints.flatMap(({ url, health }) => (health.heavierUrl ? [[url, health.heavierUrl]] : []));
 	}
 
 	tipSetByHeight(height: Epoch, at: TipSetKey): Promise<TipSet> {
@@ -399,8 +407,8 @@ export class LotusChain implements StateSource {
 		// json-rpc.ts repeats a request if its connection is reset. Lotus recognizes the UUID of a message that it has
 		// sent, and returns that message instead of paying for a second one.
 		const params = [lotus.messageToJson(message), sendSpec(maxFee, randomUUID())];
-		const request = { method: 'MpoolPushMessage', params, read: lotus.signedMessageFromJson };
-		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
+		const request = { method: 'MpoolPushMessage', params, read: lotus.signedMessageFromJson, isOnce: true } as const;
+		return this.#failover.use(endpoint, () => ask(endpoint, request, signal));
 	}
 
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {

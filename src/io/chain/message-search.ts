@@ -4,8 +4,9 @@ import { lookupFromJson } from '../../codec/chain/lotus-json-state.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText } from '../../domain/ids.ts';
+import { ask } from './ask.ts';
 import { isRpcError } from './errors.ts';
-import { ask, type Failover } from './failover.ts';
+import type { Failover } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /**

@@ -8,9 +8,8 @@
 import { hex32FromJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
 import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';
 import { isPosterError } from '../../domain/errors.ts';
-import type { Clock } from '../../ports/clock.ts';
+import { ask } from './ask.ts';
 import { isMissingMethod, isRateLimited, missingMethods, missingWanted, unusableState } from './errors.ts';
-import { ask } from './failover.ts';
 import { INVALID_PARAMS } from './json-rpc.ts';
 import { type Method, methodsFor, NEEDED, WANTED } from './methods.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
@@ -20,58 +19,57 @@ const METHOD_CHECK_MS = 6 * 3_600_000;
 /** Domain separation tag of randomness (go-state-types `crypto/randomness.go`). */
 export const WINDOWED_POST_CHALLENGE_SEED = 4;
 
-export class MethodCheck {
-	readonly #clock: Clock;
-	/** When each full node last showed that it has each method. */
-	readonly #foundAt = new WeakMap<RpcEndpoint, Map<string, number>>();
+/** Rejects `chain-rpc` with `meta.methods` if methods are missing or fail, or with the reason why a call got no answer. */
+export async function checkNeededMethods(
+	endpoint: RpcEndpoint,
+	permission: string,
+	signal: AbortSignal,
+): Promise<void> {
+	const { health } = endpoint;
+	const found = health.foundMethods;
+	// If this check gets no answer, the next one starts over, because another server may then have the address.
+	health.foundMethods = new Map();
+	const challengeError = await drawChallenge(endpoint, signal);
+	// A method that has just gone missing means that all earlier answers may be outdated.
+	if (isMissingMethod(challengeError) && found.has('StateGetRandomnessFromBeacon')) found.clear();
+	const required = methodsFor(permission, NEEDED);
+	const missing = await findMissing(endpoint, found, required, (method) => hasMethod(endpoint, method, signal));
+	health.foundMethods = found;
+	if (missing.length > 0) throw missingMethods(endpoint.url, missing);
+	if (challengeError !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', challengeError);
+}
 
-	constructor(clock: Clock) {
-		this.#clock = clock;
-	}
+/** Rejects `chain-rpc` with `meta.methods` and `meta.optional` if wanted methods are missing. */
+export async function checkWantedMethods(
+	endpoint: RpcEndpoint,
+	permission: string,
+	signal: AbortSignal,
+): Promise<void> {
+	const missing = await findMissing(endpoint, endpoint.health.foundMethods, methodsFor(permission, WANTED), (method) =>
+		hasMethod(endpoint, method, signal).catch((error: unknown) => {
+			// A method that is refused or hangs is as useless as one that is missing.
+			if (isPosterError(error) && !isRateLimited(error)) return false;
+			throw error;
+		}),
+	);
+	if (missing.length > 0) throw missingWanted(endpoint.url, missing);
+}
 
-	/** Rejects `chain-rpc` with `meta.methods` if methods are missing or fail, or with the reason why a call got no answer. */
-	async run(endpoint: RpcEndpoint, permission: string, signal: AbortSignal): Promise<void> {
-		const found = this.#foundAt.get(endpoint) ?? new Map<string, number>();
-		// If this check gets no answer, the next one starts over, because another server may then have the address.
-		this.#foundAt.delete(endpoint);
-		const challengeError = await drawChallenge(endpoint, signal);
-		// A method that has just gone missing means that all earlier answers may be outdated.
-		if (isMissingMethod(challengeError) && found.has('StateGetRandomnessFromBeacon')) found.clear();
-		const required = methodsFor(permission, NEEDED);
-		const missing = await this.#findMissing(found, required, (method) => hasMethod(endpoint, method, signal));
-		this.#foundAt.set(endpoint, found);
-		if (missing.length > 0) throw missingMethods(endpoint.url, missing);
-		if (challengeError !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', challengeError);
+/** Tests the methods that were not found recently. */
+async function findMissing(
+	{ clock }: RpcEndpoint,
+	found: Map<Method, number>,
+	methods: readonly Method[],
+	has: (method: Method) => Promise<boolean>,
+): Promise<readonly string[]> {
+	const now = clock.now();
+	const missing: string[] = [];
+	for (const method of methods) {
+		if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < METHOD_CHECK_MS) continue;
+		if (await has(method)) found.set(method, now);
+		else missing.push(method);
 	}
-
-	/** Rejects `chain-rpc` with `meta.methods` and `meta.optional` if wanted methods are missing. Call it after `run`. */
-	async runWanted(endpoint: RpcEndpoint, permission: string, signal: AbortSignal): Promise<void> {
-		const wanted = methodsFor(permission, WANTED);
-		const missing = await this.#findMissing(this.#foundAt.get(endpoint) ?? new Map(), wanted, (method) =>
-			hasMethod(endpoint, method, signal).catch((error: unknown) => {
-				// A method that is refused or hangs is as useless as one that is missing.
-				if (isPosterError(error) && !isRateLimited(error)) return false;
-				throw error;
-			}),
-		);
-		if (missing.length > 0) throw missingWanted(endpoint.url, missing);
-	}
-
-	/** Tests the methods that were not found recently. */
-	async #findMissing(
-		found: Map<string, number>,
-		methods: readonly Method[],
-		has: (method: Method) => Promise<boolean>,
-	): Promise<readonly string[]> {
-		const now = this.#clock.now();
-		const missing: string[] = [];
-		for (const method of methods) {
-			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < METHOD_CHECK_MS) continue;
-			if (await has(method)) found.set(method, now);
-			else missing.push(method);
-		}
-		return missing;
-	}
+	return missing;
 }
 
 /**
@@ -91,7 +89,7 @@ async function drawChallenge(endpoint: RpcEndpoint, signal: AbortSignal): Promis
 /** Lotus, Forest and Venus look a method up before they count its parameters, so a call without any runs nothing. */
 async function hasMethod(endpoint: RpcEndpoint, method: Method, signal: AbortSignal): Promise<boolean> {
 	try {
-		await ask(endpoint, { method, params: [], read: () => undefined, isProbe: true }, signal);
+		await ask(endpoint, { method, params: [], read: () => undefined, isMeantToFail: true }, signal);
 	} catch (error) {
 		if (isMissingMethod(error)) return false;
 		if (!isPosterError(error, 'chain-rpc')) throw error;

@@ -1,5 +1,5 @@
 /**
- * Says of every method that we call on a full node whether a proof needs it. `ask` in failover.ts accepts no other
+ * Says of every method that we call on a full node whether a proof needs it. ask.ts accepts no other
  * method. method-check.ts probes these lists, and the manual names the needed methods.
  *
  * Invariant: a method outside `NEEDED` may fail or hang in every call, and the proofs still land.
@@ -51,6 +51,26 @@ export type Method =
 
 export function isNeeded(method: Method): boolean {
 	return Object.values(NEEDED).some((methods: readonly Method[]) => methods.includes(method));
+}
+
+/** These do not depend on a miner, and cost the full node nothing. So their outcome shows its own health (health.ts). */
+export function isProbe(method: Method): boolean {
+	return method === 'ChainHead' || method === 'StateNetworkName';
+}
+
+/** The steps of a due proof. They go before the reads that every miner needs at every head. */
+const URGENT: readonly Method[] = [
+	...NEEDED.write,
+	...NEEDED.sign,
+	...NEEDED.borrow,
+	'StateMinerDeadlines',
+	'StateMinerSectors',
+	'StateGetRandomnessFromBeacon',
+	'GasEstimateMessageGas',
+];
+
+export function isUrgent(method: Method): boolean {
+	return isProbe(method) || URGENT.includes(method);
 }
 
 type ByPermission = Readonly<Record<'read' | 'write' | 'sign', readonly Method[]>>;

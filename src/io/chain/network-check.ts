@@ -2,8 +2,8 @@
 import { readString } from '../../codec/json-read.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
 import type { Log } from '../../ports/log.ts';
+import { ask, type ChainRequest } from './ask.ts';
 import { wrongNetwork } from './errors.ts';
-import { ask, type ChainRequest } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 export const NETWORK_NAME: ChainRequest<string> = {
@@ -12,28 +12,18 @@ export const NETWORK_NAME: ChainRequest<string> = {
 	read: (result) => readString(result, 'network name'),
 };
 
-export class NetworkCheck {
-	/** The full nodes that have failed the check. They are logged once, although every failover checks them again. */
-	readonly refused = new Set<RpcEndpoint>();
-	readonly #network: string | undefined;
-	readonly #log: Log;
-
-	/** Without a `network`, every full node passes. */
-	constructor(network: string | undefined, log: Log) {
-		this.#network = network;
-		this.#log = log;
-	}
-
-	/** Rejects `chain-network`, or with the reason why the full node does not answer. */
-	async run(endpoint: RpcEndpoint, signal: AbortSignal): Promise<void> {
-		if (this.#network === undefined) return;
-		const found = await ask(endpoint, NETWORK_NAME, signal);
-		if (canonicalNetwork(found) === canonicalNetwork(this.#network)) return;
-		const error = wrongNetwork(endpoint.url, found, this.#network);
-		if (!this.refused.has(endpoint)) {
-			this.refused.add(endpoint);
-			this.#log.error({ error, url: endpoint.url }, 'ignoring a full node on the wrong network');
-		}
-		throw error;
-	}
+/** Rejects `chain-network`, or with the reason why the full node does not answer. */
+export async function checkNetwork(
+	endpoint: RpcEndpoint,
+	network: string,
+	log: Log,
+	signal: AbortSignal,
+): Promise<void> {
+	const { health, url } = endpoint;
+	const found = await ask(endpoint, NETWORK_NAME, signal);
+	const error = canonicalNetwork(found) === canonicalNetwork(network) ? undefined : wrongNetwork(url, found, network);
+	// Every failover checks the full node again, so it is logged only once.
+	if (error && !health.wrongNetwork) log.error({ error, url }, 'ignoring a full node on the wrong network');
+	health.wrongNetwork = error;
+	if (error) throw error;
 }

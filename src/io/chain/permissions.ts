@@ -1,8 +1,8 @@
 /** Finds out what a full node's token permits. */
 import { readList, readString } from '../../codec/json-read.ts';
 import { isPosterError, type PosterError } from '../../domain/errors.ts';
+import { ask } from './ask.ts';
 import { isMissingMethod } from './errors.ts';
-import { ask } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 /** From the weakest to the strongest. A token lists its own and all weaker ones (lotus `cli/auth.go`). */

@@ -1,4 +1,4 @@
-/** Calls one full node over HTTP, with limits on time, response size and concurrency. */
+/** Calls one full node over HTTP, with limits on time and response size. ask.ts adds the queue and the repeats. */
 
 import { raceSignal } from 'race-signal';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -7,10 +7,10 @@ import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
 import { timedOut } from './errors.ts';
+import { FullNodeHealth } from './health.ts';
 import { type BulkResponse, decodeResponse } from './responses.ts';
 import { fullNodeHeaders, postToFullNode } from './rpc-request.ts';
 
@@ -43,8 +43,8 @@ export interface RpcRequest<T> {
 	readonly params: readonly unknown[];
 	/** A function, or a reader that a worker thread can run. For the latter, the caller supplies the result type. */
 	readonly read: ((result: unknown) => T) | Omit<BulkResponse, 'method'>;
-	/** The call is meant to fail, so the metrics do not count its failure. */
-	readonly isProbe?: boolean;
+	/** The metrics do not count such a call's failure. */
+	readonly isMeantToFail?: boolean;
 	/** Replaces the endpoint's timeout. */
 	readonly timeoutMs?: number;
 }
@@ -58,14 +58,10 @@ export class RpcEndpoint {
 	program: FullNodeProgram | undefined;
 	readonly clock: Clock;
 	readonly timeoutMs: number;
-	/** When the backoff from each method ends. See `ask` in failover.ts. */
-	readonly backoffUntil = new Map<string, number>();
-	/** The error of a call that then succeeded when `ask` repeated it. Each health check reads and clears it. */
-	randomFailure: PosterError | undefined;
+	readonly health: FullNodeHealth;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
-	readonly #permits = new Semaphore(limits.chainCalls);
 	#token: string | undefined;
 
 	constructor(components: RpcComponents, { url, version, token, readToken }: EndpointOptions, timeoutMs: number) {
@@ -75,6 +71,7 @@ export class RpcEndpoint {
 		this.#address = { url, ...(version && { version }) };
 		this.url = parsed.label;
 		this.href = parsed.href;
+		this.health = new FullNodeHealth(this.url, this.clock);
 		this.#token = token ?? parsed.token;
 		this.#readToken = readToken ?? (async () => this.#token);
 		this.timeoutMs = timeoutMs;
@@ -101,12 +98,12 @@ export class RpcEndpoint {
 		const timeout = new AbortController();
 		const cancel = clock.after(timeoutMs, () => timeout.abort(timedOut(this.url, method, timeoutMs)));
 		try {
-			const answer = await this.#callQueued(request, AbortSignal.any([signal, timeout.signal]));
+			const answer = await this.#exchange(request, AbortSignal.any([signal, timeout.signal]));
 			metrics.observe('poster_chain_call_seconds', (clock.now() - started) / 1000, { method });
 			return answer;
 		} catch (error) {
 			const reason = isPosterError(error) ? error.code : 'other';
-			if (!request.isProbe) metrics.count('poster_chain_call_failures_total', { method, reason });
+			if (!request.isMeantToFail) metrics.count('poster_chain_call_failures_total', { method, reason });
 			throw isPosterError(error, 'chain-permission') ? await this.renewToken(error) : error;
 		} finally {
 			cancel();
@@ -138,22 +135,6 @@ export class RpcEndpoint {
 		if (token === undefined || token === this.#token) return;
 		await test(new RpcEndpoint(this.#components, { ...this.#address, token }, this.timeoutMs));
 		this.#token = token;
-	}
-
-	/** At most `limits.chainCalls` run at a time. */
-	async #callQueued<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
-		if (this.#permits.queued >= limits.chainCallQueue) {
-			throw new PosterError('chain-timeout', `${this.#permits.queued} calls are already queued for ${this.url}`, {
-				advice: 'The full node cannot keep up. Check its load, or give this node a dedicated one.',
-				meta: { url: this.url, method: request.method },
-			});
-		}
-		const release = await this.#permits.acquire(signal);
-		try {
-			return await this.#exchange(request, signal);
-		} finally {
-			release();
-		}
 	}
 
 	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {

@@ -73,7 +73,8 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			},
 			hasMessages: (miner) => core.hasPendingMessages(miner),
 			epochMs: () => chain.blockDelaySeconds * 1000,
-			whyUnfit: () => chain.whyUnfit,
+			isDegraded: () => chain.isDegraded,
+			whyNoneServes: () => chain.whyNoneServes,
 			enqueue,
 		},
 	);

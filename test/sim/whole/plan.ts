@@ -119,7 +119,8 @@ export function drawPlan(seed: number): Plan {
 	// Provers assume that a caller's request has the time of mainnet, and order it, choose its engine and call its
 	// proof overdue by that.
 	const usesRequestTime = (isTimed && kind in { ...WORKER_FAULTS, ...ENGINE_FAULTS }) || FAULTS[kind].stallsProofs;
-	const epochMs = layout.caller !== undefined && usesRequestTime ? 30_000 : EPOCH_MS;
+	const hasDelays = faults.some(({ kind, place }) => FAULTS[kind].needsRealEpochs?.(...place.split(' ')));
+	const epochMs = hasDelays || (layout.caller !== undefined && usesRequestTime) ? 30_000 : EPOCH_MS;
 	if (isTimed && FAULTS[kind].passes?.(layout, ...taken) && random.chance(600)) {
 		const passing = { faults: [{ ...faults[0], epoch: CHALLENGE - 1 }], passEpoch: drawPassEpoch(random, layout) };
 		return { seed, layout: { ...layout, machines, startEpoch, epochMs }, old, ...passing, repair: 'by itself' };

@@ -114,7 +114,7 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	const nonce = nextNonce(state, view, event.nextNonce);
 	if (event.batch === null || !mayLand(event.epoch, recovery.item.close)) return;
 	if (hasNeededProof(view, nonce) || !isFenced(state, recovery, view, event.actorNonce, nonce)) return;
-	const { declarations, proofGas: proofs, gas } = event.batch;
+	const { declarations, proofGas: proofs, gas, isPredicted } = event.batch;
 	// The partitions' next proofs cost far more than the declaration, and they are sent at least 70 epochs later.
 	const expense = {
 		what: 'the proof that follows the recovery',
@@ -127,7 +127,7 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	const prices = { baseFee: view.baseFee, marketPremium: max(view.marketPremium ?? 0n, gas.premium) };
 	const shortfall = findShortfall(expense, prices, view.sender);
 	if (shortfall !== null) noteShortfall(state, recovery, shortfall);
-	else signNew(state, view, recovery, { call: { kind: 'declare-recovered', declarations }, nonce, gas });
+	else signNew(state, view, recovery, { call: { kind: 'declare-recovered', declarations }, nonce, gas, isPredicted });
 }
 
 /**

@@ -14,12 +14,13 @@ import type { Diagnosis } from '../../../domain/alarms.ts';
 import { findShortfall, pricesText, priceText } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView } from '../../api.ts';
-import { raiseAlarm, updateAlarm } from '../../runtime/index.ts';
+import { alarmFacts, clearAlarm, raiseAlarm, updateAlarm } from '../../runtime/index.ts';
 import { gasOf, tipOf } from '../fees/fee-policy.ts';
 import { firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from '../messages.ts';
 import { hasOwnersGap } from '../nonces/nonces.ts';
 import { isBorrowed } from '../schedule/modes.ts';
 import type { Message, Sender, SubmissionContext, Uses } from '../state.ts';
+import { carriesProof, recoveryFacts } from '../targets.ts';
 
 const RELAY_FIX = {
 	advice: "Check the full node's connections, or add another full node to [chain] fallback.",
@@ -27,13 +28,19 @@ const RELAY_FIX = {
 } as const;
 
 export function reportStuck(state: SubmissionContext, view: ChainView, sender: Sender): void {
-	const [first] = pendingMessages(state, view);
+	const pending = pendingMessages(state, view);
+	const [first] = pending;
 	if (first === undefined) return;
 	const waited = view.epoch - firstSeen(state, first);
 	const needsOperator = hasOwnersGap(view, sender);
 	if (waited < limits.stuckAlarmEpochs && !needsOperator) return;
 	const diagnosis = needsOperator ? explainOwnersGap(view) : whyStuck(state, view, first);
-	const facts = { sender: first.sender, nonce: first.nonce, next: view.sender.nonce, epochs: waited, ...diagnosis };
+	const recovery = pending.some(carriesProof) ? undefined : state.recoveries.get(first.submission.work);
+	const place = { sender: first.sender, nonce: first.nonce, next: view.sender.nonce };
+	const facts = { ...(recovery && recoveryFacts(recovery.item)), ...place, epochs: waited, ...diagnosis };
+	// A proof that now waits too may have less time than the recovery.
+	const wasRecovery = alarmFacts(state, 'submission-stuck', stuckSubject(first))?.method !== undefined;
+	if (wasRecovery && recovery === undefined) clearAlarm(state, 'submission-stuck', stuckSubject(first));
 	raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
 	updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
 }

@@ -34,8 +34,11 @@ import { whyModeHolds } from './modes.ts';
 import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { submittersOnTurn } from './turns.ts';
 
-/** A view older than this has an outdated nonce and mpool, and is used for signing only near the close. */
-export const STALE_VIEW_EPOCHS = 2;
+/**
+ * A view older than this is used for signing only near the close. A slow full node needs several epochs for the views
+ * of dozens of miners. Such a view will do, because `prepare` reads the nonce and the partition's state again.
+ */
+export const STALE_VIEW_EPOCHS = 10;
 
 /**
  * Why the view is unsafe to sign on, or null. Without a fresh view and mpool, a nonce may be taken or a partition

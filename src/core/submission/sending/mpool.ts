@@ -24,7 +24,7 @@ import {
 	raiseAlarm,
 	updateAlarm,
 } from '../../runtime/index.ts';
-import { addMessage, messagesFrom, pendingMessages } from '../messages.ts';
+import { addMessage, headEpoch, messagesFrom, pendingMessages } from '../messages.ts';
 import { mayUseNonce } from '../nonces/nonces.ts';
 import { findMismatch } from '../peers/peer-messages.ts';
 import { acceptIfValid, isRefuted } from '../peers/validate.ts';
@@ -44,7 +44,7 @@ export function pushMessage(state: Runtime, message: Message, why: string): void
 
 export function onPushed(
 	state: Uses<'partitions' | 'recoveries' | 'chain' | 'submissions' | 'messages'>,
-	{ cid, code, detail }: EventOf<'pushed'>,
+	{ cid, code, detail, isLostRace }: EventOf<'pushed'>,
 ): void {
 	const message = state.messages.get(cid);
 	if (message === undefined) return;
@@ -56,9 +56,12 @@ export function onPushed(
 	const view = target && state.chain.views.get(target.item.miner);
 	if (target === undefined || view === undefined) return;
 	// Retry a failed push in the next epoch. Repeat a successful one only if the mpool loses the message.
-	message.pushAgainEpoch = view.epoch + (code === null ? landingEpochs(view, target.item.close) : 1);
+	const epoch = headEpoch(state, target);
+	message.pushAgainEpoch = epoch + (code === null ? landingEpochs(view, target.item.close) : 1);
+	// An old view cannot show that the message has landed.
+	const mayHaveLanded = isLostRace === true && view.epoch < epoch;
 	if (code === null) clearAlarm(state, 'submission-refused', target.item.id);
-	else if (detail !== undefined) noteRejection(state, target, code, detail);
+	else if (detail !== undefined && !mayHaveLanded) noteRejection(state, target, code, detail);
 }
 
 /** Counts a failure to prepare or push the target's message. A repeated one raises `submission-refused`. */
@@ -74,7 +77,9 @@ export function noteRejection(
 	progress.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
 	if (progress.rejections < limits.refusalsAlarming) return;
-	const cause = actor ? explainRefusal(actor) : { reason: `The message could not be sent: ${detail}` };
+	const blamesFullNode = code.startsWith('chain-') && !detail.includes('funds');
+	const fix = blamesFullNode && { advice: "Check the full node's log, or add another full node to [chain] fallback." };
+	const cause = actor ? explainRefusal(actor) : { reason: `The message could not be sent: ${detail}`, ...fix };
 	// The actor's reason replaces an earlier cause, such as a timeout.
 	if (actor && alarmFacts(state, 'submission-refused', id)?.exit !== actor.exit)
 		clearAlarm(state, 'submission-refused', id);
@@ -114,12 +119,15 @@ export function repushMissing(
 		if (!mayUseNonce(state, view, message.nonce, message.submission.call)) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
+		// Only a newer view can show that the mpool has lost a message. One that never got there needs no view.
+		const epoch = message.seenInMpool ? view.epoch : headEpoch(state, target);
+		if (headEpoch(state, target) >= target.item.close) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;
-		const step = isOwn ? 0 : rankStep(view.epoch, target.item.close);
+		const step = isOwn ? 0 : rankStep(epoch, target.item.close);
 		// Every other submitter waits at least one step. Check that before computing the rank.
-		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + step)) continue;
+		if (epoch < (message.pushAgainEpoch ?? message.seenEpoch + step)) continue;
 		const rank = rankForMessage(state, message, target);
-		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + rank * step)) continue;
+		if (epoch < (message.pushAgainEpoch ?? message.seenEpoch + rank * step)) continue;
 		pushMessage(state, message, rank === 0 ? 'not-in-pool' : 'fallback');
 	}
 }

@@ -19,7 +19,7 @@ import { markPosted, type Partition } from '../../deadlines/index.ts';
 import { emit } from '../../runtime/index.ts';
 import { proofToSend } from '../content/fallback.ts';
 import { estimatedGas, expectedGas, noteEstimate } from '../fees/gas.ts';
-import { viewEpoch } from '../messages.ts';
+import { headEpoch, viewEpoch } from '../messages.ts';
 import { nextNonce } from '../nonces/nonces.ts';
 import { currentHold } from '../schedule/holds.ts';
 import { whyNotSign, whyViewUnusable } from '../schedule/readiness.ts';
@@ -120,7 +120,8 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 		commitRandomness: event.commitRandomness,
 	};
 	const nonce = nextNonce(state, view, event.nextNonce);
-	signNew(state, view, partition, { call: { kind: 'submit-post', params }, nonce, gas: event.gas });
+	const { gas, isPredicted } = event;
+	signNew(state, view, partition, { call: { kind: 'submit-post', params }, nonce, gas, isPredicted });
 }
 
 /** True if what the full node has just read contradicts the view on which the message was started. */
@@ -128,13 +129,15 @@ function isViewOutdated(state: SubmissionContext, partition: Partition, event: E
 	return (
 		event.randomness !== partition.item.randomness ||
 		partition.localView !== 'agrees' ||
-		!mayLand(event.epoch, partition.item.close) ||
+		!mayLand(Math.max(event.epoch, headEpoch(state, partition)), partition.item.close) ||
 		hasNewMpoolMessage(state, partition, event.pool)
 	);
 }
 
 function isStillReady(state: SubmissionContext, partition: Partition, view: ChainView, sender: Sender): boolean {
-	return whyViewUnusable(state, view) === null && whyNotSign(state, partition, view, sender) === null;
+	// The answer is newer than the view. If the view's age voided it, a slow full node would prepare for ever.
+	const isUsable = [null, 'old-view'].includes(whyViewUnusable(state, view));
+	return isUsable && whyNotSign(state, partition, view, sender) === null;
 }
 
 /**
@@ -170,6 +173,7 @@ export function onPrepareFailed(
 	if (target === undefined || isEstimate) return;
 	if (isRecovery(target)) target.preparing = false;
 	// A rejection is likely to repeat for a while. A full node that did not answer may be back at the next head.
-	progressOf(state, target).retryEpoch = viewEpoch(state, target) + (refused ? limits.refusedRetryEpochs : 1);
+	// The retry waits for a view of a later head, because a borrowed sender's message may have been sent all the same.
+	progressOf(state, target).retryEpoch = headEpoch(state, target) + (refused ? limits.refusedRetryEpochs : 1);
 	noteRejection(state, target, code, detail, actor);
 }

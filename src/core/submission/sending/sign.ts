@@ -9,10 +9,13 @@
  * 1 with the same nonce. So alpha discards its own message, and prepares partition 0 again for nonce 8.
  */
 
+import { equalBytes } from '../../../codec/cbor.ts';
+import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import type { Submission } from '../../../codec/mesh/submission.ts';
 import { findShortfall, max } from '../../../domain/fees.ts';
 import type { CidText } from '../../../domain/ids.ts';
-import type { MinerCall } from '../../../domain/message.ts';
+import { limits } from '../../../domain/limits.ts';
+import { FIRST_ACTOR_EXIT, type MinerCall } from '../../../domain/message.ts';
 import type { ChainView, EffectOf, EventOf } from '../../api.ts';
 import { nameOf, selfHasRole, senderOf } from '../../membership/index.ts';
 import { emit, logDecision } from '../../runtime/index.ts';
@@ -22,6 +25,7 @@ import {
 	addMessage,
 	compareMessages,
 	currentMessages,
+	headEpoch,
 	isLive,
 	pendingMessages,
 	trackedMessagesOf,
@@ -35,15 +39,25 @@ import { isRecovery, raiseTargetAlarm, targetOf } from '../targets.ts';
 import { isUrgent } from '../timing.ts';
 import { noteRejection, noteShortfall, pushMessage } from './mpool.ts';
 
+/** Without an estimate, a call that the actor has refused on chain is paid for this often in all. */
+const PAID_REFUSALS = 2;
+
+type NewMessage = Pick<EffectOf<'sign'>, 'call' | 'nonce' | 'gas'> & { readonly isPredicted?: boolean | undefined };
+
 /** Prices a message from its estimate and has it signed. One that cannot pay takes no nonce, and is tried again. */
 export function signNew(
 	state: SubmissionContext,
 	view: ChainView,
 	target: Target,
-	{ call, nonce, gas: estimate }: Pick<EffectOf<'sign'>, 'call' | 'nonce' | 'gas'>,
+	{ call, nonce, gas: estimate, isPredicted }: NewMessage,
 ): void {
 	const { id: work, miner } = target.item;
 	const sender = senderAt(state, view.sender.address);
+	if (isPredicted && wouldFailAgain(state, view, target, call)) {
+		sender.busy = null;
+		progressOf(state, target).retryEpoch = view.epoch + limits.refusedRetryEpochs;
+		return;
+	}
 	const { gas, leastPremium } = firstBid(state, view, target, nonce, estimate);
 	const spending = { target, nonce, gasLimit: gas.limit };
 	const canLand = mayLandAt(view, gas) && gas.premium >= leastPremium;
@@ -61,6 +75,26 @@ export function signNew(
 	// The full node assigns a borrowed sender's free nonces (nonces.ts).
 	const assigned = !mayUseNonce(state, view, nonce, call) && { assignsNonce: true };
 	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas, ...assigned });
+}
+
+/**
+ * An estimate shows for free that the actor refuses a call. Without one we find out by paying, so we stop until
+ * something changes: the call, the sender or the sender's fault. `submission-fails` has told the operator by then.
+ */
+function wouldFailAgain(state: SubmissionContext, view: ChainView, target: Target, call: MinerCall): boolean {
+	const progress = progressOf(state, target);
+	// The figures of a shortfall change with every base fee.
+	const text = view.sender.fault?.code ?? view.sender.fault?.reason ?? '';
+	progress.senderFault ??= { text, sinceEpoch: -1 };
+	if (progress.senderFault.text !== text) progress.senderFault = { text, sinceEpoch: view.epoch };
+	const { sinceEpoch } = progress.senderFault;
+	const { params } = encodeMinerCall(call);
+	const refused = trackedMessagesOf(state, target)
+		.filter(({ status }) => status.name === 'failed' && status.exitCode >= FIRST_ACTOR_EXIT)
+		.filter(
+			({ seenEpoch, submission }) => seenEpoch >= sinceEpoch && equalBytes(submission.signed.message.params, params),
+		);
+	return refused.length >= PAID_REFUSALS;
 }
 
 /**
@@ -109,7 +143,8 @@ export function onSigned(state: SubmissionContext, { submission }: EventOf<'sign
 		if (replaced !== undefined) sender.replaceFailedEpoch = viewEpoch(state, target);
 		return;
 	}
-	const message = addMessage(state, target, submission);
+	// Counted from an old view, the message would seem stuck from the start.
+	const message = addMessage(state, target, submission, headEpoch(state, target));
 	message.proofCheck = 'passed';
 	message.signatureCheck = 'passed';
 	acceptIfValid(state, submission.cid, message);

@@ -54,6 +54,8 @@ export const incidentFields = z.object({
 	error: text.optional(),
 	/** The index of the first deadline that it affects. */
 	deadline: z.number().optional(),
+	/** Set if it concerns the declaration of that deadline's recovery, which must land before the fault cutoff. */
+	isRecovery: z.boolean().optional(),
 	/** The size of the problem, such as a number of sectors. */
 	count: z.number().optional(),
 	/** The part of a count of faulty sectors that is declared recovered. */

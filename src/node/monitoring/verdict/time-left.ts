@@ -97,7 +97,7 @@ function lastEpochOf(forecast: Forecast, miner: ActorId, { causes, stopsAll, has
 	const stopping = causes.filter((cause) => !hiding.includes(cause) || (stopsAll && brokenBy(cause) !== null));
 	return Math.min(
 		...hiding.map((cause) => lastToRead(forecast, path, cause, lacksSectors)),
-		...stopping.map((cause) => lastToProve(forecast, path, cause)),
+		...stopping.map((cause) => (cause.isRecovery ? lastToDeclare : lastToProve)(forecast, path, cause)),
 		...(hasRescue ? stopping.map((cause) => lastToRescue(forecast, path, cause)) : []),
 	);
 }
@@ -148,6 +148,12 @@ function lastToProve(forecast: Forecast, path: PlannedPath, cause: Incident): nu
 	// The forecast finds no last epoch if the slots that it takes to be working can make all proofs. But the alarm says
 	// that proving has stopped. So we assume that no proof starts before the repair.
 	return last === Infinity && step === 'slots' ? soonest(forecast, windows, () => 'proving') : last;
+}
+
+function lastToDeclare(_forecast: Forecast, { summary, situation }: PlannedPath, { deadline = -1 }: Incident): number {
+	const cutoff = summary?.deadlines[deadline]?.faultCutoff;
+	if (summary === undefined || cutoff === undefined) return Infinity;
+	return cutoff + shiftPast(situation.epoch, cutoff, summary.provingPeriod);
 }
 
 /** Only in watch mode do the proofs wait for the rescue. In the other modes, the mesh makes them anyway. */

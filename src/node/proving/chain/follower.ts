@@ -17,6 +17,7 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
+import type { Fault } from '../../../io/chain/health.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -24,8 +25,8 @@ import { type HeadReads, SenderReads } from './sender-reads.ts';
 import { SharedMpool } from './shared-mpool.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
-/** Miners whose state is read concurrently. */
-export const CHAIN_MINERS_AT_ONCE = 8;
+/** Miners whose state is read concurrently. On a slow full node, those that start together share one read of the mpool. */
+export const CHAIN_MINERS_AT_ONCE = 64;
 /** Poll ChainHead after this long without contact with the full node. */
 const CHAIN_SILENCE_MS = 5_000;
 /** The delay before a failed read is retried. */
@@ -45,8 +46,10 @@ export interface FollowerOptions {
 	readonly hasMessages?: (miner: ActorId) => boolean;
 	/** The full node's block delay, or 0 if it is unknown. */
 	readonly epochMs?: () => number;
-	/** Why the full nodes count as lost although they answer at times. Reading and sending go on meanwhile. */
-	readonly whyUnfit?: () => string | undefined;
+	/** Undefined while some full node can serve a deadline. Reading goes on either way. */
+	readonly whyNoneServes?: () => Fault | undefined;
+	/** True while the full node in use is slow, limits our rate or fails some calls. */
+	readonly isDegraded?: () => boolean;
 	readonly enqueue: (event: Event) => void;
 }
 
@@ -79,13 +82,13 @@ export class ChainFollower {
 	readonly #reading = new Set<ActorId>();
 	/** The head of each miner's last view, or null if that read failed or is running. */
 	readonly #viewHeads = new Map<ActorId, TipSet | null>();
+	/** Unlike `#viewHeads`, this keeps its head during the next read. */
+	readonly #lastViewHeads = new Map<ActorId, TipSet>();
 	/** The value of `#headCount` when each miner's last read started. */
 	readonly #headCountAtLastRead = new Map<ActorId, number>();
 	/** These two count the heads received and the calls of `refresh`. */
 	#headCount = 0;
 	#refreshCount = 0;
-	#isLost = true;
-	#lastError: string | undefined;
 	readonly #readError: LastingError;
 	readonly #marketError: LastingError;
 	#tasks: Promise<unknown> = Promise.resolve();
@@ -106,17 +109,18 @@ export class ChainFollower {
 	}
 
 	get status(): 'following' | 'lost' {
-		return this.#isLost ? 'lost' : 'following';
+		return this.#head === undefined || this.isUnreachable ? 'lost' : 'following';
 	}
 
-	/** Unlike `status`, this is false while the first read is still running. */
+	/** Unlike `status`, this is false while the first head is on its way. */
 	get isUnreachable(): boolean {
 		return this.error !== undefined;
 	}
 
-	/** Why the full node is unreachable. It holds no token. */
+	/** Why no full node works. It holds no token. Missing methods have their own alarm (full-node-checks.ts). */
 	get error(): string | undefined {
-		return this.#options.whyUnfit?.() ?? (this.#isLost ? this.#lastError : undefined);
+		const error = this.#options.whyNoneServes?.()?.error;
+		return error?.meta['methods'] === undefined ? error?.message : undefined;
 	}
 
 	follows(id: ActorId): boolean {
@@ -125,6 +129,11 @@ export class ChainFollower {
 
 	get head(): TipSet | undefined {
 		return this.#head;
+	}
+
+	/** On a degraded full node, monitoring reads a miner at the head of its last view, whose answers are in the cache. */
+	cheapHead(miner: ActorId): TipSet | undefined {
+		return this.#options.isDegraded?.() ? this.#lastViewHeads.get(miner) : undefined;
 	}
 
 	/** Runs in the background. `fatal` receives unexpected errors. */
@@ -183,7 +192,7 @@ export class ChainFollower {
 				const head = await chain.head();
 				// A head that the subscription delivered during the call may be newer than the reply.
 				if (this.#head === before && head.key.join() !== before?.key.join()) this.#onHead(head);
-				this.#markReachable();
+				this.#noteContact();
 			});
 		}
 	}
@@ -191,7 +200,7 @@ export class ChainFollower {
 	/** While no miner has anything to send, one poll between two heads is enough. */
 	#silenceMs(): number {
 		const { miners, epochMs = () => 0 } = this.#options;
-		const isIdle = !this.#isLost && !miners().some((one) => this.#senders.isBusy(one));
+		const isIdle = this.status === 'following' && !miners().some((one) => this.#senders.isBusy(one));
 		return Math.max(CHAIN_SILENCE_MS, isIdle ? epochMs() / 2 : 0);
 	}
 
@@ -213,14 +222,22 @@ export class ChainFollower {
 		const ids = new Set(miners.map(({ miner }) => miner));
 		for (const removed of new Set(this.#viewHeads.keys()).difference(ids)) {
 			this.#viewHeads.delete(removed);
+			this.#lastViewHeads.delete(removed);
 			this.#headCountAtLastRead.delete(removed);
 		}
 		const { busy } = this.#senderPlanAt(head);
 		const lastRead = ({ miner }: RosterMiner): number => this.#headCountAtLastRead.get(miner) ?? 0;
 		const hasWork = ({ sender }: RosterMiner): number => Number(busy.has(sender));
 		return miners
-			.filter(({ miner }) => !this.#reading.has(miner) && this.#viewHeads.get(miner) !== head)
+			.filter(
+				({ miner }) => !this.#reading.has(miner) && this.#viewHeads.get(miner) !== head && !this.#skips(miner, head),
+			)
 			.sort((a, b) => lastRead(a) - lastRead(b) || hasWork(b) - hasWork(a));
+	}
+
+	#skips(miner: ActorId, head: TipSet): boolean {
+		const hasView = Boolean(this.#viewHeads.get(miner));
+		return hasView && this.#options.isDegraded?.() === true && this.#senders.maySkip(miner, head.height);
 	}
 
 	#senderPlanAt(head: TipSet): HeadReads {
@@ -237,7 +254,9 @@ export class ChainFollower {
 		const mayPoolBeOld = this.#poolRead?.isIdle === true;
 		const refreshCountAtStart = this.#refreshCount;
 		const hasView = await this.#attempt(`f0${miner}`, async () => {
-			const query = { miner, sender, head, pool, isResting: this.#senderPlanAt(head).resting.has(sender) };
+			// A miner that skips heads could miss every turn of its sender.
+			const isResting = this.#senderPlanAt(head).resting.has(sender) && !this.#options.isDegraded?.();
+			const query = { miner, sender, head, pool, isResting };
 			let view = await this.#options.views.read(query);
 			const isIdle = this.#senders.noteIdle(view);
 			if (!isIdle && (query.isResting || mayPoolBeOld)) {
@@ -245,7 +264,8 @@ export class ChainFollower {
 				if (mayPoolBeOld) pool = this.#sharedPool(head);
 				view = await this.#options.views.read({ ...query, pool, isResting: false });
 			}
-			this.#markReachable();
+			this.#noteContact();
+			this.#lastViewHeads.set(miner, head);
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
 		const isComplete = (await pool) !== null && hasView;
@@ -262,7 +282,8 @@ export class ChainFollower {
 		const miners = this.#options.miners().filter(hasSender);
 		if (!this.#options.readsPool || miners.length === 0) return Promise.resolve(EMPTY_POOL);
 		const key = miners.map(({ miner, sender }) => `${miner}/${sender}`).join();
-		const busy = miners.filter((one) => this.#senders.isBusy(one)).map(({ sender }) => sender);
+		const isBusy = (one: RosterMiner): boolean => this.#senders.isBusy(one) && !this.#skips(one.miner, head);
+		const busy = miners.filter(isBusy).map(({ sender }) => sender);
 		const isIdle = busy.length === 0;
 		const last = this.#poolRead;
 		const hasNewWork = last?.isIdle === true && !isIdle;
@@ -291,7 +312,7 @@ export class ChainFollower {
 		return pool;
 	}
 
-	/** Returns false on failure. The full node counts as lost only if it is unreachable or on the wrong network. */
+	/** Returns false on failure. The other views stay valid, unless every full node is down. */
 	async #attempt(what: string, run: () => Promise<void>): Promise<boolean> {
 		try {
 			// A hung full node must not block the release of leases at shutdown.
@@ -305,27 +326,15 @@ export class ChainFollower {
 			this.#ports.metrics.count('poster_chain_failed_total', { code: error.code });
 			setBounded(this.#errors, what, error.message.slice(0, limits.errorChars), 2 * limits.rosterMiners);
 			this.#readError.failed(error, { what, code: error.code }, what);
-			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost(error.message);
+			if (this.#options.whyNoneServes?.()?.state === 'down') this.#invalidateViews();
 			return false;
 		}
 	}
 
-	#markReachable(): void {
-		if (this.#isLost) {
-			this.#ports.log.info({ epoch: this.#head?.height }, 'following the chain');
-			this.#wake.resolve();
-		}
+	#noteContact(): void {
 		// The poll does not run again while heads arrive, so it cannot end its own error.
 		this.#readError.succeeded('ChainHead');
-		this.#isLost = false;
 		this.#lastContactAt = this.#ports.clock.now();
-	}
-
-	#markLost(reason: string): void {
-		if (!this.#isLost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
-		this.#isLost = true;
-		this.#lastError = reason;
-		this.#invalidateViews();
 	}
 
 	/** `chain-lost` invalidates every miner's view, so all of them are read again even if the head has not changed. */
@@ -333,5 +342,6 @@ export class ChainFollower {
 		for (const id of this.#viewHeads.keys()) this.#viewHeads.set(id, null);
 		this.#forgetPool();
 		this.#options.enqueue({ type: 'chain-lost' });
+		this.#wake.resolve();
 	}
 }

@@ -32,18 +32,17 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
  * addresses whose keys its wallet must have.
  *
  * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
- * failed check in a row. If there is only one full node, `chain-lost` and `sender-refused` already report an outage or
- * a missing key, so `full-node-unusable` is then raised only for missing API methods and random failures.
+ * failed check in a row, or when the full node's record (io/chain/health.ts) shows it degraded. If there is only one full
+ * node, `chain-lost` and `sender-refused` already report an outage or a missing key.
  */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
 	permissionFor: (url: string) => string,
 	senders: () => readonly string[] = () => [],
 ): void {
-	/** The full nodes that failed their last check. One failure may be a restart. */
-	const failing = new Set<string>();
+	/** The full nodes of the last round of checks. */
+	let urls: readonly string[] = [];
 	const clear = (url: string): void => {
-		failing.delete(url);
 		alarms.clear('chain-permission', url);
 		alarms.clear('full-node-unusable', url);
 	};
@@ -54,22 +53,22 @@ export function startFullNodeChecks(
 	const update = async (url: string, check: () => Promise<void>, tokenFile?: string): Promise<void> => {
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
-		if (error.code === 'wallet-no-key' && !failing.has(url)) onMissingKey?.();
+		const failedChecks = chain.healthAt(url)?.failedChecks;
+		if (error.code === 'wallet-no-key' && failedChecks === 1) onMissingKey?.();
 		const permission = permissionFor(url);
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// `methods` names the API methods that the full node lacks. `optional` means that proofs can do without them.
 		const { methods, optional } = error.meta;
 		const isReportedElsewhere = !chain.hasFallback && methods === undefined && optional !== true;
-		// An outage says nothing about the token, so that alarm stays as it is.
+		const mayBeRestart = failedChecks === 1;
+		// An outage says nothing about the token or an earlier warning, so those alarms stay as they are.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
 			const override = error.code === 'chain-token' && BAD_TOKEN_FILE;
 			const advice = tokenAdvice(facts.program, permission, tokenFile && shellCommand([tokenFile]));
 			const fix = { advice, ...(tokenFile !== undefined && { path: tokenFile }) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...override, ...fix });
-		} else if (isReportedElsewhere) {
-			alarms.clear('full-node-unusable', url);
-		} else if (failing.has(url)) {
-			const stopsProofs = !chain.hasFallback && optional !== true;
+		} else if (!isReportedElsewhere && !mayBeRestart) {
+			const stopsProofs = methods !== undefined && optional !== true && chain.whyNoneServes !== undefined;
 			const severity = stopsProofs && ({ severity: 'critical' } as const);
 			alarms.raise('full-node-unusable', url, {
 				...facts,
@@ -78,7 +77,6 @@ export function startFullNodeChecks(
 				...severity,
 			});
 		}
-		failing.add(url);
 	};
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
 	const checkMs = (): number => Math.min(TOKEN_CHECK_MS, 2 * epochMs() || TOKEN_CHECK_MS);
@@ -86,7 +84,8 @@ export function startFullNodeChecks(
 		const checks = chain.checks(permissionFor, chain.hasFallback ? senders() : []);
 		const files = tokenFiles();
 		// A reload may have removed a full node.
-		for (const url of failing) if (!checks.has(url)) clear(url);
+		for (const url of urls) if (!checks.has(url)) clear(url);
+		urls = [...checks.keys()];
 		await Promise.all([...checks].map(([url, check], index) => update(url, check, files[index])));
 	});
 	const pauseMs = (): number => Math.max(HEAD_CHECK_MIN_MS, epochMs() / 2);

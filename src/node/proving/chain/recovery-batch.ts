@@ -7,10 +7,10 @@ import { encodeBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { proofGas, shapeOf } from '../../../domain/gas.ts';
+import { proofGas, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
-import type { Gas, SectorDeclaration } from '../../../domain/message.ts';
-import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
+import type { SectorDeclaration } from '../../../domain/message.ts';
+import { actorRefusal, isOutOfGas } from '../../../io/chain/actor-refusal.ts';
 
 /** Parameters of a recovery message. With its other fields it fits `limits.submissionBytes`. */
 export const RECOVERY_BYTES = 30 * 1024;
@@ -46,6 +46,18 @@ export function recoveringProofGas(
 	return proofGas(proven, shape, { recovered });
 }
 
+/**
+ * Predicts the gas limit of a declaration. For each partition, the actor loads the declared sectors and rewrites its
+ * bitfields. A proof that retracts the same declaration does that and more (docs/development/benchmarks.md).
+ */
+export function declarationGas(partitions: readonly PartitionState[], batch: readonly SectorDeclaration[]): number {
+	const gasOf = ({ partition, sectors }: SectorDeclaration): number => {
+		const runs = storedRuns(partitions, partition) + sectors.runCount;
+		return proofGas(sectors, { size: sectors.size, expiryDays: 0, runs }, { retracted: sectors });
+	};
+	return batch.reduce((sum, declaration) => sum + gasOf(declaration), 0);
+}
+
 /** The undeclared sectors among `wanted`, in partition order, as far as they fit in one message. */
 export function nextBatch(
 	deadline: DeadlineIndex,
@@ -72,15 +84,15 @@ export function nextBatch(
  * Estimates the batch's gas. If the actor refuses the batch, tries its halves, so that one partition does not hold up
  * the others. If it refuses them all, the error names a partition in `meta`.
  */
-export async function acceptedPart(
+export async function acceptedPart<Priced>(
 	batch: readonly SectorDeclaration[],
-	estimate: (declarations: readonly SectorDeclaration[]) => Promise<Gas>,
-): Promise<{ readonly declarations: readonly SectorDeclaration[]; readonly gas: Gas }> {
+	estimate: (declarations: readonly SectorDeclaration[]) => Promise<Priced>,
+): Promise<Priced & { readonly declarations: readonly SectorDeclaration[] }> {
 	const untried = [batch];
 	for (let tries = 1; ; tries++) {
 		const declarations = untried.shift() ?? [];
 		try {
-			return { declarations, gas: await estimate(declarations) };
+			return { ...(await estimate(declarations)), declarations };
 		} catch (error) {
 			if (!isPosterError(error) || actorRefusal(error) === undefined || isOutOfGas(error)) throw error;
 			const half = Math.floor(declarations.length / 2);

@@ -105,11 +105,7 @@ export class SenderCheck {
 	/** Has the gas of a trial message estimated. Rejects with the errors of the chain. */
 	rehearseEstimate({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<SenderFault | null> {
 		const estimate = estimateTrialMessage(this.#trialChain, sender, this.maxFee(miner) ?? attoFil(0n), at);
-		return trialFault(
-			estimate,
-			'Gas estimation fails, so proofs use a predicted gas limit and recoveries wait',
-			NODE_FIX,
-		);
+		return trialFault(estimate, 'Gas estimation fails, so messages use a predicted gas limit', NODE_FIX);
 	}
 
 	async #actor({ miner, sender, at, isResting }: SenderQuery): Promise<ActorState | undefined> {
@@ -137,8 +133,8 @@ export class SenderCheck {
 			return null;
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			// The key may well be there, and the next view asks again.
-			if (isUnreachable(error)) return null;
+			// The key may well be there. The next view asks again, and the rehearsal shows whether the wallet signs.
+			if (isUnreachable(error) || error.code === 'chain-rpc' || error.code === 'chain-bad-answer') return null;
 			if (error.code === 'wallet-no-key' && this.#wallet?.needsKey?.(miner) === false) return 'left-to-others';
 			return { reason: error.message, ...(error.advice ? { advice: error.advice, ...stepOf(error) } : WALLET_FIX) };
 		}

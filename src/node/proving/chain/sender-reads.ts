@@ -4,6 +4,9 @@
  * A miner is idle if it has nothing to prove and no message on its way. Otherwise its sender is busy, and is read at
  * every head. The other senders are read in rotation. Between its turns a sender is resting: its last balance and nonce
  * are used again.
+ *
+ * A degraded full node may have no time for even one call per miner and head. The follower then skips a miner for which
+ * nothing is due yet, and so keeps the queue short for those that have a proof to send.
  */
 import type { ChainView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -11,6 +14,9 @@ import type { RosterMiner } from '../../../domain/roster.ts';
 
 /** Senders with nothing to send whose balance is read at one head. They are read in rotation. */
 export const IDLE_SENDERS_PER_HEAD = 4;
+
+/** On a degraded full node, a miner for which nothing is due is read once in this many epochs. */
+const SKIP_EPOCHS = 8;
 
 export interface HeadReads {
 	/** Senders whose nonce in the mpool matters. */
@@ -23,6 +29,8 @@ export class SenderReads {
 	readonly #hasMessages: (miner: ActorId) => boolean;
 	/** The sender of each miner whose last view was idle. */
 	readonly #idle = new Map<ActorId, string>();
+	/** The epoch from which each miner needs a new view, as of its last one. */
+	readonly #dueEpochs = new Map<ActorId, number>();
 	/** The position among the senders at which the rotation continues. */
 	#next = 0;
 
@@ -43,11 +51,20 @@ export class SenderReads {
 		return this.#idle.get(miner) !== sender || this.#hasMessages(miner);
 	}
 
+	/** True if nothing has become due for the miner since its last view. */
+	maySkip(miner: ActorId, epoch: number): boolean {
+		return epoch < (this.#dueEpochs.get(miner) ?? epoch) && !this.#hasMessages(miner);
+	}
+
 	/** Remembers and returns whether the miner has nothing to prove and its sender has no pending message. */
-	noteIdle({ miner, challenges, sender }: ChainView): boolean {
-		const isAllPosted = challenges.every(({ due, posted }) => due.every(({ partition }) => posted?.has(partition)));
+	noteIdle({ miner, epoch, challenges, sender }: ChainView): boolean {
+		const unposted = challenges.filter(({ due, posted }) => due.some(({ partition }) => !posted?.has(partition)));
 		const hasMessageOnItsWay = Boolean(sender.pool?.length) || sender.nonce !== sender.actor?.nonce;
-		const isIdle = isAllPosted && !hasMessageOnItsWay;
+		const last = challenges.at(-1)?.challenge;
+		const nextChallenge = last === undefined ? epoch : last.challenge + (last.close - last.open);
+		const dueEpoch = Math.min(epoch + SKIP_EPOCHS, nextChallenge, ...unposted.map(({ challenge }) => challenge.open));
+		this.#dueEpochs.set(miner, hasMessageOnItsWay ? epoch : dueEpoch);
+		const isIdle = unposted.length === 0 && !hasMessageOnItsWay;
 		if (isIdle) this.#idle.set(miner, sender.address);
 		else this.#idle.delete(miner);
 		return isIdle;

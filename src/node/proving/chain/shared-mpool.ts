@@ -17,6 +17,8 @@ export interface QueueQuery {
 export class SharedMpool {
 	readonly #chain: Chain;
 	#last: { readonly query: QueueQuery; readonly queue: Promise<Queue> } | undefined;
+	/** The readings that are under way. */
+	#running = 0;
 
 	constructor(chain: Chain) {
 		this.#chain = chain;
@@ -24,8 +26,12 @@ export class SharedMpool {
 
 	/** After a failure, call `forget`. */
 	read(query: QueueQuery): Promise<Queue> {
-		if (this.#last === undefined || !isReusable(this.#last.query, query))
-			this.#last = { query, queue: readQueue(this.#chain, query.addresses, query.busy) };
+		if (this.#last !== undefined && isReusable(this.#last.query, query)) return this.#last.queue;
+		// The nonces take one call for each sender, and only show a landed message one epoch sooner. A full node that has not
+		// even finished the last reading would have no time for anything else.
+		const busy = this.#running > 0 ? [] : query.busy;
+		this.#running++;
+		this.#last = { query, queue: readQueue(this.#chain, query.addresses, busy).finally(() => this.#running--) };
 		return this.#last.queue;
 	}
 

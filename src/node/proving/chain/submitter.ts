@@ -16,23 +16,32 @@ import { max } from '../../../domain/fees.ts';
 import { storedRuns } from '../../../domain/gas.ts';
 import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Gas, Message, MinerCall, PostParams } from '../../../domain/message.ts';
+import type { Gas, Message, MinerCall, PostParams, SectorDeclaration } from '../../../domain/message.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
+import { actorRefusal, isBeforeOpening, isLostRace, isOutOfGas } from '../../../io/chain/actor-refusal.ts';
 import { isUnreachable, stepOf } from '../../../io/chain/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';
-import { actorRefusal, isBeforeOpening, isLostRace, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
-import { acceptedPart, type BatchLimits, nextBatch, recoveringProofGas, undeclared } from './recovery-batch.ts';
+import {
+	acceptedPart,
+	type BatchLimits,
+	declarationGas,
+	nextBatch,
+	recoveringProofGas,
+	undeclared,
+} from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
 
 /** A recovery that needs more gas is halved: a quarter of a block, which leaves room for the proofs behind it. */
 const RECOVERY_GAS = 2_500_000_000;
+
+type Priced = Pick<EventOf<'prepared'>, 'gas' | 'isPredicted'>;
 
 export interface SubmitterPorts {
 	readonly chain: Chain;
@@ -133,9 +142,7 @@ export class Submitter {
 			maxSectors = Math.floor(sectorCount / 2);
 			const canHalve = maxSectors > 0;
 			try {
-				const batch = await acceptedPart(declarations, (part) =>
-					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
-				);
+				const batch = await acceptedPart(declarations, (part) => this.#recoveryGas(work, partitions, part, head));
 				if (batch.gas.limit > RECOVERY_GAS && canHalve) continue;
 				// The chain verifies a proof that recovers sectors, so predict what each partition's next proof will need.
 				const proofGas: number[] = [];
@@ -148,6 +155,21 @@ export class Submitter {
 			} catch (error) {
 				if (!canHalve || !isOutOfGas(error)) throw error;
 			}
+		}
+	}
+
+	async #recoveryGas(
+		{ miner }: RecoveryItem,
+		partitions: readonly PartitionState[],
+		declarations: readonly SectorDeclaration[],
+		head: TipSet,
+	): Promise<Priced> {
+		try {
+			return { gas: await this.#estimate(miner, { kind: 'declare-recovered', declarations }, head.key) };
+		} catch (error) {
+			if (actorRefusal(error) !== undefined || isOutOfGas(error)) throw error;
+			this.#ports.log.warn({ error, code: expected(error).code }, 'gas estimation failed; predicting the gas');
+			return this.#predict(miner, declarationGas(partitions, declarations), head);
 		}
 	}
 
@@ -220,7 +242,7 @@ export class Submitter {
 			if (!isPosterError(error)) throw error;
 			this.#logFailure(error, { step: 'push', code: error.code, cid }, signed.message.to);
 			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
-			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
+			this.#options.enqueue({ type: 'pushed', cid, code: error.code, isLostRace: isLostRace(error), ...refusal });
 		}
 	}
 
@@ -301,19 +323,11 @@ export class Submitter {
 
 	/**
 	 * Estimates a proof's gas. Only the actor's refusal stops the message, or a need for more gas than a block has. A
-	 * full node that fails to estimate can still accept a message, so after any other failure we predict the gas, with a
-	 * fee cap that covers twice the base fee. We do the same while its mpool has not seen the opening, because a retry
-	 * would cost standby its lead over the miner software.
-	 *
-	 * The prediction starts from `gasLimit`, which comes from the core's gas model. To correct that model, we take the
-	 * miner's last estimate for a plain proof, which neither skips nor recovers, plus a margin of 25%. Whatever that
-	 * exceeds the model's plain proof by is added. For example, 24 million becomes 30, the model has 26, and we add 4.
+	 * full node that fails to estimate can still accept a message, so after any other failure we predict the gas. We do
+	 * the same while its mpool has not seen the opening, because a retry would cost standby its lead over the miner
+	 * software.
 	 */
-	async #proofGas(
-		{ work, nonce, gasLimit }: EffectOf<'prepare'>,
-		params: PostParams,
-		head: TipSet,
-	): Promise<Pick<EventOf<'prepared'>, 'gas' | 'isPredicted'>> {
+	async #proofGas({ work, nonce, gasLimit }: EffectOf<'prepare'>, params: PostParams, head: TipSet): Promise<Priced> {
 		try {
 			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, head.key, nonce);
 			if (this.#options.isOptimistic(work) && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
@@ -326,14 +340,23 @@ export class Submitter {
 				const facts = { error, code: expected(error).code, work: work.id };
 				this.#ports.log.warn(facts, 'gas estimation failed; predicting the gas');
 			}
-			const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(work.miner) ?? {};
-			const gas = {
-				limit: gasLimit + Math.max(0, Math.ceil(limit * 1.25) - limits.postGas),
-				feeCap: attoFil(max(feeCap, 2n * head.parentBaseFee + premium)),
-				premium: attoFil(premium),
-			};
-			return { gas, isPredicted: true };
+			return this.#predict(work.miner, gasLimit, head);
 		}
+	}
+
+	/**
+	 * `gasLimit` comes from the gas model. To correct that model, we take the miner's last estimate for a plain proof,
+	 * which neither skips nor recovers, plus a margin of 25%. Whatever that exceeds the model's plain proof by is added.
+	 * For example, 24 million becomes 30, the model has 26, and we add 4. The fee cap covers twice the base fee.
+	 */
+	#predict(miner: ActorId, gasLimit: number, head: TipSet): Priced {
+		const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(miner) ?? {};
+		const gas = {
+			limit: gasLimit + Math.max(0, Math.ceil(limit * 1.25) - limits.postGas),
+			feeCap: attoFil(max(feeCap, 2n * head.parentBaseFee + premium)),
+			premium: attoFil(premium),
+		};
+		return { gas, isPredicted: true };
 	}
 
 	/**

@@ -5,18 +5,17 @@ import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { assert, expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { parseSectorSize } from '../../../input/values.ts';
+import { ask } from '../../../io/chain/ask.ts';
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { isUnreachable } from '../../../io/chain/errors.ts';
-import { retryRateLimited } from '../../../io/chain/failover.ts';
+import { isMissingMethod, isUnreachable } from '../../../io/chain/errors.ts';
+import type { Method } from '../../../io/chain/methods.ts';
 import { permissionsOf } from '../../../io/chain/permissions.ts';
 import { programOf } from '../../../io/chain/rpc-endpoint.ts';
-import { createClock } from '../../../io/observe/clock.ts';
 import type { TokenFacts } from '../../base/config/resolve/powers.ts';
-import { type Call, connect, open } from '../../programs/common/connect.ts';
+import { type Call, open } from '../../programs/common/connect.ts';
 import type { Endpoint, Source } from '../../programs/common/findings.ts';
 
 /** Uses the first full node that answers. `signal` ends a wait for a rate limit. Rejects with `chain-…`. */
@@ -26,10 +25,9 @@ export async function connectFullNode(
 ): Promise<{ call: Call; network: string }> {
 	assert(first !== undefined, 'the caller has a full node');
 	try {
-		const once = await connect(first, 'v1');
-		// Another full node is a better answer to a rate limit than a wait.
-		const patienceMs = others.length === 0 ? limits.rateLimitMs : 0;
-		const call: Call = (...request) => retryRateLimited(createClock(), () => once(...request), patienceMs, signal);
+		const endpoint = await open(first, 'v1');
+		endpoint.health.hasAlternative = () => others.length > 0;
+		const call: Call = (method, params, read) => ask(endpoint, { method: method as Method, params, read }, signal);
 		const name = await call('StateNetworkName', [], (result) => readString(result, 'network name'));
 		return { call, network: canonicalNetwork(name) };
 	} catch (error) {
@@ -80,7 +78,7 @@ async function sectorSize(call: Call, miner: string, network: string): Promise<S
 	try {
 		return parseSectorSize(String((await call('StateMinerInfo', [miner, []], minerInfoFromJson)).sectorSize));
 	} catch (error) {
-		if (!isPosterError(error, 'chain-rpc')) throw error;
+		if (!isPosterError(error, 'chain-rpc') || isMissingMethod(error)) throw error;
 		throw new PosterError('config-miner', `the full node on ${network} does not know ${miner}: ${error.message}`, {
 			advice: 'Nothing was changed. Correct or remove that miner, or check that the full node is in sync.',
 		});

@@ -132,11 +132,18 @@ export class Web {
 		return {
 			post: async ({ url, method = 'POST', headers, json, maxBytes, timeoutMs }, signal) => {
 				const sent = { method, headers, body: Buffer.from(JSON.stringify(json) ?? '') };
-				const { status, type = '', body } = await this.send(process, new URL(url), { ...sent, timeoutMs }, signal);
+				const response = await this.send(process, new URL(url), { ...sent, timeoutMs }, signal);
+				const { status, type = '', body, headers: { 'retry-after': retryAfter } = {} } = response;
 				const bytes = Buffer.from(body as string);
 				if (bytes.length > maxBytes) throw new ResponseTooLarge(`the response exceeds ${maxBytes} bytes`);
 				// The caller may move the memory to another thread.
-				return { status, type, body: Buffer.from(new Uint8Array(bytes).buffer), localAddress: process.host };
+				return {
+					status,
+					type,
+					retryAfter,
+					body: Buffer.from(new Uint8Array(bytes).buffer),
+					localAddress: process.host,
+				};
 			},
 			fetch: async (url, { method = 'GET', headers = {}, body = '', signal }) => {
 				const sent = { method, headers: headers as WebRequest['headers'], body: Buffer.from(body as string) };

@@ -20,18 +20,24 @@ import {
 
 const FIL = 10n ** 18n;
 
-const onFullNode = (inject: (fullNode: FullNodeHost) => Repair | Promise<Repair>): FaultKind => ({
-	places: ({ machines }) => [
-		...new Set(
-			machines
-				.filter(({ roles }) => roles.includes('chain'))
-				.flatMap(({ fullNodes = [0] }) => fullNodes.map((index) => `lotus-${index + 1}`)),
-		),
-	],
+const fullNodesOf = ({ machines }: Layout): string[] => [
+	...new Set(
+		machines
+			.filter(({ roles }) => roles.includes('chain'))
+			.flatMap(({ fullNodes = [0] }) => fullNodes.map((index) => `lotus-${index + 1}`)),
+	),
+];
+
+const onFullNode = (inject: (fullNode: FullNodeHost, how?: string) => Repair | Promise<Repair>): FaultKind => ({
+	places: fullNodesOf,
 	codes: ['chain-lost', 'chain-stalled', 'full-node-unusable'],
 	blinds: isAttached,
 	passes: always,
-	inject: (world, name) => inject(world.chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`))),
+	inject: ({ chain }, name, how) =>
+		inject(
+			chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`)),
+			how,
+		),
 });
 
 const RPC_ERROR = { jsonrpc: '2.0', id: 1, error: { code: 1, message: 'loading state: the block was not found' } };
@@ -41,17 +47,47 @@ export const FAILURES = {
 	HTTP: { status: 502, body: 'Bad Gateway' },
 };
 
-/** Fails this many calls in a thousand, with one of the `failures`. */
-export function failAtRandom(fullNode: FullNodeHost, permille: number, failures = Object.values(FAILURES)): Repair {
+/** Fails this many calls in a thousand, with one of the `failures`, after up to `afterMs`. */
+export function failAtRandom(
+	fullNode: FullNodeHost,
+	permille: number,
+	failures = Object.values(FAILURES),
+	afterMs = 0,
+): Repair {
 	const random = Random.of(fullNode.index, 'flaky');
-	return set(fullNode, 'around', async (_, serve) => (random.chance(permille) ? random.pick(failures) : serve()));
+	return set(fullNode, 'around', async (_, serve) => {
+		if (!random.chance(permille)) return serve();
+		if (afterMs > 0) await fullNode.clock.sleep(random.between(afterMs / 2, afterMs));
+		return random.pick(failures);
+	});
 }
 
-/** Half of all calls fail. Its warning ends half an hour after the last failure. */
+/** Refuses the calls above `perMinute` in the last minute, and counts the refused ones too. */
+function limitRate(fullNode: FullNodeHost, perMinute: number, headers = {}): Repair {
+	let times: number[] = [];
+	return set(fullNode, 'around', async (_, serve) => {
+		const now = fullNode.clock.now();
+		times = [...times.filter((time) => time > now - 60_000), now];
+		return times.length > perMinute ? { status: 429, headers, body: 'Too Many Requests' } : serve();
+	});
+}
+
+/** A full node with one of these still takes proofs. All but `flaky` need mainnet's epochs. */
+export const SICKNESSES: Record<string, (fullNode: FullNodeHost) => Repair> = {
+	flaky: (fullNode) => failAtRandom(fullNode, 500),
+	'fails-slowly': (fullNode) => failAtRandom(fullNode, 500, undefined, 10_000),
+	'answers-slowly': (fullNode) => set(fullNode, 'around', (_, serve) => fullNode.clock.sleep(10_000).then(serve)),
+	'limits-rate': (fullNode) => limitRate(fullNode, 100),
+	'limits-rate-with-retry-after': (fullNode) => limitRate(fullNode, 100, { 'retry-after': '60' }),
+};
+
+/** Its place names a full node and a sickness. The warning ends half an hour after the repair. */
 export const FLAKY_FULL_NODE: FaultKind = {
-	...onFullNode((fullNode) => failAtRandom(fullNode, 500)),
+	...onFullNode((fullNode, sickness = 'flaky') => SICKNESSES[sickness](fullNode)),
+	places: (layout) => fullNodesOf(layout).flatMap((name) => Object.keys(SICKNESSES).map((one) => `${name} ${one}`)),
 	blinds: undefined,
 	lingers: true,
+	needsRealEpochs: (_name, sickness) => sickness !== 'flaky',
 };
 
 const needsSigning = ({ roles, hasKeyFiles }: Machine['layout']): boolean =>

@@ -36,6 +36,8 @@ export interface FaultKind {
 	blinds?(layout: Layout): boolean;
 	/** It can pass by itself inside a window, and must then cost nothing if enough time remains. */
 	passes?(layout: Layout, ...place: string[]): boolean;
+	/** Its delays do not follow the epoch, so they need mainnet's epochs. */
+	needsRealEpochs?(...place: string[]): boolean;
 	/** It leaves a record, which a warning may show for long after the repair. */
 	readonly lingers?: boolean;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { UNREAD_HEADS, UNREAD_MS } from '../../../../src/core/deadlines/chain-view.ts';
+import { SLOW_READ_MS, UNREAD_HEADS, UNREAD_MS } from '../../../../src/core/deadlines/chain-view.ts';
 import { view } from '../../../../src/core/poster.ts';
 import { attoFil, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
@@ -10,8 +10,8 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 	const unread = (): readonly string[] =>
 		view(bench.state, bench.now).alarms.flatMap(({ code, subject }) => (code === 'miner-unread' ? [subject] : []));
 	let at = 165;
-	const heads = (count: number): void => {
-		for (let i = 0; i < count; i++) bench.give({ type: 'head', epoch: epoch(++at) });
+	const heads = (count: number, errors = []): void => {
+		for (let i = 0; i < count; i++) bench.give({ type: 'head', epoch: epoch(++at), errors });
 	};
 	const read = (pool: [] | null = []): void => {
 		const sender = { address: 'f1a', nonce: 0, pool };
@@ -25,8 +25,12 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 	read();
 	heads(1);
 	for (let ms = 0; ms < UNREAD_MS; ms += 1_000) bench.second();
-	heads(UNREAD_HEADS - 1);
+	const errors = [{ miner: MINER, error: 'no state' }];
+	heads(UNREAD_HEADS - 1, errors);
 	assert.deepEqual(unread(), []);
+	heads(1, errors);
+	assert.deepEqual(unread(), ['f01000'], 'the other read is only slow');
+	for (let ms = UNREAD_MS; ms < SLOW_READ_MS; ms += 1_000) bench.second();
 	heads(1);
 	assert.deepEqual(unread(), ['f01000', 'f02000']);
 	read(null);
@@ -46,7 +50,7 @@ test("a miner's alarms clear when it leaves the roster", () => {
 	const told = { miner: OTHER_MINER, epoch: epoch(165), challenges: [], baseFee: attoFil(100n), sender };
 	bench.give({ type: 'chain-view', view: told });
 	for (let i = 0; i < UNREAD_HEADS; i++) bench.give({ type: 'head', epoch: epoch(166 + i) });
-	for (let ms = 0; ms < UNREAD_MS; ms += 1_000) bench.second();
+	for (let ms = 0; ms < SLOW_READ_MS; ms += 1_000) bench.second();
 	bench.give({ type: 'head', epoch: epoch(200) });
 	assert.deepEqual(alarms(), ['miner-unread f01000', 'miner-unread f02000', 'sender-refused f02000']);
 	const { roster } = bench.state.roster;

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
 import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { ATTEMPTS } from '../../../../src/io/chain/failover.ts';
+import { ATTEMPTS } from '../../../../src/io/chain/ask.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import { recordedResult } from '../../../support/lotus-replay.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -43,7 +43,8 @@ async function open(t: TestContext, ...answers) {
 	const pushes = () => nodes.map(({ requests }) => requests.filter(({ method }) => method === 'MpoolPush').length);
 	const failed = (count: number) =>
 		until(`${count} calls have failed`, () => metrics.total('poster_chain_call_failures_total') === count);
-	const idle = () => until('no call runs', () => clock.timers === 0);
+	// A call sets its timer only when it has its turn.
+	const idle = () => new Promise(setImmediate).then(() => until('no call runs', () => clock.timers === 0));
 	const afterRead = async () => {
 		await chain.pending([signed.message.from]);
 		await idle();

@@ -261,19 +261,37 @@ test('a balancer that gives every second call to a dead daemon serves every call
 	for (let i = 0; i < 3; i++) await chain.version();
 });
 
-test('a slow failure and a proper answer are not repeated', async (t) => {
-	const node = new FullNode(NETWORK);
+test('a proper answer is not repeated, and nor is a slow failure if a fallback serves', async (t) => {
+	const nodes = [new FullNode(NETWORK), new FullNode(NETWORK)];
 	const clock = new ManualClock();
-	const chain = chainAt(t, [await node.listen(t)], clock);
+	const chain = chainAt(t, await Promise.all(nodes.map((node) => node.listen(t))), clock);
 	await chain.admit();
 	const slowly = (): NodeAnswer => {
 		clock.advance(3_000);
 		return { status: 504, body: '' };
 	};
-	for (node.refuse of [rpcError(1, 'actor not found'), rpcError(-32601, 'no such method'), slowly]) {
-		node.asked();
-		await assert.rejects(chain.version());
-		assert.deepEqual(node.asked(), ['Version']);
+	for (nodes[0].refuse of [rpcError(1, 'actor not found'), rpcError(-32601, 'no such method'), slowly]) {
+		nodes[0].asked();
+		await chain.networkName();
+		assert.deepEqual(nodes[0].asked(), ['StateNetworkName']);
+	}
+});
+
+test('Retry-After pauses every call to that full node, and the fallback takes them meanwhile', async (t) => {
+	const nodes = [new FullNode(NETWORK), new FullNode(NETWORK)];
+	const clock = new ManualClock();
+	const chain = chainAt(t, await Promise.all(nodes.map((node) => node.listen(t))), clock);
+	await chain.admit();
+	nodes[0].refuse = () => ({ status: 429, body: '', retryAfter: '40' });
+	await chain.version();
+	for (const [ms, calls] of [
+		[39_000, 0],
+		[1_000, 1],
+	]) {
+		nodes[0].asked();
+		clock.advance(ms);
+		await chain.permissions();
+		assert.equal(nodes[0].asked().length, calls);
 	}
 });
 

@@ -11,8 +11,8 @@ import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, attoFil, type CidText, cidText, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
+import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../src/io/chain/ask.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../src/io/chain/bulk-decoder.ts';
-import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../src/io/chain/failover.ts';
 import { post } from '../../../../src/io/chain/json-rpc.ts';
 import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
 import { decodeResponse } from '../../../../src/io/chain/responses.ts';
@@ -233,21 +233,22 @@ test('gas estimates, mpool reads and pushes fail over on RPC errors', async (t) 
 test("a sick full node does not hide the actor's refusal that another one returns", async (t) => {
 	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
 	const refusal = 'message execution failed (exit=[ErrIllegalArgument(16)], vm error=[partition already proven])';
-	const scripts = [{ call: failing('ipld: could not find a block') }, { call: failing(refusal) }];
+	const damage = 'message execution failed (exit=[SysErrFatal(10)], vm error=[missing state block])';
+	const scripts = ['ipld: could not find a block', damage, refusal].map((text) => ({ call: failing(text) }));
 	for (const order of [scripts, scripts.toReversed()]) {
 		const { chain } = await open(t, ...order);
 		await assert.rejects(chain.estimateGas(message, attoFil(1n), at), { message: refusal });
 	}
 });
 
-test('only a full timeout shortens the later calls of an optional method', async (t) => {
+test('only two full timeouts in a row shorten the later calls of an optional method', async (t) => {
 	const { nodes } = await open(t, { call: () => hung });
 	const after: Clock['after'] = (_ms, run) => systemClock.after(20, run);
 	const chain = chainOf(t, urlsOf(nodes), limits.chainCallMs, { ...systemClock, after });
 	const timeoutOf = (call: Promise<unknown>) => call.catch(({ meta }) => meta.timeoutMs);
 	// Both reads use ChainGetMessagesInTipset.
 	assert.equal(await timeoutOf(chain.includedGas(at)), BRIEF_CALL_MS);
-	assert.equal(await timeoutOf(chain.includedProofs(miner, at)), limits.chainCallMs);
+	for (let i = 0; i < 2; i++) assert.equal(await timeoutOf(chain.includedProofs(miner, at)), limits.chainCallMs);
 	assert.equal(await timeoutOf(chain.includedProofs(miner, at)), BRIEF_CALL_MS);
 });
 

@@ -8,7 +8,9 @@
  * Example: this node's full node stops at epoch 100, and the node then gets a report of epoch 110 from chain node b.
  * It now answers queries with `chain-unreachable`, so members ask b. If b goes down, it answers from epoch 100 again.
  */
+
 import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { TipSet } from '../../../../domain/chain.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
@@ -23,10 +25,14 @@ import { locateSector, selectSectors } from './reports/sector-search.ts';
 import { type MinerAnswer, omitKnown } from './reports/summary-lists.ts';
 import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
+/** An older head at which polling the miner spares the full node. */
+type CheapHead = (miner: ActorId) => TipSet | undefined;
+
 export class LocalMiners {
 	readonly fullNode: FullNodeWatch;
 	readonly follows: (miner: ActorId) => boolean;
 	readonly #ports: WatchPorts;
+	readonly #cheapHead: CheapHead | undefined;
 	/** A watch is created on first use. `fullNodeAlarms` removes those of miners that are no longer followed. */
 	readonly #watches = new Map<ActorId, MinerWatch>();
 	/** The miners whose last poll failed. A full node can deliver heads and still refuse reads. */
@@ -34,7 +40,8 @@ export class LocalMiners {
 	/** By miner, the epoch of the report that `HealthMonitor` last accepted. It may be another chain node's report. */
 	readonly #usedEpochs = new Map<ActorId, number>();
 
-	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean) {
+	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean, cheapHead?: CheapHead) {
+		this.#cheapHead = cheapHead;
 		this.#ports = ports;
 		this.fullNode = fullNode;
 		this.follows = follows;
@@ -123,7 +130,9 @@ export class LocalMiners {
 	 * is still noticed.
 	 */
 	async poll(miner: ActorId): Promise<void> {
-		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
+		const last = this.report(miner)?.state.head;
+		const cheap = this.#cheapHead?.(miner);
+		const head = cheap && last ? (cheap.height > last.height ? cheap : last) : (this.fullNode.head() ?? last);
 		if (head === undefined || !this.follows(miner)) return;
 		try {
 			await this.#watch(miner).refresh(head, false);

@@ -33,7 +33,12 @@ function tipSetAt(height: number): TipSet {
 }
 
 /** A follower whose heads the test supplies. `read` stands in for the full node. */
-function watching(t: TestContext, miners: readonly number[], read: (miner: number, height: number) => Promise<void>) {
+function watching(
+	t: TestContext,
+	miners: readonly number[],
+	read: (miner: number, height: number) => Promise<void>,
+	whyNoneServes?,
+) {
 	const lost: number[] = [];
 	const heads: TipSet[] = [];
 	let told = Promise.withResolvers<void>();
@@ -63,6 +68,7 @@ function watching(t: TestContext, miners: readonly number[], read: (miner: numbe
 			views: reader as ViewReader,
 			miners: () => miners.map((id) => ({ miner: actorId(id), sender: `t0${id}` })),
 			readsPool: false,
+			whyNoneServes,
 			enqueue: (event) => {
 				if (event.type === 'chain-view') views.push(`${event.view.miner}@${event.view.epoch}`);
 				if (event.type === 'chain-lost') lost.push(views.length);
@@ -103,17 +109,22 @@ test('failing miners cannot starve a healthy one of read slots', async (t) => {
 	assert.deepEqual(views, ['2000@7', '2000@8', '2000@9'], 'once for each head');
 });
 
-test('views are read again at the same head after an outage', async (t) => {
-	const large = Promise.withResolvers<void>();
-	const { views, lost, tell } = watching(t, [1001, 1002], (miner) =>
-		miner === 1001 ? large.promise : Promise.resolve(),
-	);
-	tell(7);
-	await until('one is read', () => views.includes('1002@7'));
-	large.reject(new PosterError('chain-timeout', 'no'));
-	await until('it is read again', () => views.length >= 2);
-	assert.deepEqual([views.slice(0, 2), lost[0]], [['1002@7', '1002@7'], 1]);
-});
+for (const state of ['down', 'unfit', undefined]) {
+	test(`a failed read discards the other views only in an outage: ${state ?? 'serving'}`, async (t) => {
+		const error = new PosterError('chain-timeout', 'no');
+		let reads = 0;
+		const read = async (miner: number) => {
+			if (miner !== 1001 || reads++ > 0) return;
+			await until('the other one is read', () => views.length > 0);
+			throw error;
+		};
+		const { views, lost, tell } = watching(t, [1001, 1002], read, () => state && { state, error });
+		tell(7);
+		await until('the failed read is repeated', () => views.includes('1001@7'));
+		const others = views.filter((view) => view === '1002@7');
+		assert.deepEqual([others.length, lost.length], state === 'down' ? [2, 1] : [1, 0]);
+	});
+}
 
 test('a failed mpool read shows in the view, and a successful one is reused', async (t) => {
 	const pools: unknown[] = [];
@@ -184,27 +195,6 @@ test('errors caused by shutdown are not fatal', async () => {
 	await follower.stop();
 	assert.deepEqual(failures, []);
 });
-
-for (const [code, lost] of [
-	['chain-unreachable', true],
-	['chain-network', true],
-	['chain-rpc', false],
-] as const) {
-	test(`a full node that fails with ${code} counts as ${lost ? 'lost' : 'reachable'}`, async (t) => {
-		const events: Event[] = [];
-		let asked = 0;
-		const head = (): Promise<never> => {
-			asked++;
-			return Promise.reject(new PosterError(code, 'no'));
-		};
-		const follower = following(silent, head, events);
-		t.after(() => follower.stop());
-		follower.start(assert.ifError);
-		await until('it was asked twice', () => asked >= 2);
-		assert.equal(events.length > 0, lost);
-		assert.ok(events.every(({ type }) => type === 'chain-lost'));
-	});
-}
 
 test('a slow ChainHead reply does not undo a newer head from the subscription', async (t) => {
 	const events: Event[] = [];

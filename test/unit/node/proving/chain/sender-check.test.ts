@@ -125,7 +125,7 @@ test('only a signing node requires funds for one message', async (t) => {
 	assert.equal((await check().read(expensive)).fault, null);
 });
 
-test('a missing key or a wallet error is a fault and does not fail the read', async (t) => {
+test('a missing key is a fault, a failing lookup is none, and neither fails the read', async (t) => {
 	const { worker, check, ask } = await setup(t);
 	let trouble: PosterError | undefined = new PosterError('wallet-no-key', 'no key of it', { advice: 'import it' });
 	const wallet = {
@@ -136,12 +136,12 @@ test('a missing key or a wallet error is a fault and does not fail the read', as
 	assert.equal((await check(undefined, wallet).read(ask(worker))).fault, null, 'others sign for the miner');
 	const senders = check(attoFil(10n ** 18n), wallet);
 	assert.deepEqual((await senders.read(ask(worker))).fault, { reason: 'no key of it', advice: 'import it' });
-	trouble = new PosterError('chain-rpc', 'the wallet is locked');
-	assert.equal((await senders.read(ask(worker))).fault?.reason, 'the wallet is locked');
 	trouble = undefined;
 	assert.equal((await senders.read(ask(worker))).fault, null, 'looked at again at each head');
-	trouble = new PosterError('chain-timeout', 'nobody answers');
-	assert.equal((await senders.read(ask(worker, 60))).fault, null, 'the key may well be there');
+	for (const code of ['chain-timeout', 'chain-rpc']) {
+		trouble = new PosterError(code, 'the lookup fails');
+		assert.equal((await senders.read(ask(worker, 60))).fault, null, 'the key may well be there');
+	}
 });
 
 test('a fee limit below the price of one proof is a fault', async (t) => {

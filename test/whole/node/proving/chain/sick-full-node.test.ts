@@ -1,4 +1,4 @@
-/** A node whose only full node fails one method in every call, or any method at random. */
+/** A node whose only full node is slow, limits our rate, or fails some of the calls. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROLES } from '../../../../../src/domain/roster.ts';
@@ -18,11 +18,22 @@ const LAYOUT = {
 	miners: [{ id: MINER, deadlines: { 1: range(6) }, partitionSectors: 2 }],
 	epochMs: 30_000,
 };
+const fleetOf = (ids, mode = 'active') => ({
+	...LAYOUT,
+	machines: [
+		{ ...LAYOUT.machines[0], disks: { '/disk': Object.fromEntries(ids.map((id) => [id, range(6)])) }, slots: 8 },
+	],
+	miners: ids.map((id) => ({ id, mode, deadlines: { 1: range(6) }, partitionSectors: ids.length > 1 ? 6 : 2 })),
+});
 const PROOF_METHODS = methodsFor('sign', NEEDED);
 const METHODS = [...PROOF_METHODS, ...methodsFor('sign', WANTED), ...OTHERS];
 const BREAKS = { fails: async () => FAILURES['JSON-RPC'], hangs: () => new Promise(() => undefined) };
 
 const sent = ({ notifications }) => notifications.map(({ status, severity, code }) => `${status} ${severity} ${code}`);
+
+const breakMethod = ({ chain }, method, how = BREAKS.fails) => {
+	chain.fullNodes[0].around = (one, serve) => (one === method ? how(serve) : serve());
+};
 
 const SAMPLES = ['GasEstimateMessageGas fails', 'ChainReadObj hangs', 'MpoolPush fails'];
 const CASES = new Set([
@@ -52,11 +63,9 @@ for (const name of sweep(SAMPLES.length, [...CASES])) {
 for (const method of ['StateSearchMsg', 'MpoolGetNonce']) {
 	test(`the hung calls of ${method} for 40 miners do not hold up the needed ones`, LONG, async () => {
 		const ids = range(40, MINER);
-		const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, range(6)])) };
-		const machines = [{ ...LAYOUT.machines[0], disks, slots: 8 }];
 		const miners = ids.map((id) => ({ ...LAYOUT.miners[0], id }));
-		using world = await World.start({ ...LAYOUT, machines, miners, startEpoch: challenge - 2 });
-		world.chain.fullNodes[0].around = (one, serve) => (one === method ? BREAKS.hangs() : serve());
+		using world = await World.start({ ...fleetOf(ids), miners, startEpoch: challenge - 2 });
+		breakMethod(world, method, BREAKS.hangs);
 		await untilLanded(world, ids, 1, close - 30);
 	});
 }
@@ -75,18 +84,98 @@ test('without estimates, the mesh does not pay for a partition that another send
 	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 4 });
 	await world.runTo(open + 3);
 	await pushPost(world, MINER, 1);
-	world.chain.fullNodes[0].around = (method, serve) => (method === 'GasEstimateMessageGas' ? BREAKS.fails() : serve());
+	breakMethod(world, 'GasEstimateMessageGas');
 	await world.runTo(open + 12);
 	await assertPaidOnce(world, 1, 3);
 });
 
-test('failing estimates warn once, and the miner stays safe', async () => {
-	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 30 });
-	world.chain.fullNodes[0].around = (method, serve) => (method === 'GasEstimateMessageGas' ? BREAKS.fails() : serve());
-	await world.epochs(24);
-	assert.deepEqual(sent(world), ['firing warning full-node-unusable']);
-	assert.deepEqual(await statesOf(world), ['safe']);
+for (const method of sweep(1, ['GasEstimateMessageGas', 'WalletHas'])) {
+	test(`a failing ${method} warns once, and the miner stays safe`, SWEPT, async () => {
+		using world = await World.create({ ...LAYOUT, startEpoch: challenge - 30 });
+		breakMethod(world, method);
+		await world.machine('one').start();
+		await world.epochs(24);
+		assert.deepEqual(sent(world), ['firing warning full-node-unusable']);
+		assert.deepEqual(await statesOf(world), ['safe']);
+	});
+}
+
+test('without estimates, a refused proof is paid for twice, and sent again after the repair', async () => {
+	using world = await World.start({ ...LAYOUT, startEpoch: open - 6 });
+	const { chain } = world;
+	const paid = async () => (await chain.call('Filecoin.StateGetActor', chain.senderOf(MINER), [])).Nonce;
+	breakMethod(world, 'GasEstimateMessageGas');
+	const repair = await inject(world, 'sender-dismissed f01000');
+	await world.runTo(open + 36);
+	assert.equal(await paid(), 2 * 3);
+	await repair();
+	await untilLanded(world, [MINER], 1, open + 46);
 });
+
+test('a recovery is declared without estimates, and a blocked one pages with the time to its cutoff', async () => {
+	const cutoff = epochsOf(3).open - 70;
+	const miners = [{ id: MINER, deadlines: { 3: range(6) }, partitionSectors: 2 }];
+	using world = await World.start({ ...LAYOUT, miners, startEpoch: cutoff - 60 });
+	await world.epochs(4);
+	const isBroken = new Set(['GasEstimateMessageGas', 'MpoolPush']);
+	world.chain.fullNodes[0].around = (method, serve) => (isBroken.has(method) ? BREAKS.fails() : serve());
+	await world.chain.call('Devnet.FaultSectors', 'f01000', [0, 4]);
+	const page = await world.until(
+		'a page',
+		() => world.notifications.find(({ code }) => code.startsWith('submission-')),
+		40,
+	);
+	assert.match(page.text, /A recovery cannot be declared.*Check the full node's log/s);
+	assert.equal(page.epoch + page.epochsLeft, cutoff);
+	isBroken.delete('MpoolPush');
+	await world.runTo(cutoff);
+	assert.deepEqual((await world.chain.call('Devnet.Stats')).recoveries, { declared: 1, repeated: 0, failed: 0 });
+	assert.equal(String(await world.chain.call('Filecoin.StateMinerRecoveries', 'f01000', null)), '0,4');
+});
+
+test('a signed message is pushed again although no view can be read', async () => {
+	using world = await World.start({ ...fleetOf([MINER, MINER + 1]), startEpoch: open - 6 });
+	const broken = new Set(['MpoolPush']);
+	world.chain.fullNodes[0].around = (method, serve) => (broken.has(method) ? BREAKS.fails() : serve());
+	await world.runTo(open + 5);
+	broken.add('StateGetActor').add('StateMinerProvingDeadline');
+	await world.epochs(12);
+	broken.delete('MpoolPush');
+	await untilLanded(world, [MINER, MINER + 1], 1, open + 22);
+});
+
+test('a sector list that takes a minute costs no proof', async () => {
+	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 2 });
+	breakMethod(world, 'StateMinerSectors', (serve) => world.chain.fullNodes[0].clock.sleep(60_000).then(serve));
+	await untilLanded(world, [MINER], 1, open + 8);
+	assert.deepEqual(sent(world), []);
+});
+
+for (const [sickness, count, mode, text] of sweep(1, [
+	['fails-slowly', 1, 'active', /fails some calls/],
+	['fails-slowly', 40, 'standby', /fails some calls/],
+	['answers-slowly', 1, 'standby', /is slow/],
+	['answers-slowly', 40, 'active', /is slow/],
+	['limits-rate', 40, 'active', /limits our rate/],
+	['limits-rate-with-retry-after', 40, 'standby', /limits our rate/],
+])) {
+	test(`a full node that ${sickness} costs ${count} ${mode} miners no proof, and warns once`, SWEPT, async () => {
+		const ids = range(count, MINER);
+		const fleet = fleetOf(ids, mode);
+		const miners = fleet.miners.map((miner, periodOffset) => ({ ...miner, periodOffset }));
+		using world = await World.start({ ...fleet, miners, startEpoch: challenge - 12 });
+		await world.untilHealthy();
+		await inject(world, `full-node-flaky lotus-1 ${sickness}`);
+		for (const [offset, id] of ids.entries()) await untilLanded(world, [id], 1, close + offset);
+		const warnings = world.notifications.filter(({ code }) => code === 'full-node-unusable');
+		assert.deepEqual(
+			warnings.map(({ severity }) => severity),
+			['warning'],
+		);
+		assert.match(warnings[0].text, text);
+		if (mode === 'active') assert.equal(world.notifications.length, 1, sent(world).join());
+	});
+}
 
 for (const [permille, kind] of sweep(1, [
 	[500, 'HTTP'],
@@ -110,16 +199,20 @@ for (const [permille, kind] of sweep(1, [
 	});
 }
 
-for (const [permille, kind] of sweep(1, [
-	[950, 'HTTP'],
-	[950, 'JSON-RPC'],
-	[990, 'HTTP'],
-	[990, 'JSON-RPC'],
+for (const [permille, kind, afterMs, hasDeadFallback] of sweep(1, [
+	[950, 'JSON-RPC', 0, true],
+	[950, 'HTTP', 0, false],
+	[950, 'HTTP', 10_000, false],
+	[990, 'HTTP', 0, true],
+	[990, 'JSON-RPC', 0, false],
 ])) {
-	test(`while ${permille / 10}% of all calls get ${kind} errors, the miner is never safe again`, SWEPT, async () => {
-		using world = await World.start({ ...LAYOUT, startEpoch: challenge - 100 });
+	const fault = `${permille / 10}% of all calls get ${kind} errors in ${afterMs} ms`;
+	test(`while ${fault}${hasDeadFallback ? ' and the fallback is down' : ''}, no miner is safe`, SWEPT, async () => {
+		const machines = [{ ...LAYOUT.machines[0], fullNodes: hasDeadFallback ? [0, 1] : [0] }];
+		using world = await World.start({ ...LAYOUT, machines, startEpoch: challenge - 100 });
 		await world.untilHealthy();
-		const repair = failAtRandom(world.chain.fullNodes[0], permille, [FAILURES[kind]]);
+		if (hasDeadFallback) world.chain.fullNodes[1].kill();
+		const repair = failAtRandom(world.chain.fullNodes[0], permille, [FAILURES[kind]], afterMs);
 		await world.until('a page', () => sent(world).join().includes('firing critical'), 20);
 		await world.find(async () => assert.notDeepEqual(await statesOf(world), ['safe']), 50);
 		assert.equal(sent(world).filter((one) => one.includes('critical')).length, 1, sent(world).join());

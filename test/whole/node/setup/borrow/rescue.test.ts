@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } f
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { daemonRepoOf } from '../../../../sim/whole/command.ts';
-import type { Layout } from '../../../../sim/whole/layout.ts';
+import { type Layout, range } from '../../../../sim/whole/layout.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { inject } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
@@ -22,10 +22,11 @@ async function attached({
 	mode = 'watch',
 	caller = 'lotus',
 	fullNodes = [0],
+	epochMs = 6_000,
 } = {}): Promise<World> {
 	const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, [0, 1, 2, 3, 4]])) };
 	const world = await World.start({
-		epochMs: 6_000,
+		epochMs,
 		startEpoch: challenge - 20,
 		caller,
 		machines: [
@@ -151,7 +152,7 @@ test('with a prepared sender, the rescue borrows no key, and watch mode keeps th
 	await assertPaidOnce(world, 0);
 	await run(world, ...commands);
 	await lands(world);
-	await run(world, ['mode', 'watch']);
+	await run(world, ['mode', 'watch', '--force']);
 	assert.deepEqual(await sendersOf(world), [world.chain.senderOf(MINER)]);
 });
 
@@ -359,22 +360,29 @@ test('the first full node assigns every nonce, and the fallback does so only whi
 	assert.deepEqual(assigners, [0, 0, 1]);
 });
 
-test('a message whose reply is lost is not sent again, although no estimate shows that it is in the head', async () => {
-	using world = await attached();
-	const [fullNode] = world.chain.fullNodes;
-	await world.machine('first').installToken('sign');
-	world.callers[0].kill();
-	await run(world, BORROW, ['mode', 'active']);
-	let pushes = 0;
-	fullNode.around = async (method, serve) => {
-		const answer = await serve();
-		if (method === 'MpoolPushMessage') pushes++;
-		return /MpoolPushMessage|GasEstimateMessageGas/.test(method) ? { status: 502, body: '' } : answer;
-	};
-	await lands(world, 1, 60);
-	await world.epochs(4);
-	assert.equal(pushes, 2);
-});
+for (const sickness of sweep(1, [undefined, 'fails-slowly', 'answers-slowly'])) {
+	const node = `a full node that ${sickness ?? 'is sound'}`;
+	test(`a message whose reply is lost is not sent again, although ${node} estimates nothing`, SWEPT, async () => {
+		const ids = range(sickness ? 3 : 1, MINER);
+		using world = await attached({ ids, ...(sickness && { epochMs: 30_000 }) });
+		const [fullNode] = world.chain.fullNodes;
+		await world.machine('first').installToken('sign');
+		for (const caller of world.callers) caller.kill();
+		await run(world, BORROW, ['mode', 'all', 'active']);
+		if (sickness) await inject(world, `full-node-flaky lotus-1 ${sickness}`);
+		const { around } = fullNode;
+		let pushes = 0;
+		fullNode.around = (method, serve) =>
+			around(method, async () => {
+				const answer = await serve();
+				if (method === 'MpoolPushMessage') pushes++;
+				return /MpoolPushMessage|GasEstimateMessageGas/.test(method) ? { status: 502, body: '' } : answer;
+			});
+		await lands(world, 1, close - world.chain.height);
+		await world.epochs(4);
+		assert.equal(pushes, 2 * ids.length);
+	});
+}
 
 test(
 	'a full node that fails half of its calls still gets the rescue printed, and each proof is paid once',

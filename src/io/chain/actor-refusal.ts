@@ -1,6 +1,7 @@
 /** Interprets the error with which a full node refuses a gas estimate or a message. */
-import type { ActorRefusal } from '../../../core/api.ts';
-import { isPosterError, type PosterError } from '../../../domain/errors.ts';
+import type { ActorRefusal } from '../../core/api.ts';
+import { isPosterError, type PosterError } from '../../domain/errors.ts';
+import { FIRST_ACTOR_EXIT } from '../../domain/message.ts';
 
 /**
  * The exit code of a message that the full node has executed:
@@ -10,8 +11,6 @@ import { isPosterError, type PosterError } from '../../../domain/errors.ts';
  *     Forest   message execution failed: exit code: 16, reason: …                       `src/rpc/methods/gas.rs`
  */
 const EXIT = /message execution failed\W+exit(?:=\[| code: | )(?:[A-Za-z]+\()?(\d+)/;
-/** Lower codes come from the VM and not from the actor. For example, 10 may mean that the full node's state is damaged. */
-const FIRST_ACTOR_EXIT = 16;
 /** The first frame of the FVM's backtrace has the actor's reason: `00: f01000 (method 5) -- invalid post was submitted (16)`. */
 const FRAME = /\(method \d+\) -- (.*) \(\d+\)/;
 
