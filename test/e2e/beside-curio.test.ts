@@ -211,7 +211,7 @@ async function addStorageNode({ bench, curio, first, second }: Site): Promise<vo
 		command
 			.replace('gpu-1.invite', join(bench.folder, 'storage.invite'))
 			.replace('gpu-1 --roles prover', 'storage-2 --roles storage')
-			.replace('--gpus all', `--storage ${curio.machines[1].storage[0]} --listen 127.0.0.1:0`);
+			.replace(/--join \S+/, `$& --storage ${curio.machines[1].storage[0]} --listen 127.0.0.1:0`);
 	await first.type(forStorage(fromGuide('watch', 'roster invite')));
 	await second.type(forStorage(fromGuide('watch', 'init --join')));
 	await second.restartService();

@@ -25,7 +25,7 @@ const STEPS = [
 ];
 const PATIENCE_MS = 300_000;
 /** These commands disturb the others, so they run last. */
-const DISRUPTIVE = /^poster-node (stop|start$|bench|roster (remove|network|miner sender ))/;
+const DISRUPTIVE = /^poster-node (stop|start$|bench|init --join gpu-1|roster (remove|network|miner sender ))/;
 
 /** A shell whose `poster-node` is this checkout. It tracks which of the guides' commands have not run yet. */
 async function openShell(t: TestContext, native: string) {
@@ -194,6 +194,7 @@ test("the guides' commands work as written", async (t) => {
 	await t.test('machines stop, start and leave', async () => {
 		await run(next('stop --drain'), '--home ~/mesh/prover');
 		await run(next('bench prove --self-test'), '--home ~/mesh/prover --repeat 1');
+		await run(next('init --join gpu-1.invite'), '--home ~/gpu-1');
 		await run(next('roster remove'));
 		await run(next('roster miner sender'));
 		await run('poster-node stop');

@@ -43,6 +43,7 @@ import {
 } from '../../node/entry/roster.ts';
 import {
 	draftConfig,
+	joinsBesideMiner,
 	readInviteArgument,
 	redeem,
 	type Survey,
@@ -177,7 +178,13 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	// With a shared config or --discover, the draft chooses the roles. Otherwise flags such as --storage imply them.
 	const impliedRoles = options.confDir === undefined && !options.discover ? flagRoles(options) : undefined;
 	const wanted = options.roles ?? impliedRoles;
-	const draft = await draftConfig(survey, { file: paths.config, roles: wanted, miners: roster.miners });
+	const draft = await draftConfig(survey, {
+		file: paths.config,
+		roles: wanted,
+		miners: roster.miners,
+		isLowPriority: joinsBesideMiner(survey),
+	});
+	if (joinsBesideMiner(survey)) survey.findings.drop('prover');
 	const configured = wanted ?? configuredRoles(draft.config);
 	const roles: readonly Role[] = configured.length === 0 ? ['prover'] : configured;
 	const needsRole = configured.length === 0 && !hasOwnConfig(paths.config);

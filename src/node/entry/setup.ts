@@ -3,7 +3,7 @@
 export type { Facts, Findings } from '../programs/common/findings.ts';
 export { attachmentFor } from '../setup/discovery/attach.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
-export { isBesideMiner, lowPriorityNote } from '../setup/discovery/low-priority.ts';
+export { isBesideMiner, joinsBesideMiner, lowPriorityNote } from '../setup/discovery/low-priority.ts';
 export { checkWallets } from '../setup/discovery/machine-flags.ts';
 export { surveySoftware } from '../setup/discovery/software.ts';
 export {

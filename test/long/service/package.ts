@@ -237,10 +237,7 @@ async function updateLibrary(): Promise<void> {
 
 async function shadow(): Promise<void> {
 	await install(prover, deb);
-	// The host has no GPU.
-	const line = fromManual('guides/watch', '--bootstrap')
-		.replace(/.*ADDRESS/, joinLine)
-		.replace(' --gpus all', '');
+	const line = fromManual('guides/watch', '--bootstrap').replace(/.*ADDRESS/, joinLine);
 	const admit = async (): Promise<void> => {
 		const screen = (): Promise<string> => prover.sh('cat ~deploy/screen || true');
 		await wait('the prover asks for admission', async () => (await screen()).includes('roster add'));
@@ -286,7 +283,9 @@ async function upgrade(): Promise<void> {
 
 async function giveBack(): Promise<void> {
 	await startMiner(first);
-	for (const mode of ['standby', 'shadow']) await type(first, `sudo poster-node mode f01000 ${mode}`);
+	await type(first, 'sudo poster-node mode f01000 standby');
+	// The command is refused until the mesh has seen lotus-miner again.
+	await wait('shadow mode is set', () => type(first, 'sudo poster-node mode f01000 shadow').then(Boolean, () => false));
 	await wait('the node drops its token', async () => (await heldPermissions()).length === 0);
 }
 

@@ -18,6 +18,12 @@ export function isBesideMiner({ processes = [], findings, env }: Survey): boolea
 	return processes.length > 0 || hasLocalApi || findings.get('repos') !== undefined || hasMinerRepo(env);
 }
 
+/** A joining prover that no flag or shared config describes takes nothing from the miner software on its machine. */
+export function joinsBesideMiner(survey: Survey): boolean {
+	const { flags, shared } = survey;
+	return (flags.gpus ?? flags.slots) === undefined && !('prover' in shared) && isBesideMiner(survey);
+}
+
 /** The flags override this layer. An external prover is left out, because it may use any card and any amount of memory. */
 export function lowPriorityLayer({ shared }: Survey): Table {
 	return {

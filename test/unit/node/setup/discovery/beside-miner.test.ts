@@ -23,6 +23,7 @@ import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { dispatch, jsonServer } from '../../../../support/fakes/json-server.ts';
 import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import { SENDER } from '../../../../support/founder.ts';
+import { freePort } from '../../../../support/free-port.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/programs/lotus/api.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -104,6 +105,39 @@ for (const [name, repo, flags, slot, profile] of [
 		assert.equal(notes.includes('prover.memory_mode'), profile === LOW_PRIORITY);
 	});
 }
+
+test('a join beside a miner takes only the cards that a flag names', async () => {
+	const { home } = await init({}, '--miner', 'f01000');
+	await cliWith(
+		{},
+		'roster',
+		'invite',
+		'--out',
+		at('invite.json'),
+		'--address',
+		'/ip4/127.0.0.1/tcp/1',
+		'--home',
+		home,
+	);
+	const card = { PATH: at('bin'), CUDA_VISIBLE_DEVICES: '0', POSTER_NATIVE_CUDA: process.execPath };
+	for (const [repo, flags, slot] of [
+		['miner', [], 'cpu'],
+		['miner', ['--gpus', '0'], 'gpu'],
+		['none', [], 'gpu'],
+	]) {
+		const join = ['--join', at('invite.json'), '--roles', 'prover', ...flags];
+		const { config } = await init({ ...card, LOTUS_MINER_PATH: at(repo) }, ...join);
+		assert.equal(config.prover.slots[0].kind, slot);
+	}
+});
+
+test('init sends no token to the port of a stopped full node, which the service could take', async () => {
+	mkdirSync(at('packaged'));
+	writeFileSync(at('packaged/getent'), '#!/bin/sh\necho poster-node:x:4711:4711::/:', { mode: 0o755 });
+	const env = { PATH: at('packaged'), FULLNODE_API_INFO: `${ADMIN_TOKEN}:/ip4/127.0.0.1/tcp/${await freePort()}/http` };
+	const { stderr } = await cliWith(env, 'init', '--miner', 'f01000', '--home', at('unused'));
+	assert.match(stderr, /the expected program does not listen/);
+});
 
 test("a low-priority prover leaves the miner's own proving cards alone, and names them", async () => {
 	const { config, notes } = await draft({ from: [at('one')] }, {}, { isLowPriority: true });
