@@ -84,7 +84,7 @@ async function start(home: string): Promise<AsyncDisposable> {
 }
 
 test('watching holds no token, a rescue one that signs, and a sender one that writes', async () => {
-	await run(VARIABLE, 'weak', ...INIT, '--miner', 'f01000', '--weak-tokens');
+	await run(VARIABLE, 'weak', ...INIT, '--miner', 'f01000');
 	assert.deepEqual(await held('weak'), []);
 	await using _node = await start('weak');
 	assert.match(await run({}, 'weak', 'doctor'), /a rescue of f01000 will need a token.*none here\. Add --token-file/);
@@ -114,7 +114,7 @@ test('watching holds no token, a rescue one that signs, and a sender one that wr
 test('a token with an unknown address is for the first full node', async () => {
 	for (const [permission, saved] of Object.entries({ admin: 'write', sign: 'sign', write: 'write' })) {
 		const home = `remote-${permission}`;
-		await run(VARIABLE, home, ...INIT, '--miner', 'f01000', '--weak-tokens');
+		await run(VARIABLE, home, ...INIT, '--miner', 'f01000');
 		const paths = homePaths(at(home));
 		const given = { token: devnet.tokens[permission], address: 'http://daemon.invalid:1234' };
 		await addWriteTokens(paths, await loadConfig(paths.config), 'lotus', { find: async () => [], given });
@@ -137,16 +137,15 @@ test('a token file keeps its address in every form, and an admin token goes nowh
 	await assert.rejects(weaken(devnet.tokens.admin), { code: 'chain-permission' });
 });
 
-test('init does not list a token file that it does not keep', async () => {
-	const env = { LOTUS_PATH: at('lotus') };
-	const init = [...INIT, '--miner', 'f01000'];
-	assert.match(await run(env, 'listed', ...init), /^ +token file /m);
-	assert.doesNotMatch(await run(env, 'unlisted', ...init, '--weak-tokens'), /^ +token file /m);
-	assert.deepEqual(await held('unlisted'), []);
+test("init neither keeps nor lists the admin token of the daemon's repo", async () => {
+	assert.doesNotMatch(await run({ LOTUS_PATH: at('lotus') }, 'plain', ...INIT, '--miner', 'f01000'), /^ +token file /m);
+	assert.deepEqual(await held('plain'), []);
 });
 
-test('a released init line keeps the admin token, and doctor says how to give it up', async () => {
+test('doctor says how to give up an admin token that the config names', async () => {
 	await run({ LOTUS_PATH: at('lotus') }, 'old', ...INIT, '--miner', 'f01000');
+	const config = await readFile(at('old/config.toml'), 'utf8');
+	await write({ 'old/config.toml': config.replace(/^\[chain\].*/m, `$&\ntoken_file = "${at('lotus/token')}"`) });
 	assert.deepEqual(await held('old'), ['admin']);
 	await using _node = await start('old');
 	assert.match(await run({}, 'old', 'doctor'), /needs no token: remove .*token_file.*poster-node reload/);
@@ -155,9 +154,9 @@ test('a released init line keeps the admin token, and doctor says how to give it
 	assert.match(await run({}, 'old', 'doctor'), /ok +token .* grants read/);
 });
 
-test('the node of a released init line finds the token for a command that brings none', async () => {
+test('a node whose home lacks the marker finds the token for a command that brings none', async () => {
 	await run({ FULLNODE_API_INFO: devnet.url }, 'searching', ...INIT, '--miner', 'f01000');
-	assert.deepEqual(await held('searching'), []);
+	await rm(homePaths(at('searching')).weakTokens);
 	await using _node = await start('searching');
 	assert.match(await run({}, 'searching', 'doctor'), /a rescue of f01000 .* will then search its own machine/);
 	await run({}, 'searching', 'mode', 'active', '--borrow');
@@ -183,11 +182,11 @@ test("Damocles's token, which can spend through sophon-messager, is not saved", 
 		'damocles/sector-manager.cfg': `[Common.API]\nChain = "${venus.url}"\nToken = "sophon-write"\n[[Miners]]\nActor = 1000`,
 		'read-token': 'sophon-read',
 	});
-	const init = [...INIT, '--from', at('damocles'), '--weak-tokens'];
+	const init = [...INIT, '--from', at('damocles')];
 	await assert.rejects(run({}, 'venus', ...init), /sophon-messager.*--token-file FILE.*--perm read/s);
 	await run({}, 'venus', ...init, '--token-file', at('read-token'));
 	const config = await loadConfig(at('venus/config.toml'));
-	assert.equal(await readFile(config.chain.tokenFile, 'utf8'), 'sophon-read\n');
+	assert.equal(await readFile(config.chain.tokenFile, 'utf8'), 'sophon-read');
 	assert.match(config.minerSoftware[0].fullNodes[0].url, /^sophon-read:/);
 
 	// Venus replaces its own token at each start, so the config must follow the file.

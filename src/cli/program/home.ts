@@ -61,7 +61,7 @@ export function addHomeCommands(root: Command): void {
 				.choices(PROGRAM_KINDS)
 				.conflicts(['sender', 'wallet', 'join']),
 		)
-		.option('--weak-tokens', 'save only the weakest tokens that the roles need (always on for the packaged service)')
+		.option('--weak-tokens', 'has no effect: every new home gets only the weakest tokens that its roles need')
 		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option(
 			'--sender <address>',

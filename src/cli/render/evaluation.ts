@@ -4,7 +4,7 @@ import { styleText } from 'node:util';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import { PUBLIC_GUIDE, STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
-import { defaultHome, forOperator, SERVICE_HOME } from '../../node/entry/home.ts';
+import { forOperator } from '../../node/entry/home.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';
 import { shellCommand } from '../../text/shell.ts';
@@ -125,9 +125,6 @@ export function nextCommand(flags: SurveyFlags, steps: readonly StepResult[]): s
 	const words = Object.entries({ ...commandFlags, ...setup }).flatMap(([name, values]) =>
 		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
 	);
-	// The home of the packaged service gets weak tokens without the flag.
-	const usesServiceHome = (): boolean => process.getuid?.() === 0 && defaultHome() === SERVICE_HOME;
-	if (command === 'init' && !usesServiceHome()) words.push('--weak-tokens');
 	return forOperator(shellCommand(['poster-node', command, ...words]));
 }
 

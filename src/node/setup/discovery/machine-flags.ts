@@ -12,7 +12,6 @@ export interface MachineFlags {
 	readonly confDir?: string;
 	readonly fullNode?: readonly string[];
 	readonly tokenFile?: string;
-	readonly weakTokens?: boolean;
 	readonly wallet?: readonly string[];
 	readonly storage?: readonly string[];
 	readonly gpus?: 'all' | readonly number[];

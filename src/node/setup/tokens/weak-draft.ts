@@ -1,9 +1,9 @@
 /**
- * Replaces the tokens in a new config with the weakest ones that its roles need. `init` and a join do this with
- * --weak-tokens, and whenever root creates a home for another user.
+ * Replaces the tokens in a new config with the weakest ones that its roles need. `init` and a join do this for
+ * every new home.
  *
- * The config gets a copy of each token instead of its path, because the service's user can read neither a repo's token
- * nor a file of root.
+ * Another user's node gets a copy of each token instead of its path, because it can read neither a repo's token nor a
+ * file of root.
  */
 
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -80,9 +80,9 @@ class TokenWeakener {
 		const found = await tokenOf({ url, tokenFile: tokenFile as string | undefined });
 		if (found === undefined) return entry;
 		const { href, label } = parseApiInfo(url);
+		const canFollowFile = use.isChosen && !use.isForOtherUser && tokenFile !== undefined;
 		if (endsAtRestart(found)) {
 			// A copy would expire, so this token works only if the node keeps reading the original file.
-			const canFollowFile = use.isChosen && !use.isForOtherUser && tokenFile !== undefined;
 			if (canFollowFile) return entry;
 			const message = `the token for ${label} is Venus's own, and a copy ends at its next start`;
 			const advice = `${weakTokenSource('venus', use.needed)} Otherwise run the node as Venus's user: repeat the command as that user, with --token-file ~/.venus/token.`;
@@ -90,6 +90,8 @@ class TokenWeakener {
 		}
 		if (!this.#tokens.has(href)) this.#tokens.set(href, this.#weakest(href, found, use));
 		const token = await this.#tokens.get(href);
+		// The operator can replace the token in their own file later, and reload.
+		if (token === found && canFollowFile) return entry;
 		return { url: token === undefined ? href : `${token}:${href}`, ...rest };
 	}
 
@@ -140,7 +142,7 @@ class TokenWeakener {
 			this.#notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
 			return undefined;
 		}
-		if (!use.isForOtherUser || !claimed.includes('admin')) return token;
+		if (!claimed.includes('admin') || (use.isChosen && !use.isForOtherUser)) return token;
 		throw new PosterError(
 			'chain-permission',
 			`the admin token cannot be exchanged for a weaker one: ${cause.message}`,

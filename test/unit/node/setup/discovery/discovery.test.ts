@@ -11,9 +11,7 @@ import { after, test } from 'node:test';
 import { startConfig } from '../../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { readToken } from '../../../../../src/node/base/config/load/token-file.ts';
 import { lotusWorkerMiners } from '../../../../../src/node/base/config/reload/live-targets.ts';
-import { localMinerPaths } from '../../../../../src/node/base/config/resolve/software-targets.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
 import { surveyChain, surveyMachine, surveyMiner } from '../../../../../src/node/setup/discovery/survey.ts';
@@ -106,7 +104,7 @@ async function discover(flags, env = {}, memoryBytes = 32 * 2 ** 30) {
 	return { config: await loadConfig(file), miners, notes, network: survey.findings.get('network') };
 }
 
-test('init needs only the two variables of Lotus, and writes the token only into a file of its own', async () => {
+test('init needs only the two variables of Lotus, and keeps no token that it cannot judge', async () => {
 	const env = { FULLNODE_API_INFO: `${DOWN},${TOKEN}:${API}`, MINER_API_INFO: `${TOKEN}:${API}` };
 	const { stdout, stderr } = await cliWith(env, 'init', '--home', at('home'), '--json');
 	const { network, roles, chosen, notes } = JSON.parse(stdout);
@@ -115,8 +113,7 @@ test('init needs only the two variables of Lotus, and writes the token only into
 	assert.match(notes.join(), /not on this machine: .*elsewhere/);
 	const { chain, storage, proofs } = await loadConfig(at('home/config.toml'));
 	assert.deepEqual([storage.paths, proofs.sectorSizes], [[at('disk')], ['2KiB']]);
-	assert.deepEqual(await localMinerPaths(storage.lotusMiner), [at('disk')]);
-	assert.equal(await readToken(chain.fallback[0].tokenFile), TOKEN);
+	assert.deepEqual([storage.lotusMiner, chain.fallback[0].tokenFile], [undefined, undefined]);
 	assert.doesNotMatch(stdout + stderr + (await readFile(at('home/config.toml'))), /s3cret/);
 });
 

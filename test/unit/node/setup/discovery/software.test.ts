@@ -194,7 +194,8 @@ test("Damocles' entry has the running manager's address, and the token that Venu
 	assert.match(stopped.notes, /add its address to miner_software.api/);
 
 	await machine.listProcess(`damocles-manager --home ${machine.at('srv')} daemon run --listen :1790 --poster`, []);
-	const { config, files } = await machine.init();
+	await machine.write({ given: 'venus-token' });
+	const { config } = await machine.init('--token-file', machine.at('given'));
 	assert.deepEqual(config.miner_software, [
 		{
 			program: 'damocles',
@@ -204,7 +205,6 @@ test("Damocles' entry has the running manager's address, and the token that Venu
 			config_file: machine.at('srv/sector-manager.cfg'),
 		},
 	]);
-	assert.equal(files['chain-token'], 'venus-token\n');
 });
 
 for (const [how, poster, ...variables] of [
@@ -332,7 +332,10 @@ test('the repo that a move to Curio left behind does not count as the miner soft
 	await openCurio(t, machine);
 	await machine.write({ '.lotusminer/config.toml': '[Sealing]', '.lotus/api': await openFullNode(t) });
 	for (const command of ['evaluate', 'init'])
-		assert.match((await machine.run(command)).error.advice, /curio config get base\) > base.toml`.* --from base.toml/);
+		assert.match(
+			(await machine.run(command)).error.advice,
+			/install -m 600 .* curio config get base\) > base.toml`.* --from base.toml/,
+		);
 	const { config } = await machine.init('--miner', 'f01001');
 	assert.deepEqual(
 		config.miner_software.map(({ program }) => program),
