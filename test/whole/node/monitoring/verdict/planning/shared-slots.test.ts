@@ -84,6 +84,5 @@ test('when two attached miners no longer fit into the slots, one goes back to Lo
 	await world.runTo(CHALLENGE - 2);
 	world.machine('two').kill();
 	await assertAllLand(world);
-	const failed = world.logs.filter(({ message }) => message === 'a lotus-miner request failed');
-	assert.equal(new Set(failed.map(({ facts }) => facts.miner)).size, 1, 'the miners that went back');
+	assert.equal(world.callers.flatMap(({ provedAlone }) => [...provedAlone]).length, 1, 'the miners that went back');
 });
