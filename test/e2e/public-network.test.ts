@@ -87,7 +87,12 @@ test('the check on a public network', async (t) => {
 		const height = epochsOf(31).open;
 		await chain.call('Devnet.SetWinner', ['f01000', height]);
 		for (const epoch of [height - 900, height]) await bench.mineTo(epoch);
-		endpoint.answer = ({ method }) => (method.endsWith('SearchMsg') ? LAVA_FAILURE : undefined);
+		// The first call of `evaluate` fails once, and the search for the receipt always.
+		const outage = [{ status: 503, text: '' }];
+		endpoint.answer = ({ method }) => {
+			if (method.endsWith('NetworkName')) return outage.pop();
+			return method.endsWith('SearchMsg') ? LAVA_FAILURE : undefined;
+		};
 		const output = await type(VERIFY);
 		endpoint.answer = () => undefined;
 		assert.match(output, /passed +f01000: the proof of 3 sectors.*\nNot tested: .*\nSuccess: .*exit 0$/s);

@@ -40,6 +40,7 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 	let effort: Effort | undefined;
 	let failure: PosterError | undefined;
 	let attempts = 0;
+	let timeouts = 0;
 	let spentMs = 0;
 	for (;;) {
 		const shouldMoveOn = health.queue.isPaused && health.hasAlternative() && !request.isOnce;
@@ -61,6 +62,8 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 				throw error;
 			}
 			noteFailure(endpoint, request, effort, error);
+			const hasSecondChance = endpoint.repeatsTimeout && effort.mayRepeat && !health.hasAlternative();
+			if (hasSecondChance && error.code === 'chain-timeout' && ++timeouts === 1) continue;
 			if (!effort.mayRepeat || !mayBeRandom(error) || request.isAnswer?.(error)) throw error;
 			failure = error;
 		} finally {

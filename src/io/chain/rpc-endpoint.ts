@@ -26,6 +26,8 @@ export interface EndpointOptions {
 	readonly token?: string;
 	/** Reloads the token after a refusal, so that an operator can replace it without a restart. */
 	readonly readToken?: () => Promise<string>;
+	/** A call that times out is made once more. A node tries again at the next head, but a command would end. */
+	readonly repeatsTimeout?: boolean;
 }
 
 export type ChainHttp = Pick<Http, 'post' | 'openSocket'>;
@@ -58,13 +60,15 @@ export class RpcEndpoint {
 	program: FullNodeProgram | undefined;
 	readonly clock: Clock;
 	readonly timeoutMs: number;
+	repeatsTimeout: boolean;
 	readonly health: FullNodeHealth;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
 	#token: string | undefined;
 
-	constructor(components: RpcComponents, { url, version, token, readToken }: EndpointOptions, timeoutMs: number) {
+	constructor(components: RpcComponents, options: EndpointOptions, timeoutMs: number) {
+		const { url, version, token, readToken, repeatsTimeout = false } = options;
 		this.#components = components;
 		this.clock = components.clock;
 		const parsed = parseApiInfo(url, version);
@@ -75,6 +79,7 @@ export class RpcEndpoint {
 		this.#token = token ?? parsed.token;
 		this.#readToken = readToken ?? (async () => this.#token);
 		this.timeoutMs = timeoutMs;
+		this.repeatsTimeout = repeatsTimeout;
 	}
 
 	get token(): string | undefined {

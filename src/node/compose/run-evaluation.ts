@@ -99,7 +99,8 @@ async function openVerifier(
 	const ports = { clock: createClock(), log, metrics: createMetrics() };
 	const { roster } = await loadRoster(home);
 	const { workers } = await openWorkers(options, roster, ports, stack);
-	const endpoints = await Promise.all([config.chain, ...config.chain.fallback].map(endpointOptions));
+	const fullNodes = await Promise.all([config.chain, ...config.chain.fallback].map(endpointOptions));
+	const endpoints = fullNodes.map((fullNode) => ({ ...fullNode, repeatsTimeout: true }));
 	const chain = new LotusChain(ports, { endpoints, network: roster.network, timeoutMs: limits.rateLimitMs });
 	stack.defer(() => chain.close());
 	return { chain, workers, roster: () => roster };

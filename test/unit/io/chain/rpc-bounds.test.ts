@@ -298,6 +298,22 @@ for (const [what, answer, errorCode, message] of [
 	});
 }
 
+test('for a command, a call that times out is made once more', async (t) => {
+	const node = await scriptedNode({ call: () => new Promise(() => undefined) });
+	t.after(() => node.close());
+	// The time is up as soon as the full node has the call.
+	const after = (_ms, call) => {
+		const asked = node.requests.length;
+		void until('the call', () => node.requests.length > asked).then(call);
+		return () => undefined;
+	};
+	const ports = { clock: { ...systemClock, after }, log: memoryLog(), metrics: memoryMetrics() };
+	const chain = new LotusChain(ports, { endpoints: [{ url: node.url, repeatsTimeout: true }] });
+	t.after(() => chain.close());
+	await assert.rejects(chain.networkName(), code('chain-timeout'));
+	assert.equal(node.requests.length, 2);
+});
+
 test('when all full nodes are down, each has one turn, and the next call is not repeated', async (t) => {
 	const away: NodeScript = { call: () => ({ status: 502, body: '' }) };
 	const { chain, nodes } = await open(t, away, away);
