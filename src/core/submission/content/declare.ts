@@ -91,7 +91,7 @@ function isRecoveryPending(state: Uses<'messages'>, { sender, epoch }: ChainView
 	);
 }
 
-/** Near its close, a proof has no time to lose a race for a nonce. Its signer may not see recoveries (release 0.1). */
+/** Near its close, a proof has no time to lose a race for a nonce. */
 function isProofUrgent(state: Runtime, { challenges }: ChainView): boolean {
 	return challenges.some(
 		({ challenge, due, posted }) =>
