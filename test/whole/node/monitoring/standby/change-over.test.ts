@@ -22,8 +22,11 @@ const PARTS: Partial<Record<CallerKind, Layout['softwareMachines']>> = {
 	],
 };
 
-/** Each partition has one sector on each disk. The program needs 3 epochs for a proof. */
-async function start(caller: CallerKind, { partitions = 1, meshEpochs = 3, mode = 'active' } = {}): Promise<World> {
+/** Each partition has one sector on each disk. The epochs are those of one proof. */
+async function start(
+	caller: CallerKind,
+	{ partitions = 1, meshEpochs = 3, ownEpochs = 3, mode = 'active' } = {},
+): Promise<World> {
 	const sectors = range(2 * partitions);
 	const stored = (rest: number) => ({ 1000: sectors.filter((sector) => sector % 2 === rest) });
 	const machines = [
@@ -37,7 +40,7 @@ async function start(caller: CallerKind, { partitions = 1, meshEpochs = 3, mode 
 		{ name: 'gpu', roles: ['prover'], proveMs: meshEpochs * EPOCH_MS },
 	] as const;
 	const miners = [{ id: 1000, mode, isChangingOver: true, partitionSectors: 2, deadlines: { 1: sectors } }];
-	const times = { epochMs: EPOCH_MS, proveMs: 3 * EPOCH_MS, startEpoch: challenge - 12 - meshEpochs };
+	const times = { epochMs: EPOCH_MS, proveMs: ownEpochs * EPOCH_MS, startEpoch: challenge - 12 - meshEpochs };
 	const world = await World.start(layoutOf(machines, { caller, softwareMachines: PARTS[caller], miners, ...times }));
 	await world.runTo(challenge - 6);
 	return world;
@@ -64,7 +67,7 @@ for (const caller of sweep(1, ['lotus', 'curio'] as const)) {
 }
 
 test('a prover that dies within a batch leaves that batch to lotus-miner', async () => {
-	using world = await start('lotus', { partitions: 3, meshEpochs: 16 });
+	using world = await start('lotus', { partitions: 3, meshEpochs: 16, ownEpochs: 30 });
 	await world.runTo(open + 6);
 	const gpu = world.machine('gpu');
 	assert.equal(gpu.hardware.proven.filter(({ sectors }) => sectors.length === 2).length, 1);
