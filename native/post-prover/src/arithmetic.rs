@@ -19,7 +19,7 @@ pub enum Arithmetic {
     Avx2,
     /// The same code with the sixteen lanes of AVX-512.
     Avx512,
-    /// Eight lanes with AVX-512 IFMA.
+    /// Sixteen lanes with AVX-512 IFMA.
     Ifma,
     /// The code of `Ifma` with a slow model of its instructions. Only tests ask for it.
     IfmaModel,
@@ -112,9 +112,7 @@ impl Arithmetic {
             match self {
                 Self::Plain => fft::transform::<PlainScalars>(values, kind, advance),
                 Self::Avx2 => fft::transform::<avx2::Scalars>(values, kind, advance),
-                Self::Avx512 if values.len() < LANES_MAX * LANES_MAX => {
-                    Self::Plain.fft(values, kind, advance)
-                }
+                _ if values.len() < LANES_MAX * LANES_MAX => Self::Plain.fft(values, kind, advance),
                 Self::Avx512 => fft::transform::<avx512::Scalars>(values, kind, advance),
                 Self::Ifma => fft::transform::<ifma::hardware::Scalars>(values, kind, advance),
                 Self::IfmaModel => fft::transform::<ifma::model::Scalars>(values, kind, advance),

@@ -58,11 +58,14 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     unsafe fn enqueue(&mut self, base: &'a P, digit: i32) {
         let bucket = digit.unsigned_abs() as usize - 1;
         let (target, negative) = (self.set.points.at(bucket), digit < 0);
-        if !self.set.filled.replace(bucket, true) {
-            *target = *base;
+        if !self.set.filled.get(bucket) {
+            self.set.filled.replace(bucket, true);
+            // The bucket is probably not in the cache, so reading it back would stall the CPU.
+            let mut point = *base;
             if negative {
-                (*target).negate();
+                point.negate();
             }
+            *target = point;
         } else if !self.busy.replace(bucket % BUSY_FLAGS, true) {
             self.batch.additions.push(Addition {
                 target,

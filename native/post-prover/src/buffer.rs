@@ -27,7 +27,11 @@ pub(crate) fn bytes_mut<T: Pod>(values: &mut [T]) -> &mut [u8] {
 }
 
 /// An anonymous mapping that can be viewed as a slice of any [`Pod`] type.
-pub(crate) struct Buffer(MmapMut);
+pub(crate) struct Buffer {
+    map: MmapMut,
+    /// How much of the mapping is in use.
+    bytes: usize,
+}
 
 impl Buffer {
     /// Allocates room for `len` values of `T`.
@@ -37,18 +41,29 @@ impl Buffer {
         // Huge pages save page faults and TLB misses. A kernel without them refuses the advice, which is harmless.
         #[cfg(target_os = "linux")]
         let _ = map.advise(memmap2::Advice::HugePage);
-        Ok(Self(map))
+        Ok(Self { map, bytes })
+    }
+
+    /// Like [`Buffer::new`], but takes the memory of `spent` if that is large enough. The values are then not zero.
+    pub(crate) fn reusing<T: Pod>(spent: Option<Self>, len: usize) -> Result<Self, ProveError> {
+        let bytes = len * size_of::<T>();
+        let Some(Self { map, .. }) = spent.filter(|spent| spent.map.len() >= bytes) else {
+            return Self::new::<T>(len);
+        };
+        // The unused end goes back to the system. If the kernel refuses, it only stays in memory for longer.
+        let _ = map.advise_range(memmap2::Advice::DontNeed, bytes, map.len() - bytes);
+        Ok(Self { map, bytes })
     }
 
     pub(crate) fn view<T: Pod>(&self) -> &[T] {
         // SAFETY: the mapping is page-aligned and initialized, and `T` is plain data.
-        unsafe { slice::from_raw_parts(self.0.as_ptr().cast(), self.0.len() / size_of::<T>()) }
+        unsafe { slice::from_raw_parts(self.map.as_ptr().cast(), self.bytes / size_of::<T>()) }
     }
 
     pub(crate) fn view_mut<T: Pod>(&mut self) -> &mut [T] {
-        let len = self.0.len() / size_of::<T>();
+        let len = self.bytes / size_of::<T>();
         // SAFETY: as in `view`.
-        unsafe { slice::from_raw_parts_mut(self.0.as_mut_ptr().cast(), len) }
+        unsafe { slice::from_raw_parts_mut(self.map.as_mut_ptr().cast(), len) }
     }
 }
 

@@ -21,6 +21,18 @@ pub(crate) struct Addition<P> {
     pub(crate) negative: bool,
 }
 
+#[cfg(target_arch = "x86_64")]
+#[inline(always)]
+pub(crate) fn targets<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+    |lane| group[lane].target.cast_const()
+}
+
+#[cfg(target_arch = "x86_64")]
+#[inline(always)]
+pub(crate) fn sources<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+    |lane| group[lane].source
+}
+
 /// One bit for each lane whose source is subtracted.
 #[inline(always)]
 pub(crate) fn negative_lanes<P>(group: &[Addition<P>]) -> u16 {
@@ -95,3 +107,53 @@ macro_rules! unroll {
 }
 #[cfg(target_arch = "x86_64")]
 pub(crate) use unroll;
+
+/// Implements [`Lanes`] for one group in a vector arithmetic. The calling module provides `Elements`, `LANES`, `multiply`,
+/// `from_elements`, `to_elements`, `import` and `export`.
+#[cfg(target_arch = "x86_64")]
+macro_rules! vector_lanes {
+    ($(#[$doc:meta])* $name:ident, $point:ty, $difference:ident, $add:ident) => {
+        $(#[$doc])*
+        pub(crate) struct $name;
+
+        impl crate::lanes::Lanes for $name {
+            type Point = $point;
+            const COUNT: usize = LANES;
+            type Value = Elements;
+
+            unsafe fn one() -> Elements {
+                from_elements([crate::base_field::ONE; LANES])
+            }
+
+            #[inline(always)]
+            unsafe fn multiply(out: *mut Elements, a: *const Elements, b: *const Elements) {
+                multiply(out, a, b);
+            }
+
+            unsafe fn invert(a: &Elements) -> Option<Elements> {
+                let inverses = crate::base_field::invert_all(&to_elements(a))?;
+                Some(from_elements(inverses))
+            }
+
+            #[inline(always)]
+            unsafe fn difference(out: &mut Elements, group: &[Addition<$point>]) {
+                $difference(out, &group.as_chunks().0[0]);
+            }
+
+            #[inline(always)]
+            unsafe fn add(group: &[Addition<$point>], difference: &Elements, inverse: &Elements) {
+                $add(&group.as_chunks().0[0], difference, inverse);
+            }
+
+            fn import(point: &mut $point) {
+                crate::Affine::elements(point).iter_mut().for_each(import);
+            }
+
+            fn export(point: &mut $point) {
+                crate::Affine::elements(point).iter_mut().for_each(export);
+            }
+        }
+    };
+}
+#[cfg(target_arch = "x86_64")]
+pub(crate) use vector_lanes;

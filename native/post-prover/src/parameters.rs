@@ -14,7 +14,7 @@ use crate::chunks::{plan, Chunk};
 use crate::error::ProveError;
 use crate::group::{G1, G2};
 use crate::params_file::{Key, ParamsFile, Query};
-use crate::read_ahead::read_ahead;
+use crate::read_ahead::{read_ahead, CHUNKS_AHEAD};
 use crate::{Circuit, Memory, Options};
 
 /// The parameters of one circuit.
@@ -79,10 +79,15 @@ impl Parameters {
         on_progress: &(dyn Fn() + Sync),
         consume: impl FnOnce(&mut dyn Iterator<Item = Loaded>) -> R,
     ) -> R {
-        let loads = self
-            .chunks
-            .iter()
-            .map(|chunk| self.load(file, chunk, on_progress));
+        // The kernel clears each new page, and a hypervisor may have to supply it first. So a chunk takes the memory of the latest one
+        // that the prover has finished.
+        let mut recent: [Option<Arc<Buffer>>; CHUNKS_AHEAD + 1] = Default::default();
+        let loads = self.chunks.iter().map(move |chunk| {
+            let place = &mut recent[chunk.index % (CHUNKS_AHEAD + 1)];
+            let spent = place.take().and_then(Arc::into_inner);
+            let points = self.load(file, chunk, spent, on_progress)?;
+            Ok(Arc::clone(place.insert(points)))
+        });
         read_ahead(loads, |mut chunks| consume(&mut chunks))
     }
 
@@ -91,6 +96,7 @@ impl Parameters {
         &self,
         file: Option<&ParamsFile>,
         chunk: &Chunk,
+        spent: Option<Buffer>,
         on_progress: &(dyn Fn() + Sync),
     ) -> Loaded {
         let kept = &self.kept[chunk.index];
@@ -99,10 +105,19 @@ impl Parameters {
         }
         let file = file.expect("the file is open while a chunk needs it");
         let arithmetic = self.options.arithmetic;
-        let points = Arc::new(match chunk.query {
-            Query::BG2 => file.read::<G2>(chunk.query, &chunk.points, arithmetic, on_progress)?,
-            _ => file.read::<G1>(chunk.query, &chunk.points, arithmetic, on_progress)?,
-        });
+        let read = match chunk.query {
+            Query::BG2 => ParamsFile::read::<G2>,
+            _ => ParamsFile::read::<G1>,
+        };
+        let points = read(
+            file,
+            chunk.query,
+            &chunk.points,
+            spent,
+            arithmetic,
+            on_progress,
+        )?;
+        let points = Arc::new(points);
         if self.options.memory == Memory::Resident {
             kept.get_or_init(|| self.keep(file, chunk, &points));
         }

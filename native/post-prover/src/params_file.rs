@@ -97,25 +97,25 @@ impl ParamsFile {
     }
 
     fn key_point<P: Affine + Pod>(&self, offset: usize) -> Result<P, ProveError> {
-        let buffer = self.read_at::<P>(offset, 1, Arithmetic::Plain, &|| {})?;
-        let point = Some(buffer.view::<P>()[0]).filter(P::is_on_curve);
+        let mut points = [P::ZERO];
+        self.read_at(offset, &mut points, Arithmetic::Plain, &|| {})?;
+        let point = Some(points[0]).filter(P::is_on_curve);
         point.ok_or_else(|| bad_parameters("a point of the verifying key is not on the curve"))
     }
 
-    /// Reads and decodes points of a query.
+    /// Reads and decodes points of a query, if possible into the memory of `spent`.
     pub(crate) fn read<P: Affine + Pod>(
         &self,
         query: Query,
         points: &Range<usize>,
+        spent: Option<Buffer>,
         arithmetic: Arithmetic,
         on_read: &(dyn Fn() + Sync),
     ) -> Result<Buffer, ProveError> {
-        self.read_at::<P>(
-            self.offset(query, points),
-            points.len(),
-            arithmetic,
-            on_read,
-        )
+        let mut buffer = Buffer::reusing::<P>(spent, points.len())?;
+        let offset = self.offset(query, points);
+        self.read_at::<P>(offset, buffer.view_mut(), arithmetic, on_read)?;
+        Ok(buffer)
     }
 
     /// Keeps the pages of these points in the page cache, which all processes share, until the result is dropped.
@@ -138,20 +138,18 @@ impl ParamsFile {
     fn read_at<P: Affine + Pod>(
         &self,
         offset: usize,
-        count: usize,
+        points: &mut [P],
         arithmetic: Arithmetic,
         on_read: &(dyn Fn() + Sync),
-    ) -> Result<Buffer, ProveError> {
-        let mut buffer = Buffer::new::<P>(count)?;
+    ) -> Result<(), ProveError> {
         let piece = READ_BYTES / size_of::<P>();
-        let pieces = buffer.view_mut::<P>().chunks_mut(piece).enumerate();
+        let pieces = points.chunks_mut(piece).enumerate();
         for_each_piece(pieces, |(index, points)| {
             let offset = offset + index * piece * size_of::<P>();
             self.file.read_exact_at(bytes_mut(points), offset as u64)?;
             on_read();
             decode(points, arithmetic)
-        })?;
-        Ok(buffer)
+        })
     }
 }
 

@@ -185,7 +185,7 @@ impl Prover {
                 }
             })?;
             on_phase(Phase::Msm);
-            let reload = &|chunk: &Chunk| self.parameters.load(file, chunk, on_read);
+            let reload = &|chunk: &Chunk| self.parameters.load(file, chunk, None, on_read);
             let source = &mut ChunkSource { ahead, reload };
             let is_on_cpu = sums.gpu.is_none();
             let chunks = &self.parameters.chunks;

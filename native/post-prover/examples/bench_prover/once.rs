@@ -167,7 +167,7 @@ pub fn compare_builds(sample: &Sample, options: &Options, baseline: &Path) {
 fn target(sample: &Sample, arithmetic: Arithmetic) -> Option<f64> {
     match arithmetic {
         _ if sample.winning => Some(0.14),
-        Arithmetic::Ifma => Some(0.10),
+        Arithmetic::Ifma => Some(0.075),
         Arithmetic::Avx512 => Some(0.12),
         Arithmetic::Avx2 => Some(0.15),
         _ => None,

@@ -51,14 +51,14 @@ unsafe fn floor(values: Doubles) -> Doubles {
 }
 
 #[inline(always)]
-unsafe fn load_blocks(at: impl Fn(usize) -> *const __m128i, first: usize) -> Words {
+pub(crate) unsafe fn load_blocks(at: impl Fn(usize) -> *const __m128i, first: usize) -> Words {
     let blocks = _mm512_castsi256_si512(_mm256_loadu2_m128i(at(first + 2), at(first)));
     let blocks = _mm512_inserti32x4::<2>(blocks, _mm_loadu_si128(at(first + 4)));
     _mm512_inserti32x4::<3>(blocks, _mm_loadu_si128(at(first + 6)))
 }
 
 #[inline(always)]
-unsafe fn store_blocks(at: impl Fn(usize) -> *mut __m128i, first: usize, blocks: Words) {
+pub(crate) unsafe fn store_blocks(at: impl Fn(usize) -> *mut __m128i, first: usize, blocks: Words) {
     _mm_storeu_si128(at(first), _mm512_extracti32x4_epi32::<0>(blocks));
     _mm_storeu_si128(at(first + 2), _mm512_extracti32x4_epi32::<1>(blocks));
     _mm_storeu_si128(at(first + 4), _mm512_extracti32x4_epi32::<2>(blocks));

@@ -4,17 +4,7 @@ use std::arch::x86_64::_mm_setr_epi8;
 
 use super::field::{biased, difference, normalize, splat, Elements, INTEGER};
 use super::{self as v, WIDTH};
-use crate::lanes::{unroll, Addition};
-
-#[inline(always)]
-pub(super) fn targets<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
-    |lane| group[lane].target.cast_const()
-}
-
-#[inline(always)]
-pub(super) fn sources<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
-    |lane| group[lane].source
-}
+use crate::lanes::{sources, targets, unroll, Addition};
 
 /// Loads the element with this index from the point of each lane. The limbs range from 0 to 2^48 - 1.
 #[inline(always)]

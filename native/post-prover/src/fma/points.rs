@@ -10,62 +10,23 @@ use super::field::{
     balance, difference, multiply, product, product_into, reduce, reduce_into, signed_difference,
     square, sum, Elements, LANES,
 };
-use super::packing::{load, load_difference, sources, store, targets};
+use super::packing::{load, load_difference, store};
 use super::{add, sub};
-use crate::base_field::{invert_all, reduce_fully, ONE};
-use crate::group::{Affine, G1, G2};
-use crate::lanes::{negative_lanes, Addition, Lanes};
+use crate::base_field::reduce_fully as export;
+use crate::group::{G1, G2};
+use crate::lanes::{negative_lanes, sources, targets, vector_lanes, Addition};
 
-macro_rules! lanes {
-    ($(#[$doc:meta])* $name:ident, $point:ty, $difference:ident, $add:ident) => {
-        $(#[$doc])*
-        pub(crate) struct $name;
-
-        impl Lanes for $name {
-            type Point = $point;
-            const COUNT: usize = LANES;
-            type Value = Elements;
-
-            unsafe fn one() -> Elements {
-                from_elements(&[ONE; LANES])
-            }
-
-            #[inline(always)]
-            unsafe fn multiply(out: *mut Elements, a: *const Elements, b: *const Elements) {
-                multiply(out, a, b);
-            }
-
-            unsafe fn invert(a: &Elements) -> Option<Elements> {
-                Some(from_elements(&invert_all(&to_elements(a))?))
-            }
-
-            #[inline(always)]
-            unsafe fn difference(out: &mut Elements, group: &[Addition<$point>]) {
-                $difference(out, &group.as_chunks().0[0]);
-            }
-
-            #[inline(always)]
-            unsafe fn add(group: &[Addition<$point>], difference: &Elements, inverse: &Elements) {
-                $add(&group.as_chunks().0[0], difference, inverse);
-            }
-
-            fn import(_: &mut $point) {}
-
-            fn export(point: &mut $point) {
-                point.elements().iter_mut().for_each(reduce_fully);
-            }
-        }
-    };
-}
-
-lanes!(
+vector_lanes!(
     /// Coordinates of G1.
     FmaG1, G1, difference_g1, add_g1
 );
-lanes!(
+vector_lanes!(
     /// Coordinates of G2.
     FmaG2, G2, difference_g2, add_g2
 );
+
+/// Points already have the form of this arithmetic.
+fn import(_: &mut [u64; 6]) {}
 
 with_features!(
     unsafe fn difference_g1(out: &mut Elements, group: &[Addition<G1>; LANES]) {
@@ -159,7 +120,7 @@ with_features!(
 );
 
 with_features!(
-    unsafe fn from_elements(elements: &[blst_fp; LANES]) -> Elements {
+    unsafe fn from_elements(elements: [blst_fp; LANES]) -> Elements {
         balance(&load(|lane| &raw const elements[lane], 0))
     }
 );
@@ -170,7 +131,7 @@ with_features!(
         let first = elements.as_mut_ptr();
         store(|lane| first.add(lane), 0, value);
         for element in &mut elements {
-            reduce_fully(&mut element.l);
+            export(&mut element.l);
         }
         elements
     }

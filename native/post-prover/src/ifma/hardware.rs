@@ -1,6 +1,10 @@
 //! The IFMA arithmetic with the CPU's instructions.
 
-use std::arch::x86_64 as intrinsics;
+mod intrinsics {
+    pub(super) use std::arch::x86_64::*;
+
+    pub(super) use crate::fma::avx512::{load_blocks, store_blocks};
+}
 
 macro_rules! with_features {
     ($function:item) => {
@@ -9,8 +13,8 @@ macro_rules! with_features {
     };
 }
 
-#[path = "eight.rs"]
-mod eight;
+#[path = "field.rs"]
+mod field;
 #[path = "packing.rs"]
 mod packing;
 #[path = "points.rs"]

@@ -6,8 +6,8 @@ macro_rules! with_features {
     };
 }
 
-#[path = "eight.rs"]
-mod eight;
+#[path = "field.rs"]
+mod field;
 mod intrinsics;
 #[path = "packing.rs"]
 mod packing;

@@ -41,8 +41,8 @@ by_lane! {
     _mm512_madd52lo_epu64(a: __m512i, b: __m512i, c: __m512i) |i| a[i].wrapping_add(low(b[i].wrapping_mul(c[i])));
     _mm512_unpacklo_epi64(a: __m512i, b: __m512i) |i| [a, b][i % 2][i & 6];
     _mm512_unpackhi_epi64(a: __m512i, b: __m512i) |i| [a, b][i % 2][i | 1];
-    _mm512_shuffle_i64x2<ORDER>(a: __m512i, b: __m512i) |i| [a, b][i / 4][(ORDER >> (i & 6) & 3) * 2 + i % 2];
-    _mm512_maskz_loadu_epi64(k: u8, address: *const i64) |i| if has(k, i) { *address.add(i) as u64 } else { 0 };
+    _mm512_max_epi64(a: __m512i, b: __m512i) |i| (a[i] as i64).max(b[i] as i64) as u64;
+    load_blocks(at: impl Fn(usize) -> *const [u64; 2], first: usize) |i| (*at(first + (i & 6)))[i % 2];
 }
 
 #[inline(never)]
@@ -58,9 +58,9 @@ pub(super) unsafe fn _mm512_cmplt_epi64_mask(a: __m512i, b: __m512i) -> u8 {
 }
 
 #[inline(never)]
-pub(super) unsafe fn _mm512_mask_storeu_epi64(address: *mut i64, k: u8, a: __m512i) {
-    for i in (0..8).filter(|&i| has(k, i)) {
-        *address.add(i) = a[i] as i64;
+pub(super) unsafe fn store_blocks(at: impl Fn(usize) -> *mut [u64; 2], first: usize, a: __m512i) {
+    for i in [0, 2, 4, 6] {
+        *at(first + i) = [a[i], a[i + 1]];
     }
 }
 
