@@ -63,12 +63,12 @@ struct ProveFields {
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic NAME]
-/// [--gpu]`. `--own-dir` and `--multiples` are ignored. They belong to earlier releases, and nodes may still pass them.
+/// [--gpu]`. `--own-dir` is ignored. A running node of 0.15 passes it when it restarts a replaced worker.
 pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure> {
     take_over_locking()?;
     let (arguments, threads) = prepare(
         words,
-        &["params", "engine", "own-dir", "arithmetic", "multiples"],
+        &["params", "engine", "own-dir", "arithmetic"],
         &["test-params", "gpu"],
     )?;
     start_prover_threads().map_err(|error| Failure::threads(&error))?;
