@@ -3,12 +3,13 @@
 import { z } from 'zod';
 import { parseJson, readBytes } from '../../../codec/json-read.ts';
 import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
-import { PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
+import { isStronger, PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { connectFullNode } from '../discovery/probes.ts';
 
 const Claims = z.object({ Allow: z.array(z.string()) });
+const SophonClaims = z.object({ perm: z.string() });
 const VenusOwnClaims = z.object({ name: z.literal('defaultLocalToken') });
 
 /** Rejects like `readToken`. */
@@ -19,6 +20,12 @@ export async function tokenOf({ url, tokenFile }: Endpoint): Promise<string | un
 /** The permissions that a token of Lotus or Forest lists, whether it is valid or not. Undefined for any other token. */
 export function claimedPermissions(token: string): readonly string[] | undefined {
 	return Claims.safeParse(payloadOf(token)).data?.Allow;
+}
+
+/** Knows the tokens of Lotus, Forest and Sophon. Any other, such as a hosted full node's API key, claims nothing. */
+export function claimsMoreThan(token: string, permission: Permission): boolean {
+	const claimed = claimedPermissions(token) ?? [SophonClaims.safeParse(payloadOf(token)).data?.perm ?? ''];
+	return claimed.some((one) => isStronger(one, permission));
 }
 
 /** Venus signs its own token with a new secret at each start (sophon-auth `jwtclient`), so a copy stops working. */

@@ -17,7 +17,7 @@ import type { Draft } from '../discovery/draft.ts';
 import type { MachineFlags } from '../discovery/machine-flags.ts';
 import { askToken, connectFullNode } from '../discovery/probes.ts';
 import { tablesIn } from '../discovery/save-config.ts';
-import { claimedPermissions, endsAtRestart, mintToken, tokenOf } from './mint.ts';
+import { claimsMoreThan, endsAtRestart, mintToken, tokenOf } from './mint.ts';
 
 const FIXED_PATHS =
 	"Following your miner software's storage paths through its API needs its admin token, so the node does not. Add later paths to storage.paths.";
@@ -133,16 +133,15 @@ class TokenWeakener {
 
 	/**
 	 * The full node is down, or is a hosted one that does not say what its tokens permit. So only the permissions
-	 * that the token itself lists can decide whether it is kept.
+	 * that the token itself lists can decide whether it is kept. A hosted full node may answer nothing without it.
 	 */
 	#judgeByClaims(href: string, token: string, use: TokenUse, cause: PosterError): string | undefined {
-		const claimed = claimedPermissions(token) ?? [];
 		if (use.needed === 'read') {
-			if (use.isChosen && !claimed.includes('sign')) return token;
+			if (!claimsMoreThan(token, use.isChosen ? 'write' : 'read')) return token;
 			this.#notes.push(`${parseApiInfo(href).label} did not say what its token permits, so the token is not saved.`);
 			return undefined;
 		}
-		if (!claimed.includes('admin') || (use.isChosen && !use.isForOtherUser)) return token;
+		if (!claimsMoreThan(token, 'sign') || (use.isChosen && !use.isForOtherUser)) return token;
 		throw new PosterError(
 			'chain-permission',
 			`the admin token cannot be exchanged for a weaker one: ${cause.message}`,

@@ -11,6 +11,7 @@ import { after, test } from 'node:test';
 import { startConfig } from '../../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { readToken } from '../../../../../src/node/base/config/load/token-file.ts';
 import { lotusWorkerMiners } from '../../../../../src/node/base/config/reload/live-targets.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
@@ -104,7 +105,7 @@ async function discover(flags, env = {}, memoryBytes = 32 * 2 ** 30) {
 	return { config: await loadConfig(file), miners, notes, network: survey.findings.get('network') };
 }
 
-test('init needs only the two variables of Lotus, and keeps no token that it cannot judge', async () => {
+test('init needs only the two variables of Lotus, and writes the token only into a file of its own', async () => {
 	const env = { FULLNODE_API_INFO: `${DOWN},${TOKEN}:${API}`, MINER_API_INFO: `${TOKEN}:${API}` };
 	const { stdout, stderr } = await cliWith(env, 'init', '--home', at('home'), '--json');
 	const { network, roles, chosen, notes } = JSON.parse(stdout);
@@ -113,8 +114,25 @@ test('init needs only the two variables of Lotus, and keeps no token that it can
 	assert.match(notes.join(), /not on this machine: .*elsewhere/);
 	const { chain, storage, proofs } = await loadConfig(at('home/config.toml'));
 	assert.deepEqual([storage.paths, proofs.sectorSizes], [[at('disk')], ['2KiB']]);
-	assert.deepEqual([storage.lotusMiner, chain.fallback[0].tokenFile], [undefined, undefined]);
+	assert.equal(storage.lotusMiner, undefined);
+	assert.equal(await readToken(chain.fallback[0].tokenFile), TOKEN);
 	assert.doesNotMatch(stdout + stderr + (await readFile(at('home/config.toml'))), /s3cret/);
+});
+
+test('of a full node that cannot judge tokens, init keeps only those that claim no more than reading', async () => {
+	const jwt = (claims) => `e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.c2ln`;
+	for (const [token, isKept] of [
+		['api-key-of-a-host', true],
+		[jwt({ name: 'miner', perm: 'read' }), true],
+		[jwt({ name: 'miner', perm: 'write' }), false],
+		[jwt({ Allow: ['read', 'write', 'sign', 'admin'] }), false],
+	]) {
+		const home = await mkdtemp(at('home-'));
+		const env = { FULLNODE_API_INFO: `${TOKEN}:${API},${token}:${DOWN}` };
+		await cliWith(env, 'init', '--miner', 'f01234', '--roles', 'chain', '--home', home);
+		const { tokenFile } = (await loadConfig(join(home, 'config.toml'))).chain.fallback[0];
+		assert.equal(tokenFile && (await readToken(tokenFile)), isKept ? token : undefined);
+	}
 });
 
 test('the repo of a stopped lotus-miner gives the miner, the storage paths and the fee limit', async () => {
