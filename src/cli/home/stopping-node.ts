@@ -14,7 +14,7 @@ export async function waitForStoppingNode(home: string, signal?: AbortSignal): P
 	if (await lockHolder(lock)) await findControl(root).catch(() => undefined);
 	const holder = await stoppingHolder(lock);
 	if (holder === undefined) return;
-	const text = `Waiting for the previous node (process ${holder.pid}), which is stopping. If it is still finishing its work, \`poster-node stop${homeFlag(root)}\` ends that.`;
+	const text = `Waiting for the previous node (process ${holder.pid}), which is stopping. If it is still finishing its work, \`poster-node stop --force${homeFlag(root)}\` ends that.`;
 	printRemark(text);
 	await notify(text);
 	const clock = createClock();

@@ -13,8 +13,10 @@ async function homeWith(t, routes) {
 	const server = createServer(({ url }, response) => {
 		const [path] = url.split('?');
 		if (path === '/events') response.flushHeaders();
-		else if (path in routes) response.end(JSON.stringify(routes[path]()));
-		else response.writeHead(404).end('{"error":{"code":"control-not-found","message":"no such path","advice":null}}');
+		else if (path in routes) {
+			const answer = routes[path]();
+			response.writeHead(answer.error ? 500 : 200).end(JSON.stringify(answer));
+		} else response.writeHead(404).end('{"error":{"code":"control-not-found","message":"no such path","advice":null}}');
 	}).listen(0, '127.0.0.1');
 	await once(server, 'listening');
 	const home = await mkdtemp(join(tmpdir(), 'poster-stop-'));
@@ -45,4 +47,15 @@ test('a drain needs --force if no safe interval begins soon, unless the deadline
 		assert.deepEqual([code, drain.mock.callCount()], [exit, exit === 0 ? 1 : 0], stderr);
 		assert.match(stderr, /Without it: no prover/);
 	}
+});
+
+test('a node whose monitoring has failed can be drained', async (t) => {
+	const home = await homeWith(t, {
+		'/status': () => ({ id: 'a', pid: 4711 }),
+		'/maintenance': () => ({ error: { code: 'monitoring-failed', message: 'no verdict', advice: null } }),
+		'/drain': () => ({ proofs: 0, requests: 0 }),
+	});
+	const { code, stderr } = await cli('stop', '--drain', '--home', home);
+	assert.equal(code, 0, stderr);
+	assert.match(stderr, /cannot tell whether a deadline needs it/);
 });
