@@ -8,7 +8,7 @@ poster:
       webhook = ["https://hooks.example.net/poster"]
   hosts:
     chain-1:
-      # The home of the packaged service.
+      # The home that `service --install --own-user` creates.
       poster_home: /var/lib/poster-node
     storage-1:
       poster_roles: [storage]
