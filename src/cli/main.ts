@@ -14,6 +14,9 @@ if (process.versions.node.localeCompare(OLDEST_NODE, 'en', { numeric: true }) < 
 	process.stderr.write(`error: poster-node needs Node ${OLDEST_NODE} or newer; this is ${process.version}\n`);
 	process.exit((await import('./process/exit.ts')).EXIT.home);
 }
+// With NODE_USE_ENV_PROXY, Node's own agent would show a proxy the tokens of plain HTTP calls.
+const http = process.getBuiltinModule('node:http');
+http.globalAgent = new http.Agent({ keepAlive: true, timeout: 5_000 });
 nodeModule.enableCompileCache(join(import.meta.dirname, '../../node_modules/.cache/poster-node'));
 const { run } = await import('./run.ts');
 await run();

@@ -11,7 +11,9 @@ import { postToFullNode } from '../../../src/io/chain/rpc-request.ts';
 import { gatewaySource } from '../../../src/io/params/source.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { httpReceiver } from '../../../src/node/monitoring/notifications/receivers.ts';
+import { cliWith } from '../../support/cli.ts';
 import { FileServer } from '../../support/fakes/file-server.ts';
+import { jsonServer } from '../../support/fakes/json-server.ts';
 import { startProxy } from '../../support/fakes/tunnel-proxy.ts';
 import { systemClock } from '../../support/system-clock.ts';
 
@@ -57,6 +59,16 @@ test('an https full node and its WebSocket use the proxy; a plain one and the mi
 	await once(openSocket(`ws://${lan}/`, {}), 'error');
 	await assert.rejects(post({ url: 'https://miner.invalid/', headers: {} }, t.signal), { code: 'ENOTFOUND' });
 	assert.deepEqual(hosts, ['calls.invalid:443', 'heads.invalid:443']);
+});
+
+test('a plain full node stays direct, although Node itself is told to use the proxy', async (t) => {
+	const { hosts, address } = await proxied(t);
+	const fullNode = await jsonServer(() => ({ status: 401, text: '' }));
+	t.after(fullNode.close);
+	const env = { NODE_USE_ENV_PROXY: '1', http_proxy: `http://${address}`, no_proxy: '', NO_PROXY: '' };
+	const { stderr } = await cliWith(env, 'evaluate', '--miner', 'f01000', '--full-node', fullNode.url);
+	assert.deepEqual(hosts, []);
+	assert.match(stderr, /refused the token/);
 });
 
 test('a call ends with its signal while the proxy is silent', async (t) => {
@@ -171,6 +183,9 @@ test('a home that joined under an earlier release uses the current gateways, or 
 
 test('a receiver is reached through the proxy, unless it can be reached directly', async (t) => {
 	const { hosts, local, address } = await proxied(t);
+	const refusing = createServer().on('connect', (_, socket) => socket.end('HTTP/1.1 407 Log in\r\n\r\n'));
+	await once(refusing.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => refusing.close());
 	resolveLocally(t);
 	// This clock has no timeouts.
 	const clock = { ...systemClock, after: () => () => undefined };
@@ -184,5 +199,7 @@ test('a receiver is reached through the proxy, unless it can be reached directly
 	await call('https://outside.invalid/');
 	assert.deepEqual(hosts, ['outside.invalid', 'dropped.invalid', 'outside.invalid:443']);
 	process.env.HTTP_PROXY = `socks4://${address}`;
-	assert.equal(await call('http://outside.invalid/'), 'the connection failed, also with HTTP_PROXY');
+	assert.match(await call('http://outside.invalid/'), /also through the proxy: HTTP_PROXY is not a URL/);
+	process.env.HTTP_PROXY = `http://user:s3cret@127.0.0.1:${refusing.address().port}`;
+	assert.match(await call('https://outside.invalid/s3cret'), /^(?!.*s3cret).*407.*HTTP_PROXY is set/);
 });

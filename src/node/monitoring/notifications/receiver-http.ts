@@ -2,8 +2,8 @@
  * Makes one HTTP request to a receiver, and says whether it was accepted. Services differ in how they refuse: with an
  * HTTP status, or with HTTP 200 and an error in the body.
  *
- * Invariant: a failure's text has only a status, an error code or the name of a proxy variable. A response or an error
- * message may quote the URL, which can be a secret.
+ * Invariant: a failure's text has only a status, an error code or the reason why a proxy gave no connection. A response
+ * or another error may quote the URL, which can be a secret.
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -64,9 +64,9 @@ export async function request(
 	} catch (error) {
 		if (isPosterError(error, 'alert-timeout'))
 			return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
+		if (error instanceof ProxyError) return `the connection failed, also through the proxy: ${error.message}`;
 		const code = (error as { cause?: { code?: string } }).cause?.code;
-		const proxy = error instanceof ProxyError ? `, also with ${error.variable}` : '';
-		return `the connection failed${code === undefined ? '' : ` (${code})`}${proxy}`;
+		return `the connection failed${code === undefined ? '' : ` (${code})`}`;
 	}
 }
 
