@@ -139,6 +139,13 @@ test('evaluate', async (t) => {
 				assert.partialDeepStrictEqual(report.chosen, [{ setting: 'miner software', value: 'curio on 3 machines' }]);
 				assert.ok(report.next.startsWith(`poster-node init --roles chain,storage --from ${curio.layerFile}`));
 			}
+
+			// Without the cluster's index, the sectors of the other machines are not known to be missing.
+			const variables = { POSTER_PROC: curio.machines[0].proc, CURIO_REPO_PATH: '' };
+			t.mock.method(curio.database, 'storageList', () => assert.fail('the database is busy'));
+			const { statuses, steps } = await evaluate(['--from', curio.layerFile, ...keys], variables);
+			assert.equal(statuses, 'not-run,not-run,passed,not-run');
+			assert.match(steps[0].details.join(), /StorageList failed.*the database is busy/);
 		},
 	);
 

@@ -123,6 +123,10 @@ export class LotusChain implements StateSource {
 		this.#keyHolders = new KeyHolders({ failover, lendersOf, signal });
 	}
 
+	repeatTimeouts(): void {
+		for (const endpoint of this.#failover.endpoints) endpoint.repeatsTimeout = true;
+	}
+
 	get hasFallback(): boolean {
 		return this.#failover.endpoints.length > 1;
 	}

@@ -26,8 +26,6 @@ export interface EndpointOptions {
 	readonly token?: string;
 	/** Reloads the token after a refusal, so that an operator can replace it without a restart. */
 	readonly readToken?: () => Promise<string>;
-	/** A call that times out is made once more. A node tries again at the next head, but a command would end. */
-	readonly repeatsTimeout?: boolean;
 }
 
 export type ChainHttp = Pick<Http, 'post' | 'openSocket'>;
@@ -60,7 +58,8 @@ export class RpcEndpoint {
 	program: FullNodeProgram | undefined;
 	readonly clock: Clock;
 	readonly timeoutMs: number;
-	repeatsTimeout: boolean;
+	/** A call that times out is made once more. A node tries again at the next head, but a command would end. */
+	repeatsTimeout = false;
 	readonly health: FullNodeHealth;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
@@ -68,7 +67,7 @@ export class RpcEndpoint {
 	#token: string | undefined;
 
 	constructor(components: RpcComponents, options: EndpointOptions, timeoutMs: number) {
-		const { url, version, token, readToken, repeatsTimeout = false } = options;
+		const { url, version, token, readToken } = options;
 		this.#components = components;
 		this.clock = components.clock;
 		const parsed = parseApiInfo(url, version);
@@ -79,7 +78,6 @@ export class RpcEndpoint {
 		this.#token = token ?? parsed.token;
 		this.#readToken = readToken ?? (async () => this.#token);
 		this.timeoutMs = timeoutMs;
-		this.repeatsTimeout = repeatsTimeout;
 	}
 
 	get token(): string | undefined {

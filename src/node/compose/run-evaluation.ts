@@ -99,10 +99,10 @@ async function openVerifier(
 	const ports = { clock: createClock(), log, metrics: createMetrics() };
 	const { roster } = await loadRoster(home);
 	const { workers } = await openWorkers(options, roster, ports, stack);
-	const fullNodes = await Promise.all([config.chain, ...config.chain.fallback].map(endpointOptions));
-	const endpoints = fullNodes.map((fullNode) => ({ ...fullNode, repeatsTimeout: true }));
+	const endpoints = await Promise.all([config.chain, ...config.chain.fallback].map(endpointOptions));
 	const chain = new LotusChain(ports, { endpoints, network: roster.network, timeoutMs: limits.rateLimitMs });
 	stack.defer(() => chain.close());
+	chain.repeatTimeouts();
 	return { chain, workers, roster: () => roster };
 }
 
@@ -120,6 +120,7 @@ async function openNode(options: StartOptions, stack: AsyncDisposableStack): Pro
 	const modes = new MinerModes(node.operator, () => ({ state: 'unrecorded' }));
 	const chain = buildChain(node, modes);
 	assert(chain !== undefined && node.chain !== undefined, 'evaluate has a full node');
+	node.chain.repeatTimeouts();
 	const proving = await buildProving(node, chain);
 	const { storage } = proving;
 	startLoop(node);

@@ -4,9 +4,10 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Holdings } from '../../../ports/vanilla.ts';
+import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import { countOf } from '../../../text/format.ts';
 import { listText } from '../../../text/lists.ts';
+import { isUrl } from '../../base/config/config.ts';
 import type { MinerState } from '../../monitoring/observations/sectors/api.ts';
 import { permissionAdvice } from '../../proving/storage/access-advice.ts';
 import { type EvaluationParts, POLL_MS } from './parts.ts';
@@ -14,6 +15,7 @@ import { allRanges, firstRanges, notRun, type Outcome } from './result.ts';
 
 const MOUNT_ADVICE =
 	'Mount the paths of those sectors, and name every path with --storage. If only other machines have them, each of those needs a storage node.';
+const INDEX_ADVICE = "Check your miner software's log, and run the command again.";
 
 export const NO_SECTORS = notRun('every live sector is faulty, or there is none', 'Name another miner with --miner.');
 
@@ -32,7 +34,9 @@ export async function awaitListing(parts: EvaluationParts, miners: readonly Acto
 			});
 		}
 		const problems = [...scans.values()].flatMap((scan) => scan.problems);
-		const listing = [...new Set(problems.filter(({ cause }) => cause === 'listing').map(({ path }) => path))];
+		const mayAskAgain = clock.now() - startedMs < limits.discoveryMs;
+		const pending = problems.filter((problem) => problem.cause === 'listing' || (mayAskAgain && isFailedCall(problem)));
+		const listing = [...new Set(pending.map(({ path }) => path))];
 		const found = scans.values().reduce((sum, scan) => sum + countIn(scan), 0);
 		const share = (clock.now() - startedMs) / limits.pathListingMs;
 		// A check asks the core which sectors this node has, and the core learns of a scan a moment later.
@@ -43,6 +47,9 @@ export async function awaitListing(parts: EvaluationParts, miners: readonly Acto
 		await clock.sleep(POLL_MS, signal);
 	}
 }
+
+/** The miner software did not give its index, which lists the sectors on other machines. */
+const isFailedCall = ({ path }: StorageProblem): boolean => isUrl(path);
 
 function countIn({ pages }: Holdings): number {
 	return pages.values().reduce((sum, { size }) => sum + size, 0);
@@ -77,6 +84,8 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	if (due === 0) return { ...NO_SECTORS, ...shown };
 	const text = `found ${found} of ${countOf(due, 'sector')}`;
 	if (missing.size === 0) return { status: 'passed', text, ...shown };
+	const failedCall = scans.get(miner)?.problems.find(isFailedCall);
+	if (failedCall !== undefined) return { ...notRun(text, failedCall.advice ?? INDEX_ADVICE), ...shown };
 	const denied = scans.get(miner)?.problems.find(({ cause }) => cause === 'denied');
 	const advice = denied ? permissionAdvice('this machine', denied.path, denied.reason) : MOUNT_ADVICE;
 	return { status: 'failed', text, advice, ...shown };

@@ -46,7 +46,7 @@ export async function runSteps(parts: EvaluationParts, report: Report): Promise<
 		report({ step, miner: minerAddress(miner), ...(await outcome.catch(failed)) });
 
 	const obstacle = await awaitListing(parts, miners).catch(failed);
-	// The miners whose sectors are still to be read. One drops out if none of its sectors is found.
+	// The miners that are still to be read. One drops out if none of its sectors is found, or some could not be listed.
 	const toRead = new Set(obstacle === undefined ? miners : []);
 	if (obstacle !== undefined) {
 		report({ step: 'sectors', miner: null, ...obstacle });
@@ -56,8 +56,8 @@ export async function runSteps(parts: EvaluationParts, report: Report): Promise<
 	for (const miner of toRead) {
 		const outcome = await findSectors(parts, miner).catch(failed);
 		report({ step: 'sectors', miner: minerAddress(miner), ...outcome });
-		const foundNone = outcome.status === 'failed' && !outcome.facts?.['found'];
-		if (!foundNone) continue;
+		const { missing, found } = outcome.facts ?? {};
+		if (!missing || (found && outcome.status === 'failed')) continue;
 		toRead.delete(miner);
 		report({ step: 'read', miner: minerAddress(miner), ...NOT_READ });
 	}
@@ -77,8 +77,7 @@ export async function runSteps(parts: EvaluationParts, report: Report): Promise<
 /** Only bad sectors and proofs fail a step. Any other error, such as that of a call, shows nothing about the miner. */
 function failure({ signal }: VerifierParts, error: unknown): Outcome {
 	signal.throwIfAborted();
-	const isBad = isPosterError(error, 'vanilla-unavailable', 'prover-failed');
-	return fromError(isBad ? 'failed' : 'not-run', expected(error));
+	return fromError(isPosterError(error, 'prover-failed') ? 'failed' : 'not-run', expected(error));
 }
 
 async function verifyLandedProofs(parts: VerifierParts, report: Report): Promise<void> {

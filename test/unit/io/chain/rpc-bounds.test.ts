@@ -308,7 +308,8 @@ test('for a command, a call that times out is made once more', async (t) => {
 		return () => undefined;
 	};
 	const ports = { clock: { ...systemClock, after }, log: memoryLog(), metrics: memoryMetrics() };
-	const chain = new LotusChain(ports, { endpoints: [{ url: node.url, repeatsTimeout: true }] });
+	const chain = new LotusChain(ports, { endpoints: [{ url: node.url }] });
+	chain.repeatTimeouts();
 	t.after(() => chain.close());
 	await assert.rejects(chain.networkName(), code('chain-timeout'));
 	assert.equal(node.requests.length, 2);
