@@ -18,7 +18,8 @@ import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { Member } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
-import { MACHINES } from './probes/machines.ts';
+import { MACHINES, type SharedMachine } from './probes/machines.ts';
+import { machineKey } from './skips/skipped-stores.ts';
 
 type Values = Pick<SharedValues, 'list'>;
 
@@ -58,22 +59,22 @@ function missingInMachines(
 	kind: ProgramKind,
 ): string | undefined {
 	const { name, takeOverAdvice } = PROGRAMS[kind];
-	const running = new Set(members.flatMap(({ id, state }) => (state === 'down' ? [] : id)));
-	const reports = values
-		.list(MACHINES)
-		.flatMap(({ author, value }) =>
-			value
-				.filter(({ program, miners }) => program === kind && miners.includes(miner))
-				.flatMap(({ machines }) =>
-					machines.map((machine) => ({ ...machine, isFresh: machine.isUp && running.has(author) })),
-				),
-		);
-	if (reports.length === 0) return unconfirmed(name);
+	const membersById = new Map(members.map((member) => [member.id, member]));
+	const clusters = values.list(MACHINES).flatMap(({ author, value }) => {
+		const namedBy = membersById.get(author);
+		const ofMiner = value.filter(({ program = kind, miners }) => program === kind && miners.includes(miner));
+		return namedBy === undefined ? [] : ofMiner.map((cluster) => ({ ...cluster, namedBy }));
+	});
+	const reports = clusters.flatMap(({ machines, namedBy }) => machines.map((machine) => ({ ...machine, namedBy })));
+	// A member of release 0.15 names neither the program nor the tasks, and it may be the only one that knows a machine.
+	if (reports.length === 0 || clusters.some(({ program }) => program === undefined)) return unconfirmed(name);
 	const on: string[] = [];
 	const unknown: string[] = [];
-	for (const [address, all] of Map.groupBy(reports, (report) => report.address)) {
+	for (const all of Map.groupBy(reports, machineKey).values()) {
 		// A member that is down, or that cannot reach the machine, knows only an earlier answer.
-		const best = all.some(({ isFresh }) => isFresh) ? all.filter(({ isFresh }) => isFresh) : all;
+		const fresh = all.filter(({ isUp, namedBy }) => isUp && namedBy.state !== 'down');
+		const best = fresh.length > 0 ? fresh : all;
+		const { address } = all[0] as SharedMachine;
 		if (best.some(({ isOff }) => isOff === false)) on.push(address);
 		else if (!best.some(({ isOff }) => isOff)) unknown.push(address);
 	}
@@ -83,5 +84,5 @@ function missingInMachines(
 }
 
 function unconfirmed(name: string): string {
-	return `${name} has not confirmed that its WindowPoSt is off. A member with release 0.16 or later must reach the api in its [[miner_software]] entry.`;
+	return `${name} has not confirmed that its WindowPoSt is off. Each member with its [[miner_software]] entry must run release 0.16 or later, and reach its api.`;
 }

@@ -107,6 +107,9 @@ for (const caller of ['lotus', 'damocles'] as const) {
 		setWindowPost(program, false);
 		await main.start();
 		assert.match(await takeOverOf(world), /^not finished.*Restart it/);
+		setWindowPost(program, true);
+		assert.match(await takeOverOf(world), /^not finished.*still has its WindowPoSt on/);
+		setWindowPost(program, false);
 		await program.restart();
 		assert.match(await takeOverOf(world), /^finished/);
 		program.kill();

@@ -67,7 +67,7 @@ export function keyOfStore(id: string | null): string {
 }
 
 /** Equal for all members' entries of one machine. A loopback address means another machine on each member. */
-export function machineKey({ address, namedBy }: SoftwareMachine): string {
+export function machineKey({ address, namedBy }: Pick<SoftwareMachine, 'address' | 'namedBy'>): string {
 	return isLoopback(address.replace(/:\d+$/, '')) ? `${namedBy.id}/${address}` : address;
 }
 
