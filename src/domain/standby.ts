@@ -12,8 +12,7 @@ import { isChangeOver, type MinerMode, type OldWindowPost } from './mode.ts';
 /**
  * - `first`: the miner software may skip sectors that the mesh has proven. Or the mesh has already sent one partition
  *   of that software's batch, so the chain will refuse the whole batch.
- * - `usual`: the mesh sends only what the miner software has not sent in time. A time before the default applies only
- *   to a batch that the mesh has proven whole.
+ * - `usual`: the mesh sends only what the miner software has not sent in time.
  * - `last`: the mesh's message could make the chain refuse a better one from the miner software.
  */
 export type StandbyTurn = 'first' | 'usual' | 'last';

@@ -172,14 +172,14 @@ test('an unproven neighbour holds a proof back, unless the mesh will prove it in
 	assert.deepEqual([prepared(), prepared(1), prepared(0)], [[], [], [0]]);
 });
 
-test('a time before the default applies only once all proofs of the batch exist', () => {
+test('beside software without a fault, a proof that is still to come keeps its batch waiting', () => {
 	const { id } = workOf(1);
 	const coming = software(3, { comingProofs: [{ work: id, mostSkips: 0 }] });
 	const early = { ...coming, mode: { mode: 'standby', beforeCloseEpochs: 59 } };
 	assert.deepEqual(submitter([0, 1])(NOW, early), [0]);
 	const prepared = submitter([0]);
-	assert.deepEqual(prepared(close - limits.standbyEpochs - 1, early), []);
-	assert.deepEqual(prepared(close - limits.standbyEpochs, early), [0]);
+	assert.deepEqual(prepared(close - limits.lastEpochs - 1, early), []);
+	assert.deepEqual(prepared(close - limits.lastEpochs, early), [0]);
 });
 
 // The base fee is 100 attoFIL, and the deadline has two partitions.

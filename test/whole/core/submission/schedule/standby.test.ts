@@ -136,6 +136,14 @@ test('a proof that goes first is not held for a few missing sectors', async () =
 	assert.deepEqual(world.chain.faults(MINER), [0]);
 });
 
+test('a slow lotus-miner keeps a few sectors that only the mesh cannot read', async () => {
+	using world = await standBy('lotus', 1, [], 70, 100);
+	world.machine('one').disks[0].write(MINER, [0], 'denied');
+	world.callers[0].ownsFiles = true;
+	await world.runTo(close - 3);
+	assert.deepEqual([postedOf(world), world.chain.faults(MINER)], [[0], []]);
+});
+
 // lotus-miner sends partitions 0 to 2 in one message, and 3 in another. The mesh cannot read `denied`, and lotus-miner
 // skips `skipped` for a reason that no probe shows.
 for (const [what, denied, skipped] of sweep(1, [
