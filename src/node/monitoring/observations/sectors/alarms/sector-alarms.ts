@@ -10,7 +10,7 @@
  */
 
 import type { Alarm, Diagnosis } from '../../../../../domain/alarms.ts';
-import { Bitfield } from '../../../../../domain/bitfield.ts';
+import type { Bitfield } from '../../../../../domain/bitfield.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { softwareProves } from '../../../../../domain/mode.ts';
 import { coarseDuration, countOf, powerText } from '../../../../../text/format.ts';
@@ -128,6 +128,8 @@ export function unindexedAlarm(
 	};
 }
 
+const OLDER_LOSSES = 'The faults without a usable copy are older, and `poster-node sectors --no-holder` lists them.';
+
 /**
  * The alarm for a miner's faulty sectors. It counts all faults, but names and explains the latest ones. Once every
  * fault is declared recovered, it is only a warning.
@@ -156,6 +158,11 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		return forbiddenPathFix(situation) ?? UNSEEN_FAULT;
 	};
 	const fix = chooseFix();
+	// The deadline with the next cutoff may have only good sectors, so that its `check` would find nothing to repair.
+	const withLostFile = summary.deadlines.find(
+		(one) => lostIn(one) > 0 && hasFaultAmong(state, one.index, describedFaults),
+	);
+	const hasOnlyOlderLosses = lost > 0 && withLostFile === undefined;
 	const declarationAdvice = softwareProves(situation.mode)
 		? 'The mesh declares recoveries only in active mode, so make your miner software declare the good ones before the cutoff. If it is late, `poster-node alerts` shows how.'
 		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
@@ -168,12 +175,12 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			...fix,
 			advice: areAllDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: [fix?.advice, declarationAdvice].filter(Boolean).join(' '),
+				: [fix?.advice, declarationAdvice, hasOnlyOlderLosses && OLDER_LOSSES].filter(Boolean).join(' '),
 			miner,
 			sectors,
 			count: faulty,
 			recovering,
-			deadlineToCheck: deadlineWithLostFile(summary, state, unusable, describedFaults) ?? deadline,
+			deadlineToCheck: withLostFile?.index ?? deadline,
 			node: copy?.node ?? 'unknown',
 			path: copy?.path ?? 'unknown',
 			powerBytes: faulty * sectorSize,
@@ -190,17 +197,6 @@ function lostIn({ noHolder, atRisk, arriving = 0 }: Coverage): number {
 
 function hasFaultAmong({ deadlines }: MinerState, index: number, sectors: Bitfield): boolean {
 	return deadlines[index]?.partitions.some(({ faulty }) => faulty.intersect(sectors).size > 0) === true;
-}
-
-/** The deadline with the next cutoff may have only good sectors, so that its `check` would find nothing to repair. */
-function deadlineWithLostFile(
-	{ deadlines }: MinerSummary,
-	state: MinerState,
-	unusable: readonly number[],
-	faults: Bitfield,
-): number | undefined {
-	const sectors = unusable.length > 0 ? Bitfield.of(unusable.slice(0, 1)) : faults;
-	return deadlines.find((one) => lostIn(one) > 0 && hasFaultAmong(state, one.index, sectors))?.index;
 }
 
 /** Sectors that are declared recovered wait for their next proof, so their time runs until its close. */

@@ -79,6 +79,15 @@ test('the fix for faulty sectors checks the deadline with a lost file, although 
 	}
 });
 
+test('the fix for new faults with good files checks those, and also leads to the older faults without a copy', async () => {
+	const deadlines = { 0: [partition([1])], 9: [partition([900], [900])] };
+	const miners = localMiners(deadlines, [holder('s1', a)]);
+	const fixAfter = async (epochs) => incidentsOf(await miners.pass(epochs), 'chain', String, 0)[0].fix;
+	assert.doesNotMatch(await fixAfter(10), /--no-holder/);
+	deadlines[0] = [partition([1], [1])];
+	assert.match(await fixAfter(60), /`poster-node sectors --no-holder`.*check --miner f01000 --deadline 0 --faulty/);
+});
+
 test('one query returns the faulty sectors of all deadlines', async () => {
 	const miners = localMiners({ 1: [partition([1]), partition([2, 3], [3])], 5: [partition([4], [4])] });
 	await miners.pass(1);
