@@ -71,18 +71,27 @@ export function pastDetailOf(
 		)
 		.filter((event) => (nameIn(event) ?? ownName) === ownName)
 		.sort((a, b) => a.wallMs - b.wallMs);
-	// An event has only the code of its cause. The events with that code say which member or path it was.
-	const code = events.findLast((event) => nameIn(event) !== undefined && event.cause !== undefined)?.cause;
-	const causes = events.filter((event) => event.code === code && event.cause === undefined);
-	const critical = causes.filter(({ severity }) => severity === 'critical');
-	const blamed = (critical.length > 0 ? critical : causes).map(({ summary }) => summary);
+	const effect = events.findLast((event) => nameIn(event) !== undefined && event.cause !== undefined);
 	return {
 		rows: rows
 			.map((row) => ({ ...row, skips: shownSkips(row) ?? null, readMs: gatherMs(row) }))
 			.sort((a, b) => a.partition - b.partition),
-		cause: code === undefined ? null : [...new Set(blamed)].join('; ') || code,
+		cause: (effect && causeOf(effect, events, epochMs)) ?? null,
 		events,
 	};
+}
+
+/** An event has only the code of its cause. The events with that code that were open when it began name the culprit. */
+function causeOf(effect: NearbyEvent, events: readonly NearbyEvent[], epochMs: number): string | undefined {
+	// A cause can be noticed a little later than its effect.
+	const latestMs = effect.wallMs + limits.confirmationEpochs * epochMs;
+	const causes = events
+		.filter(({ code, cause }) => code === effect.cause && cause === undefined)
+		.filter(({ wallMs, endWallMs }) => wallMs <= latestMs && (endWallMs ?? Infinity) >= effect.wallMs);
+	const critical = causes.filter(({ severity }) => severity === 'critical');
+	return (
+		[...new Set((critical.length > 0 ? critical : causes).map(({ summary }) => summary))].join('; ') || effect.cause
+	);
 }
 
 function eventOf(incident: Incident, all: readonly Incident[]): NearbyEvent {

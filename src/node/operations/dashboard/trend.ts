@@ -21,8 +21,7 @@ export interface TrendPoint {
 	readonly worst: Window;
 }
 
-export interface Trend {
-	readonly totals: HistoryReport['totals'];
+export interface Trend extends Pick<HistoryReport, 'totals' | 'skippedSectors'> {
 	readonly feeFil: number;
 	readonly points: readonly TrendPoint[];
 	/** The newest of the `troubleCount` deadlines with a miss or skips, newest first. */
@@ -30,7 +29,7 @@ export interface Trend {
 	readonly troubleCount: number;
 }
 
-export function trendOf({ totals, rows }: HistoryReport, epoch: number): Trend {
+export function trendOf({ rows, ...totals }: HistoryReport, epoch: number): Trend {
 	const posts = rows.filter(({ kind }) => kind === 'post');
 	const fromMs = posts[0]?.wallMs ?? 0;
 	const intervalMs = ((posts.at(-1)?.wallMs ?? 0) - fromMs + 1) / DASHBOARD_POINTS;
@@ -41,7 +40,7 @@ export function trendOf({ totals, rows }: HistoryReport, epoch: number): Trend {
 		epoch,
 	);
 	return {
-		totals,
+		...totals,
 		feeFil: rows.reduce((sum, { fee }) => sum + Number(fee), 0) / 1e18,
 		points: points.filter(({ marginMs, gas, missed, skipped }) => (marginMs ?? gas) !== null || missed + skipped > 0),
 		troubles: troubles.slice(-DASHBOARD_TROUBLES).reverse(),

@@ -28,10 +28,8 @@ function figures({ verdict, miners, nodes, adapters, verdicts, chainAgeMs, wallM
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
 	const activeSectors = sum(miners, ({ active }) => active);
-	const slots = `${sum(up, (node) => node.slotsInUse)} of ${count(
-		sum(up, (node) => node.slots),
-		'slot',
-	)} busy`;
+	const slotCount = sum(up, (node) => node.slots);
+	const slots = `${sum(up, (node) => node.slotsInUse)} of ${count(slotCount, 'slot')} busy`;
 	const figure = (label: string, value = '–', note = ''): VNode =>
 		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
 	const lastRequestMs = Math.max(...adapters.map(({ lastRequestWallMs }) => lastRequestWallMs ?? 0), 0);

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import type { PartitionBar, Trend, TrendPoint, Window } from '../api.ts';
 import { barStyle, chart, colorOf, useDays } from './chart.ts';
-import { compact, count, duration, number, sum, utc } from './format.ts';
+import { compact, count, duration, number, utc } from './format.ts';
 import { outcomeText } from './last-day.ts';
 import { card, empty, pollNote, table, tag, useFirst } from './parts.ts';
 import { pastPanel } from './past-detail.ts';
@@ -71,7 +71,7 @@ export function Plots({ theme, partitions }: { theme: string; partitions: readon
 }
 
 function totalsText(
-	{ totals, feeFil, points, troubles }: Trend,
+	{ totals, skippedSectors = 0, feeFil, troubles }: Trend,
 	partitions: readonly PartitionBar[],
 ): ComponentChildren {
 	// The history records a miss only when a reorg can no longer undo it. The open partitions show it sooner.
@@ -83,10 +83,7 @@ function totalsText(
 	return [
 		`${count(onChain, 'partition')} on chain`,
 		`${number(totals.missed + fresh)} missed${fresh > 0 ? ` (${number(fresh)} not final yet)` : ''}`,
-		`${count(
-			sum(points, ({ skipped }) => skipped),
-			'sector',
-		)} skipped`,
+		`${count(skippedSectors, 'sector')} skipped`,
 		`${compact(feeFil)} FIL in fees for the proofs that the mesh sent`,
 	].join(' · ');
 }
