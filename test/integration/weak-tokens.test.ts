@@ -137,6 +137,11 @@ test('a token file keeps its address in every form, and an admin token goes nowh
 	await assert.rejects(weaken(devnet.tokens.admin), { code: 'chain-permission' });
 });
 
+test('--token-file reads the UTF-16 that a redirection in PowerShell writes', async () => {
+	await write({ given: Buffer.from(`\ufeff${devnet.tokens.admin}\r\n`, 'utf16le') });
+	assert.equal((await readGivenToken(at('given'))).token, devnet.tokens.admin);
+});
+
 test("init neither keeps nor lists the admin token of the daemon's repo", async () => {
 	assert.doesNotMatch(await run({ LOTUS_PATH: at('lotus') }, 'plain', ...INIT, '--miner', 'f01000'), /^ +token file /m);
 	assert.deepEqual(await held('plain'), []);

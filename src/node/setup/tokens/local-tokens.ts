@@ -12,6 +12,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { decodeText } from '../../../input/values.ts';
 import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
 import type { Permission } from '../../../io/chain/permissions.ts';
 import { isSameServer } from '../../../io/chain/same-server.ts';
@@ -69,7 +70,7 @@ export function fullNodesFor<T extends { readonly label: string; readonly isFirs
  * address, or else that of the repo whose `token` file this is.
  */
 export async function readGivenToken(file: string): Promise<GivenToken & { readonly issuer: string | undefined }> {
-	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
+	const text = decodeText(await readFile(file).catch((error: unknown) => Promise.reject(fileError(file, error))));
 	const token = parseToken(text);
 	// `parseToken` strips everything else, so a remainder after the token is its address.
 	const address = text.includes(`${token}:`) || text.includes(':/') ? parseApiInfo(text).href : undefined;
