@@ -25,7 +25,6 @@ const minerEndpoints = z
 		}),
 	)
 	.max(64);
-const MINER_ENDPOINTS = `{ url = URL, token_file = path }, ${ENDPOINTS}`;
 
 /** An entry of these lists in a `Config`. `loadConfig` puts the token of `tokenFile` into `url`. */
 export type EndpointEntry = string | { readonly url: string; readonly tokenFile?: string | undefined };
@@ -62,7 +61,7 @@ export const foreignStorage = {
 	}),
 	proxy: minerEndpoints.optional().register(optionDocs, {
 		what: 'The APIs of lotus-miner or Curio, through which this node reads the sectors that it does not mount.',
-		unit: MINER_ENDPOINTS,
+		unit: 'list of APIs',
 		trade:
 			'It needs an admin token. While that program is down, the mesh cannot prove these sectors. Local paths are read first.',
 		example: '["$MINER_API_INFO"]',
@@ -80,7 +79,7 @@ const lotusWorker = z
 	.strictObject({
 		api_info: minerEndpoints.min(1).default(['$MINER_API_INFO']).register(optionDocs, {
 			what: 'The lotus-miner nodes to register with.',
-			unit: MINER_ENDPOINTS,
+			unit: 'list of APIs',
 			trade: 'Use the output of `lotus-miner auth api-info --perm admin`. Each miner must be in the roster.',
 		}),
 		repos: z.array(path).max(64).optional().register(optionDocs, {

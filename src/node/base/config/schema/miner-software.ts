@@ -12,7 +12,6 @@ const servers = z
 		}),
 	)
 	.max(1024);
-const SERVERS = 'URLs, { url = URL, token_file = path }, API info strings, or "$NAME" for an environment variable';
 
 /** The options that apply to only one program. */
 const PROGRAM_OF_OPTION: Readonly<Record<string, ProgramKind>> = {
@@ -39,13 +38,13 @@ const entry = z
 		}),
 		api: servers.default([]).register(optionDocs, {
 			what: "The program's API. For Curio, list every machine that proves or stores sectors.",
-			unit: SERVERS,
+			unit: 'list of APIs',
 			trade: 'Read permission suffices. Without an API, the node notices a dead program only when a proof is late.',
 			example: '["http://192.0.2.11:12300", "http://192.0.2.12:12300"]',
 		}),
 		full_nodes: servers.default([]).register(optionDocs, {
 			what: 'The full nodes that the program itself uses. The node checks that they follow the chain.',
-			unit: SERVERS,
+			unit: 'list of APIs',
 			trade: 'Read permission suffices. A full node that only the mesh uses belongs under [chain].',
 			example: '["http://192.0.2.7:1234/rpc/v1"]',
 		}),
