@@ -54,6 +54,8 @@ function membersOf() {
 			roles: one.roles,
 			submits: ids,
 			slots: one.slots > 0 ? slots : [],
+			reserves: [],
+			pathLists: [],
 			adapters:
 				i < 3 ? ids.filter((id) => id % 3 === i).map((id) => adapter(['lotus', 'curio', 'damocles'][i], id)) : [],
 			fullNodes: i < 4 ? [`http://lotus-${i}:1234`, 'http://spare:1234'] : [],

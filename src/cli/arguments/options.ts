@@ -12,7 +12,6 @@ import {
 	findChoice,
 	parseChoice,
 	parseDuration,
-	parseFil,
 	parseList,
 	parseMiner,
 	parseSectorSize,
@@ -180,7 +179,6 @@ export function senderAddress(text: string): string {
 
 export const sizeBytes = flag(parseSize);
 export const durationMs = flag(parseDuration);
-export const filAmount = flag(parseFil);
 export const pathText = flag(parsePath);
 export const minerId = flag(parseMiner);
 export const senders = listFlag(senderAddress);
@@ -202,10 +200,6 @@ export function minerList(text: string, before?: readonly ActorId[]): readonly A
 
 export function roleList(text: string, before?: readonly Role[]): readonly Role[] {
 	return findChoice(text, ['all']) === undefined ? listFlag(oneOf(ROLES))(text, before) : ROLES;
-}
-
-export function texts(text: string, before: readonly string[] = []): readonly string[] {
-	return [...before, text];
 }
 
 /** The name of an existing directory can contain a comma. */

@@ -25,7 +25,7 @@ interface SilenceOptions extends CommonOptions {
 export async function alertsShow(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);
 	const report = await node.get('/alerts');
-	const { notifiers, receivers, verdicts = [], silences = [] } = report;
+	const { notifiers, receivers, verdicts, silences } = report;
 	requireMiners(verdicts, options);
 	if (options.json) return printJson(report);
 	const incidents = incidentsIn(report.incidents, verdicts, options);

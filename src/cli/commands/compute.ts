@@ -63,7 +63,7 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 
 /** Why the run's partitions wait, in the words of `claims`. The run goes on if the node cannot say. */
 async function waitsOf(node: ControlClient, { partitions, wallMs, check }: ComputeState): Promise<readonly string[]> {
-	const sinceSectorsReadMs = wallMs - (check?.ms ?? 0);
+	const sinceSectorsReadMs = wallMs - check.ms;
 	if (sinceSectorsReadMs < CLAIM_MS) return [];
 	if (partitions.length === 0) return ['Waiting for the announced partitions. If this lasts, run `poster-node nodes`.'];
 	const report = await node.get('/claims', { waits: true }).catch(expected);

@@ -10,7 +10,7 @@ export async function forget({ home, json }: CommonOptions): Promise<void> {
 	const lines = report.forgotten.map(
 		({ miner, path, count }) => `Forgot ${countOf(count, 'sector')} of ${miner}${path === null ? '' : ` on ${path}`}.`,
 	);
-	const { trustedMiners = [] } = report;
+	const { trustedMiners } = report;
 	if (trustedMiners.length > 0) {
 		lines.push(
 			`Forgot that your miner software skipped sectors of ${minersText(trustedMiners)}. Standby waits for its proofs again.`,

@@ -8,6 +8,6 @@ import { type CommonOptions, printResult } from '../terminal/output.ts';
 export async function status(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);
 	const report = await node.get('/status');
-	requireMiners(report.verdicts ?? report.miners ?? [], options);
+	requireMiners(report.verdicts, options);
 	printResult(options.json, report, () => renderStatus(report, Date.now(), options));
 }

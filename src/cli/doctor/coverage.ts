@@ -20,7 +20,7 @@ import { countOf } from '../../text/format.ts';
 const storageNodeCount = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
 
 /** A running node knows the whole mesh. */
-export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
+export function checkMeshCoverage(roster: Roster, { miners, meshAlarms }: StatusReport): readonly Finding[] {
 	if (storageNodeCount(roster) === 0) return [];
 	return miners.map(({ miner, live, noHolder, atRisk }) => {
 		const finding = coverageFinding(miner, live, noHolder, atRisk);
@@ -28,7 +28,7 @@ export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: S
 		// Name the incident that already reports the missing sectors. Those that are due have an alarm about `sectors`. If
 		// none is due, they are already faulty, and their alarm is about lost `power`.
 		const component = atRisk > 0 ? 'sectors' : 'power';
-		const incident = meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));
+		const incident = meshAlarms.find((one) => one.component === component && one.miners?.includes(miner));
 		return incident ? { ...finding, incident: incident.causedBy ?? incident.id } : finding;
 	});
 }

@@ -1,6 +1,6 @@
 /**
- * Checks a config file in the process of `doctor`, when no node can do it: the node does not answer, runs an older
- * release, or does not use this file.
+ * Checks a config file in the process of `doctor`, when no node can do it: the node does not answer, or does not
+ * use this file.
  *
  * It goes through the steps of a start, with the workers in a scratch directory, so that the home stays unchanged.
  * Checks that would collide with a running node, such as binding its ports, are made only if it is stopped.

@@ -22,11 +22,11 @@ const columns: readonly Column<ComputePartition>[] = [
 ];
 
 export function renderCompute(state: ComputeState, width?: number): string {
-	const { miner, deadline, wallMs, partitions, check, badSectors = [], faultyOmitted = 0 } = state;
+	const { miner, deadline, wallMs, partitions, check, badSectors, faultyOmitted } = state;
 	const title = `Deadline ${deadline} of ${miner}`;
 	const isRunning = state.state === 'running';
 	// A dry run first reads its sectors from disk. `check.ms` is 0 until that is done.
-	if (isRunning && check?.total && check.ms === 0)
+	if (isRunning && check.total > 0 && check.ms === 0)
 		return `${title}: ${check.checked} of ${countOf(check.total, 'sector')} checked`;
 	if (state.state === 'empty') return `${title} has nothing to prove.`;
 	const hasRows = partitions.length > 0 || badSectors.length > 0;
@@ -41,7 +41,7 @@ export function renderCompute(state: ComputeState, width?: number): string {
 	lines.push(renderTable(columns, partitions, width), '');
 	// While the run lasts, the text is redrawn and must fit the screen.
 	if (badSectors.length > 0 && !isRunning) lines.push(renderCheckedSectors(badSectors), '');
-	if (check?.ms)
+	if (check.ms > 0)
 		lines.push(`Reading ${countOf(check.total, 'sector')} from disk before the run took ${duration(check.ms)}.`);
 	if (faultyOmitted > 0)
 		lines.push(`Not tested: ${countOf(faultyOmitted, 'sector')} faulty on chain. Add --include-faulty.`);

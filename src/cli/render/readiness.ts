@@ -16,6 +16,6 @@ export function notReadyReason({
 
 /** A large mesh is only partly connected, so the number of its connections says nothing about its health. */
 export function membersText(report: Pick<StatusReport, 'members' | 'connected' | 'reachable'>): string {
-	const { members, connected, reachable = connected } = report;
+	const { members, connected, reachable } = report;
 	return `${reachable} of ${countOf(members, 'other member')} ${reachable === connected ? 'connected' : 'up'}`;
 }

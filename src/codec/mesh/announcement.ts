@@ -29,9 +29,6 @@ export const ANNOUNCEMENT = wire.tuple({
 	items: wire.nonEmpty(wire.set(DUE_PARTITION, limits.announcementItems, ({ partition }) => partition)),
 });
 
-export const announcementTuple = ANNOUNCEMENT.write;
-export const readAnnouncement = (item: unknown): Announcement => ANNOUNCEMENT.read(item, 'announcement');
-
 export const TOMBSTONE_REASONS = ['reorg', 'superseded', 'cancelled'] as const;
 export type TombstoneReason = (typeof TOMBSTONE_REASONS)[number];
 

@@ -59,26 +59,26 @@ export function message<T>(what: string, maxBytes: number, format: Format<T>): M
 	};
 }
 
-/** The fields, in their order on the wire. `appended` holds a last field that older protocol versions lack. */
+/** The fields, in their order on the wire. `appended` holds a last field that may be absent. */
 export function tuple<F extends Fields>(fields: F): Format<Values<F>>;
 export function tuple<F extends Fields, A extends Fields>(
 	fields: F,
 	appended: A,
 ): Format<Values<F> & Partial<Values<A>>>;
 export function tuple(fields: Fields, appended?: Fields): Format<Record<string, unknown>> {
-	const older = fixedTuple(fields);
-	if (appended === undefined) return older;
-	const newer = fixedTuple({ ...fields, ...appended });
-	const olderLength = lengthOf(fields);
+	const short = fixedTuple(fields);
+	if (appended === undefined) return short;
+	const long = fixedTuple({ ...fields, ...appended });
+	const shortLength = lengthOf(fields);
 	const appendedNames = Object.keys(appended);
 	return {
 		read(item, what) {
-			const hasAppended = Array.isArray(item) && item.length > olderLength;
-			return hasAppended ? newer.read(item, what) : older.read(item, what);
+			const hasAppended = Array.isArray(item) && item.length > shortLength;
+			return hasAppended ? long.read(item, what) : short.read(item, what);
 		},
 		write(value) {
 			const hasAppended = appendedNames.some((name) => value[name] !== undefined);
-			return hasAppended ? newer.write(value) : older.write(value);
+			return hasAppended ? long.write(value) : short.write(value);
 		},
 	};
 }

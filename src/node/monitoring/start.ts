@@ -116,7 +116,6 @@ function startStages(
 	const latest = (): Status => current() ?? fail();
 	const alerts: Alerts = startNotifications(node, {
 		latest,
-		inTurn: (key, ids) => observers.members.inTurn(key, ids),
 		// A node that was removed from the roster still sees its own faults, but they no longer concern the mesh.
 		maySend: (receiver) => isInRoster() && !relay.hasOtherSender(receiver),
 	});

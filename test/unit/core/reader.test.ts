@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CoreReader } from '../../../src/core/reader.ts';
+import { CoreReader, rendezvousOrder } from '../../../src/core/reader.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { CoreBench, idleRecord } from '../../support/core.ts';
 
@@ -52,4 +52,11 @@ test('a read sets no timer', () => {
 	core.members();
 	core.view(() => true);
 	assert.equal(bench.state.wakeAt, Number.MAX_SAFE_INTEGER);
+});
+
+test('duties are spread over the members, in an order on which all of them agree', () => {
+	const ids = ['c', 'a', 'b'];
+	const keys = Array.from({ length: 30 }, (_, index) => `precheck/${1000 + index}`);
+	assert.deepEqual(new Set(keys.map((key) => rendezvousOrder(key, ids)[0])), new Set(ids));
+	for (const key of keys) assert.deepEqual(rendezvousOrder(key, ids), rendezvousOrder(key, ids.toReversed()));
 });

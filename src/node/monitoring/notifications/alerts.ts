@@ -33,7 +33,6 @@ import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Incident, isNotifiable } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import type { InTurn } from '../observations/members/members.ts';
 import type { Judgment } from '../verdict/judge.ts';
 import { Journal, type JournalPorts } from './journal.ts';
 import { type Notification, withVerdicts } from './notification.ts';
@@ -53,7 +52,6 @@ export interface AlertsOptions extends Needs<'clock' | 'metrics' | 'alarms'>, Jo
 	readonly receivers: readonly Receiver[];
 	/** The result of the last pass. It throws if that pass has failed. */
 	readonly latest: () => Status;
-	readonly inTurn: InTurn;
 	/** False if this node must leave the receiver to the other members. */
 	readonly maySend: (receiver: string) => boolean;
 }
@@ -172,7 +170,7 @@ export class Alerts {
 	}
 
 	#open(receiver: Receiver): Channel {
-		const { self, clock, values, inTurn, log } = this.#options;
+		const { self, clock, values, log } = this.#options;
 		const channel: Channel = {
 			receiver,
 			failures: 0,
@@ -183,7 +181,7 @@ export class Alerts {
 		const send: Receiver['send'] = async (notifications) =>
 			(await this.#mayBeRejoining(channel)) ? channel.row.error : this.#send(channel, notifications);
 		const minSeverity = (): Severity => this.#config.minSeverity;
-		channel.receipts = new Receipts(values, self, receiver.id, inTurn, log);
+		channel.receipts = new Receipts(values, self, receiver.id, log);
 		const isReady = (): boolean => channel.receiver.isReady();
 		channel.notifier = new Notifier({ kind: receiver.kind, isReady, send }, channel.receipts, self, clock, minSeverity);
 		return channel;

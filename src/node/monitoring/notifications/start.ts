@@ -32,10 +32,7 @@ export function receiversOf({ core, clock, http, tasks }: NotificationNeeds, con
 	return receivers.map((receiver) => ({ ...receiver, send: (all) => receiver.send(all.map(forService)) }));
 }
 
-export function startNotifications(
-	node: NotificationNeeds,
-	parts: Pick<AlertsOptions, 'latest' | 'inTurn' | 'maySend'>,
-): Alerts {
+export function startNotifications(node: NotificationNeeds, parts: Pick<AlertsOptions, 'latest' | 'maySend'>): Alerts {
 	const { settings, core } = node;
 	const { self } = core.config;
 	const config = settings.current.alerts;

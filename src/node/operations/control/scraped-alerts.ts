@@ -30,7 +30,7 @@ export class ScrapedAlerts {
 			for (const notification of notifications) this.#receive(notification);
 			return null;
 		};
-		const receipts = new Receipts(NO_SHARED_VALUES, self, 'prometheus', () => [self], log);
+		const receipts = new Receipts(NO_SHARED_VALUES, self, 'prometheus', log);
 		const receiver = { kind: 'alertmanager', isReady: () => true, send } as const;
 		this.#notifier = new Notifier(receiver, receipts, self, clock, () => 'warning');
 	}

@@ -13,7 +13,7 @@ test('doctor names the subject and the node of an alarm', () => {
 
 test('doctor fails for a miner at risk, warns of an unknown one, and skips a stopped node', () => {
 	const figures = { miner: 'f01000', reason: '', powerBytes: null, leftMs: null, evidenceAgeMs: null, warnings: [] };
-	const verdicts = ['safe', 'at-risk', 'unknown'].map((state) => ({ ...figures, state }));
+	const verdicts = ['safe', 'at-risk', 'unknown'].map((state) => ({ ...figures, state, causes: [] }));
 	const statuses = (status) => checkVerdicts(status).map((finding) => finding.status);
 	assert.deepEqual([{ verdicts }, undefined].map(statuses), [['ok', 'fail', 'warn'], ['skip']]);
 });

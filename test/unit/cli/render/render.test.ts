@@ -16,7 +16,8 @@ import { phaseText } from '../../../../src/text/phases.ts';
 import { holder, item, result, computeRun as run, self, submission, view } from '../../../support/views.ts';
 
 const renderClaims = (report, width) => renderClaimsWith(report, width, []);
-const renderStatus = (report, wallMs) => renderStatusWith({ verdicts: [], meshAlarms: [], ...report }, wallMs);
+const EMPTY_LISTS = { verdicts: [], meshAlarms: [], miners: [], modes: [], fullNodes: [], adapters: [] };
+const renderStatus = (report, wallMs) => renderStatusWith({ ...EMPTY_LISTS, ...report }, wallMs);
 const lines = (text: string): string[] => text.split('\n');
 
 test('the claims table shows holder, progress, time left and wait reason', () => {
@@ -234,7 +235,7 @@ test('durations use at most two units', () => {
 });
 
 test('a run shows the time of each step per partition, and that nothing was sent', () => {
-	assert.deepEqual(lines(renderCompute(run)), [
+	assert.deepEqual(lines(renderCompute({ ...run, check: { ms: 0 }, badSectors: [], faultyOmitted: 0 })), [
 		'Deadline 7 of f01000: 1 of 2 partitions proven, 1 sector skipped, 4.2s (done)',
 		'',
 		'Partition  Sectors  Skipped  Prover    Phase   Find  Read  Transfer  Check  Prove  Verify',
@@ -247,7 +248,15 @@ test('a run shows the time of each step per partition, and that nothing was sent
 });
 
 test('status lists a role that the roster does not grant apart from the effective roles', () => {
-	const report = statusReport(view([]), { ...facts, inactiveRoles: ['submitter'] }, 1);
+	const report = statusReport(
+		view([]),
+		{
+			...facts,
+			inactiveRoles: ['submitter'],
+			modes: [{ miner: 'f01000', mode: 'active', sender: 'f3a', known: true }],
+		},
+		1,
+	);
 	assert.match(renderStatus(report, 0), /^Roles +prover \(.*NOT GRANTED BY THE ROSTER: submitter\)$/m);
 });
 

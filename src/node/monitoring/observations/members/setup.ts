@@ -39,7 +39,7 @@ export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
 		const concernedFirst = [...concerned, ...profiles].map(({ value }) => value);
 		const storageNodes = concerned.filter(({ value }) => value.roles.includes('storage'));
 		const pathOwners = storageNodes.length > 0 ? storageNodes : profiles;
-		const usedLists = pathOwners.flatMap(({ value }) => value.pathLists ?? []);
+		const usedLists = pathOwners.flatMap(({ value }) => value.pathLists);
 		const minerProgram = programFor(concernedFirst, setupsIn(values), miner);
 		const fullNodeProgram = concernedFirst.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
 		return {
@@ -56,9 +56,7 @@ function programFor(profiles: readonly Profile[], setups: Setups, miners: string
 	const claims = [...profiles.flatMap(({ software }) => software ?? []), ...impliedClaims(profiles)];
 	// Once the mesh has taken over WindowPoSt, the program may only mine blocks. Its adapter for WinningPoSt can then be
 	// the only sign of which program it is.
-	const adapterClaims = profiles.flatMap(({ adapters = [] }) =>
-		adapters.map((one) => ({ ...one, program: one.caller })),
-	);
+	const adapterClaims = profiles.flatMap(({ adapters }) => adapters.map((one) => ({ ...one, program: one.caller })));
 	const ids = miners?.match(/\d+/g)?.map((digits) => actorId(Number(digits)));
 	const programOfMiner = (id: ActorId): ProgramKind | undefined =>
 		programOf(claims, setups, id) ?? programOf(adapterClaims, setups, id);

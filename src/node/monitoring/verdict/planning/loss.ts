@@ -37,7 +37,7 @@ export function lossOf(situation: Situation, wanted: string): PlannedLoss {
 		});
 	}
 	const isKept = ({ name }: { readonly name?: string | undefined }): boolean => name !== lost;
-	const rest = { ...profile, slots: profile.slots.filter(isKept), reserves: profile.reserves?.filter(isKept) };
+	const rest = { ...profile, slots: profile.slots.filter(isKept), reserves: profile.reserves.filter(isKept) };
 	const members = situation.members.map((member) => (member === owner ? { ...owner, profile: rest } : member));
 	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, absence: NO_ABSENCE };
 }

@@ -64,7 +64,7 @@ export function needsOf(forecast: Forecast, withoutPart: WindowOutlook, withPart
 /** False for a problem that the absent part could not solve anyway, or that costs the miner nothing. */
 export function isCausedByAbsence(path: PlannedPath, problem: Problem): boolean {
 	const { role } = PROBLEMS[problem];
-	if (problem === 'no-adapter') return path.absence.members.some(({ profile }) => profile?.adapters?.length);
+	if (problem === 'no-adapter') return path.absence.members.some(({ profile }) => profile?.adapters.length);
 	if (role === null) return true;
 	if (problem === 'sectors-lost' && skippedSectors(path) > 0) return true;
 	if (role !== 'storage' && !path.needsMeshProofs()) return false;

@@ -111,7 +111,7 @@ export class PlannedPath extends MinerPath {
 			slots.some(({ name, miners }) => (miners?.includes(this.miner) ?? true) && this.hasWorkingSlot(member, name));
 		if (provers.some((member) => member.profile === null || hasAnyOf(member, member.profile.slots))) return 'ordinary';
 		const timedReserves = ({ profile }: Member): NonNullable<Profile['reserves']> =>
-			profile?.reserves?.filter(({ times }) => times.length > 0) ?? [];
+			profile?.reserves.filter(({ times }) => times.length > 0) ?? [];
 		return provers.some((member) => hasAnyOf(member, timedReserves(member))) ? 'reserve' : 'none';
 	}
 
@@ -143,7 +143,7 @@ export class PlannedPath extends MinerPath {
 
 	#canCountOn(check: Check, { profile }: Member): boolean {
 		if (isBroken(check)) return false;
-		const mustPass = this.absence !== NO_ABSENCE && profile?.rehearsal?.enabled === true;
+		const mustPass = this.absence !== NO_ABSENCE && profile?.rehearsal.enabled === true;
 		const isUntested = check.state === 'unknown' && check.doubt !== 'rehearsal-off';
 		return !(mustPass && isUntested);
 	}

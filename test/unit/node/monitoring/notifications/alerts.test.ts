@@ -103,7 +103,7 @@ test("old receipts are dropped, but that of a resolve is kept while a dead sende
 	const statements = new Map();
 	const [dead, next] = ['a', 'b'].map((author) => {
 		const publish = (_type, subject, value) => statements.set(author + subject, { author, subject, value });
-		return new Receipts({ publish, list: () => [...statements.values()] }, author, 'r', (_key, ids) => ids, silentLog);
+		return new Receipts({ publish, list: () => [...statements.values()] }, author, 'r', silentLog);
 	});
 	const [incident] = incidentsOf([unmounted], 'disks', String, 0);
 	const published = () => [...statements.values()].flatMap(({ value }) => value.map(({ status }) => status));
@@ -119,7 +119,7 @@ test("old receipts are dropped, but that of a resolve is kept while a dead sende
 test('a sender warns once if it cannot share all its receipts', () => {
 	const warnings = [];
 	const log = { ...silentLog, warn: (_facts, message) => warnings.push(message) };
-	const receipts = new Receipts({ publish() {}, list: () => [] }, 'a', 'r', (_key, ids) => ids, log);
+	const receipts = new Receipts({ publish() {}, list: () => [] }, 'a', 'r', log);
 	const [incident] = incidentsOf([unmounted], 'disks', String, 0);
 	const fix = 'x'.repeat(limits.extensionBytes * 0.4);
 	const counts = ['01', '02', '03', '04'].map((id) => {

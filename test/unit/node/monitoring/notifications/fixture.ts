@@ -91,7 +91,7 @@ export class AlertsFixture {
 		const receivers = [this.#receiver('r')];
 		const meshAlarms = new MeshAlarms({ self, clock, values });
 		let status = { incidents: [] };
-		const parts = { latest: () => status, inTurn: (_key, ids) => ids, maySend: () => true };
+		const parts = { latest: () => status, maySend: () => true };
 		this.alerts = new Alerts({ ...ports, ...parts, alarms, self, config, receivers });
 		this.#pass = () => {
 			this.alerts.silences.sync();

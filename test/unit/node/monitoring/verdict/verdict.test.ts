@@ -30,7 +30,9 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 			roles: one.roles,
 			submits: [1000, 2000],
 			slots,
+			reserves: [],
 			adapters: [],
+			pathLists: [],
 			rehearsal: { enabled: true, proves: true },
 		},
 	}));

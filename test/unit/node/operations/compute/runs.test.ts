@@ -6,8 +6,9 @@ import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts'
 import { actorId, deadlineIndex, epoch, hex32, monoMs, partitionIndex } from '../../../../../src/domain/ids.ts';
 import { type Challenge, challengeKeyOf } from '../../../../../src/domain/work.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
+import { serveDryRuns } from '../../../../../src/node/operations/compute/dry-runs.ts';
 import { COMPUTE_RUNS, ComputeRuns } from '../../../../../src/node/operations/compute/runs.ts';
-import { serveDryRuns } from '../../../../../src/node/proving/chain/dry-run-exchange.ts';
+import { CANCEL_DRY_RUN, DRY_RUN } from '../../../../../src/node/operations/compute/wire.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
@@ -181,12 +182,23 @@ test('submit is refused on a node without a full node', async () => {
 });
 
 test('only the member that requested a dry run can cancel it', async () => {
-	const taken: Challenge[] = [];
-	const service = serveDryRuns({ start: async () => ({ challenge, due }), withdraw: (run) => taken.push(run) });
-	await service.start({ nonce: challenge.nonce }, self);
-	assert.throws(() => service.cancel(challenge, other), { code: 'compute-unknown' });
-	service.cancel(challenge, self);
-	assert.deepEqual(taken, [challenge]);
+	const events = [];
+	const handlers = new Map();
+	const node = {
+		core: { hasRole: () => true },
+		enqueue: (event) => events.push(event),
+		queries: { handle: (query, handler) => handlers.set(query, handler) },
+		roster: () => ({ network: 'devnet' }),
+	};
+	serveDryRuns(node, async () => ({ challenge, due }));
+	await handlers.get(DRY_RUN)({ nonce: challenge.nonce, announce: true }, self);
+	const cancel = handlers.get(CANCEL_DRY_RUN);
+	assert.throws(() => cancel(challenge, other), { code: 'compute-unknown' });
+	cancel(challenge, self);
+	assert.deepEqual(events, [
+		{ type: 'dry-run', challenge, due },
+		{ type: 'dry-run-cancel', key: challengeKey('devnet', challenge) },
+	]);
 });
 
 function nonces(): () => number {

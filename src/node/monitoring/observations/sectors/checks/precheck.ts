@@ -13,11 +13,11 @@
  * five batches of a deadline with 2,000 sectors, the next pass checks positions 600 to 1,999, and then 0 to 599.
  */
 
+import { rendezvousOrder } from '../../../../../core/reader.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import type { InTurn } from '../../members/members.ts';
 import type { DeadlineSectors, Health, MinerState } from '../api.ts';
 import type { WatchPorts } from '../miner-watch.ts';
 import { PRECHECKS } from '../wire.ts';
@@ -64,7 +64,6 @@ export interface PrecheckOptions {
 	readonly recheckEpoch: (miner: ActorId) => number;
 	/** The epochs from a challenge until the miner software reads. Undefined if only the mesh proves. */
 	readonly startEpochs: (miner: ActorId) => number | undefined;
-	readonly inTurn: InTurn;
 }
 
 export class Precheck {
@@ -180,7 +179,7 @@ export class Precheck {
 	 */
 	async #isLeader(miner: ActorId): Promise<boolean> {
 		const { queries, members, signal } = this.#ports;
-		const order = this.#options.inTurn(`precheck/${miner}`, [members.self, ...members.chain(miner)]);
+		const order = rendezvousOrder(`precheck/${miner}`, [members.self, ...members.chain(miner)]);
 		const options = { signal, timeoutMs: limits.healthAskMs };
 		const ahead = order.slice(0, order.indexOf(members.self));
 		const answers = await Promise.all(ahead.map((id) => queries.ask(id, PRECHECKS, miner, options).catch(expected)));

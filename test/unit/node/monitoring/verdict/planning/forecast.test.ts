@@ -32,6 +32,8 @@ function beside(program: string, base, { mode = 'watch', landing, adapters = [] 
 			roles: one.roles,
 			submits: base.miners,
 			slots,
+			reserves: [],
+			pathLists: [],
 			software,
 			rehearsal: { enabled: true, proves: true },
 			adapters: one.name === 'chain' ? adapters : [],
@@ -81,7 +83,8 @@ test('a machine takes its second member with it', async () => {
 		{ mode: 'active' },
 	);
 	const machine = { addresses: ['gpus', '192.0.2.5'], software: [], proxies: [], resolved: {} };
-	for (const { name, profile } of situation.members) if (['a', 'b'].includes(name)) Object.assign(profile, { machine, rehearsal: { enabled: false } });
+	for (const { name, profile } of situation.members)
+		if (['a', 'b'].includes(name)) Object.assign(profile, { machine, rehearsal: { enabled: false } });
 	assert.deepEqual(await windowOf(situation, { node: 'a', onlyNode: true }), [0, 50]);
 	assert.deepEqual(await windowOf(situation, { node: 'a' }), [0, 30]);
 });

@@ -31,7 +31,9 @@ function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], base
 			}),
 		},
 		members: {
-			list: () => [{ miners: [], profile: { adapters: caller && [{ caller, window: true, miners: null }] } }],
+			list: () => [
+				{ miners: [], profile: { adapters: caller ? [{ caller, window: true, miners: null }] : [], pathLists: [] } },
+			],
 		},
 		values: {
 			list: ({ name }) => (name === 'wallet-keys' ? [] : [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }]),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rendezvousOrder } from '../../../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../../src/domain/errors.ts';
 import { Precheck } from '../../../../../../../src/node/monitoring/observations/sectors/checks/precheck.ts';
@@ -60,7 +61,6 @@ function setup(ids = [MINER], startEpochs?: number) {
 				recheckEpoch: () => -1,
 				startEpochs: () => startEpochs,
 				isFollowing: () => miners.inputs.height < end,
-				inTurn: (_key, all) => all,
 			},
 		);
 		for (await precheck.run(); miners.inputs.height < end; await precheck.run())
@@ -149,16 +149,16 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 			handle: (_query, answer) => answers.set(self, answer),
 			ask: async (peer, _query, miner) => answers.get(peer)(miner),
 		};
-		const inTurn = (_key, ids) => ids.toSorted();
-		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, recheckEpoch: () => -1, inTurn };
+		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, recheckEpoch: () => -1 };
 		return new Precheck(
 			{ queries, members, clock, cursors: cursorsOf(self), signal },
 			{ ...options, startEpochs: () => undefined },
 		);
 	};
-	await on('a', 'b', 0).run();
-	const leader = on('a', 'b', 60);
-	await on('b', 'a', 60).run();
+	const [first, second] = rendezvousOrder(`precheck/${MINER}`, ['a', 'b']);
+	await on(first, second, 0).run();
+	const leader = on(first, second, 60);
+	await on(second, first, 60).run();
 	assert.equal(read.length, 0);
 	await leader.run();
 	await leader.run();
