@@ -110,17 +110,13 @@ function union<T>(lists: readonly (readonly T[])[]): T[] {
 	return [...new Set(lists.flat())];
 }
 
-/**
- * [storage] can name only one Damocles config and one lotus-miner API, so it gets the first of each. The stores of
- * further Damocles managers become plain `paths`.
- */
+/** [storage] can name only one Damocles config, so the stores of further managers become plain `paths`. */
 function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
-	const first = (key: string): unknown => all.map(({ section }) => section[key]).find(Boolean);
 	const unionIfAny = (lists: readonly unknown[]): unknown[] | undefined => {
 		const items = [...new Set(lists.flatMap((list) => list ?? []))];
 		return items.length === 0 ? undefined : items;
 	};
-	const manager = first('damocles_config');
+	const manager = all.map(({ section }) => section['damocles_config']).find(Boolean);
 	const plainPaths = ({ section, paths }: Facts['storage']): unknown => {
 		const isFurtherManager = (section['damocles_config'] ?? manager) !== manager;
 		return isFurtherManager ? paths : section['paths'];
@@ -128,7 +124,6 @@ function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
 	const section = compact({
 		paths: unionIfAny(all.map(plainPaths)),
 		lotus_storage: unionIfAny(all.map((storage) => storage.section['lotus_storage'])),
-		lotus_miner: first('lotus_miner'),
 		damocles_config: manager,
 	});
 	return { section, paths: union(all.map(({ paths }) => paths)) };

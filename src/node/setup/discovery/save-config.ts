@@ -32,13 +32,7 @@ export async function saveConfig(file: string, layer: Table): Promise<void> {
 		...layer,
 		...(first && { chain: { ...first, ...(fallback.length > 0 && { fallback }) } }),
 		...(isTable(worker) && { lotus_worker: { ...worker, api_info: moveMinerTokens(worker['api_info']) } }),
-		...(isTable(storage) && {
-			storage: {
-				...storage,
-				lotus_miner: moveMinerTokens(storage['lotus_miner']),
-				proxy: moveMinerTokens(storage['proxy']),
-			},
-		}),
+		...(isTable(storage) && { storage: { ...storage, proxy: moveMinerTokens(storage['proxy']) } }),
 		miner_software: tablesIn(software).map(moveSoftwareTokens),
 	});
 	for (const [name, token] of tokens.byName) await writeFileAtomic(join(dirname(file), name), `${token}\n`, MODE);

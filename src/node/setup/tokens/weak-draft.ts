@@ -19,9 +19,6 @@ import { askToken, connectFullNode } from '../discovery/probes.ts';
 import { tablesIn } from '../discovery/save-config.ts';
 import { claimsMoreThan, endsAtRestart, mintToken, tokenOf } from './mint.ts';
 
-const FIXED_PATHS =
-	"Following your miner software's storage paths through its API needs its admin token, so the node does not. Add later paths to storage.paths.";
-
 /**
  * `isForOtherUser` says that the node cannot read this user's files. Rejects `chain-permission` if a full node needs a
  * token, and only one that can spend was discovered.
@@ -32,7 +29,7 @@ export async function withWeakTokens(
 	flags: MachineFlags,
 	isForOtherUser: boolean,
 ): Promise<Draft> {
-	const { chain, storage, miner_software: records } = draft.layer;
+	const { chain, miner_software: records } = draft.layer;
 	const layer = { ...draft.layer };
 	const notes = [...draft.notes];
 	const weakener = new TokenWeakener(notes);
@@ -48,11 +45,6 @@ export async function withWeakTokens(
 	}
 	if (records !== undefined)
 		layer['miner_software'] = await Promise.all(tablesIn(records).map((one) => weakener.applyToProbes(one)));
-	if (isTable(storage) && storage['lotus_miner'] !== undefined) {
-		const { lotus_miner: _api, ...paths } = storage;
-		layer['storage'] = paths;
-		notes.push(FIXED_PATHS);
-	}
 	return { layer, notes: [...new Set(notes)], config: await resolveConfig(layer, file) };
 }
 

@@ -8,6 +8,9 @@ import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';
 import { type Call, connect } from '../../common/connect.ts';
 import type { Endpoint, Findings, Source } from '../../common/findings.ts';
 
+const FIXED_PATHS =
+	"Following your miner software's storage paths through its API needs its admin token, so the node does not. Add later paths to storage.paths.";
+
 /** Like `connect`, but its errors say "lotus-miner" where the shared client says "the full node". */
 async function connectMiner(endpoint: Endpoint): Promise<Call> {
 	const call = await connect(endpoint, 'v0');
@@ -48,6 +51,6 @@ export async function askMiner(endpoint: Endpoint, findings: Findings, needsPath
 	const present = await existingPaths(listed ?? []);
 	const { here: paths, away } = Object.groupBy(listed ?? [], (path) => (present.includes(path) ? 'here' : 'away'));
 	if (away !== undefined) findings.notes.push(`These paths of lotus-miner are not on this machine: ${away.join(', ')}`);
-	const api = { url: endpoint.url, ...(endpoint.tokenFile && { token_file: endpoint.tokenFile }) };
-	return { ...source, storage: paths && { section: { paths, lotus_miner: api }, paths } };
+	if (paths !== undefined) findings.notes.push(FIXED_PATHS);
+	return { ...source, storage: paths && { section: { paths }, paths } };
 }
