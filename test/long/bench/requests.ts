@@ -52,7 +52,7 @@ const homes = await makeMeshHomes({
 		native: { nice: 0 },
 	},
 	members: [
-		{ name: 'gateway', example: 'bootstrap', roles: ['bootstrap'], config: { curio: { listen } } },
+		{ name: 'gateway', example: 'bootstrap', roles: ['bootstrap'], config: { curio: { listen }, winning: false } },
 		{ name: 'prover', example: 'prover', roles: ['prover'], slots: 1, config: { prover: { slots: 0, external } } },
 	],
 });

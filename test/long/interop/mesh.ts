@@ -62,7 +62,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 		'own',
 	];
 	// Lotus is offered the WinningPoSt prover however busy this machine is.
-	const winning = short ? null : { max_proof_ms: 3_600_000 };
+	const winning = short ? false : { max_proof_ms: 3_600_000 };
 	const homes = await makeHomes(root, { params, worker, ports, manager, winning });
 	const nodes = new Map(homes.map(([name, home]) => [name, new ClusterNode(name, home)]));
 	stack.defer(() => {
@@ -164,7 +164,7 @@ async function makeHomes(root: string, { params, worker, ports, manager, winning
 	}));
 	// Its slot serves another miner, so it is never killed and warms up only once.
 	const winningOnly = { prover: { slots: [{ kind: 'cpu', miners: ['f099'] }] }, winning };
-	if (winning !== null) provers.push({ ...provers[0], name: 'prover-winning', config: winningOnly });
+	if (winning) provers.push({ ...provers[0], name: 'prover-winning', config: winningOnly });
 	const machine = storage('machine', { storage: { lotus_storage: [root] }, remote_vanilla: listen(ports.vanilla) });
 	const found = (members) =>
 		makeMeshHomes({

@@ -113,7 +113,7 @@ async function makeHomes(params: string, root: string, { members, winningMs, dam
 			network: { listen: [`/ip4/127.0.0.1/tcp/${await quietPort()}`] },
 			prover: slots > 0 ? { slots: 0, external: Array.from({ length: slots }, () => external) } : null,
 			storage: storage ? await makeStorage(join(root, name), storage, damaged) : null,
-			winning: winningMs === undefined ? null : winning,
+			winning: winningMs === undefined ? false : winning,
 			...(adapter ? await caller.config() : {}),
 		};
 		plans.push({ name, example: 'bootstrap', roles, slots, config });
