@@ -13,8 +13,9 @@ import { limits } from '../../../domain/limits.ts';
 import { RETRY_EPOCHS } from '../../proving/requests/hand-back.ts';
 import type { Shortfall } from '../../proving/requests/request-slots.ts';
 import type { Member } from '../observations/members/members.ts';
+import { callersFor } from './path/attached-software.ts';
 import { type MinerPath, WINNING } from './path/miner-path.ts';
-import type { Situation } from './path/situation.ts';
+import { isSubmitting, type Situation } from './path/situation.ts';
 import { NO_ABSENCE } from './planning/absence.ts';
 import { Forecast } from './planning/forecast.ts';
 import { outlooksOf, type WindowOutlook } from './planning/outlook.ts';
@@ -44,10 +45,7 @@ export class ShortfallWatch {
 		const byClose = [...outlooksOf(forecast)].sort((a, b) => a.window.close - b.window.close);
 		for (const outlook of byClose) {
 			const { miner, close } = outlook.window;
-			const hasFallback = forecast
-				.pathOf(miner)
-				.requesters()
-				.some(({ provesItself }) => provesItself);
+			const hasFallback = callersFor(forecast.pathOf(miner), 'window').some(({ provesItself }) => provesItself);
 			if (!hasFallback || this.#current.has(miner)) continue;
 			const before = previous.get(miner);
 			this.#current.set(miner, judge(situation, outlook, before?.close === close ? before : undefined));
@@ -60,12 +58,12 @@ export class ShortfallWatch {
 		);
 	}
 
-	/** A window that is left to Lotus comes last, because it takes no slot from the other miners. */
+	/** A window that is left to Lotus comes last, because it takes no slot, unless the mesh sends too. */
 	#unfinishedWindows(situation: Situation): readonly Window[] {
 		const { epoch } = situation;
 		const isLeft = ({ miner, close }: Window): boolean => {
 			const current = this.#current.get(miner);
-			return current?.close === close && current.isLeftToSoftware;
+			return current?.close === close && current.isLeftToSoftware && !isSubmitting(situation, miner);
 		};
 		return windowsOf(situation)
 			.filter(({ challenge, partitions }) => epoch >= 0 && challenge - LEAD_EPOCHS <= epoch && partitions > 0)

@@ -93,6 +93,23 @@ test(
 	},
 );
 
+test('beside standby, an attached Curio keeps the last prover in the roster, but no storage node', async () => {
+	const machines = [
+		{ name: 'op', roles: ['chain', 'submitter'], hasAdapter: true },
+		{ name: 'disks', roles: ['storage'], disks: { '/a': { 1000: [0, 1] } } },
+		{ name: 'gpu', roles: ['prover'] },
+	];
+	const miners = [{ id: 1000, mode: 'standby', deadlines: { [DEADLINE]: [0, 1] } }];
+	using world = await World.start({ ...TIMING, caller: 'curio', miners, machines });
+	await world.untilHealthy();
+	const [op] = world.machines;
+	assert.match(await run(op, 'roster remove gpu', 5), /no prover/);
+	await run(op, 'mode f01000 watch');
+	await run(op, 'roster remove disks');
+	await world.skipTo(epochsOf(DEADLINE).challenge);
+	await world.until('Curio lands the deadline', () => world.chain.hasLanded(1000, DEADLINE), 80);
+});
+
 test('the fixes of several alarms about one member do not undo each other', LONG, async () => {
 	using world = await World.start(LAYOUT);
 	const [op] = world.machines;

@@ -58,14 +58,16 @@ interface Path {
 type ProofKind = 'window' | 'winning';
 
 export function findAttached(path: Path): readonly AttachedSoftware[] {
+	const kinds: readonly ProofKind[] = isSubmitting(path.situation, path.miner) ? ['winning'] : ['window', 'winning'];
+	return kinds.flatMap((kind) => callersFor(path, kind));
+}
+
+/** This ignores the mode. Beside standby, an attached program still asks the mesh for the proofs that it sends itself. */
+export function callersFor(path: Path, kind: ProofKind): readonly AttachedSoftware[] {
 	const { situation, miner } = path;
-	const offers = offersFor(situation.members, situation.setupOf, miner);
-	const kinds: readonly ProofKind[] = isSubmitting(situation, miner) ? ['winning'] : ['window', 'winning'];
-	return kinds.flatMap((kind) => {
-		const offered = offers.filter((offer) => offer[kind]);
-		const bySoftware = Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name));
-		return [...bySoftware].map(([name, group]) => describeAttached(path, kind, name, group));
-	});
+	const offered = offersFor(situation.members, situation.setupOf, miner).filter((offer) => offer[kind]);
+	const bySoftware = Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name));
+	return [...bySoftware].map(([name, group]) => describeAttached(path, kind, name, group));
 }
 
 function describeAttached(path: Path, kind: ProofKind, name: string, offers: readonly Offer[]): AttachedSoftware {

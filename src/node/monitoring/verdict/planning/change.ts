@@ -20,12 +20,13 @@ import { queryMiner } from '../../../base/control/routes.ts';
 import { headline } from '../../alarms/incident.ts';
 import { provingOff } from '../../observations/miner-software/find-software.ts';
 import { probersOf } from '../miner-software.ts';
+import { callersFor } from '../path/attached-software.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 import { NO_ABSENCE } from './absence.ts';
 import { Forecast } from './forecast.ts';
 import { collectInBatches, outlooksOf, type WindowOutlook } from './outlook.ts';
 import { PlannedPath } from './planned-path.ts';
-import { PROBLEMS, whyNot } from './problems.ts';
+import { type Misfit, PROBLEMS, whyNot } from './problems.ts';
 import { type Window, windowsOf } from './windows.ts';
 
 const count = z.int().min(0);
@@ -144,30 +145,34 @@ function riskOf({ situation, pathOf }: Forecast, outlook: WindowOutlook, current
 	const path = pathOf(miner);
 	// Sectors that nobody can read today must not hide what the change costs.
 	const problems = outlook.problems.filter((one) => one !== 'sectors-lost' || outlook.lostSectors > summary.atRisk);
-	const misfit = problems.length > 0 ? whyNot({ ...outlook, problems }) : undefined;
+	const misfit = { ...outlook, problems };
 	const risk = new Map<'mesh' | 'software', Failure | undefined>();
-	if (isSubmitting(situation, miner)) risk.set('mesh', failureOf(misfit ?? faultOf(path, ['sender'])));
+	if (isSubmitting(situation, miner)) risk.set('mesh', failureOf(whyNot(misfit) || faultOf(path, ['sender'])));
 	if (situation.modeOf(miner) !== 'active') risk.set('software', softwareFailure(path, current.pathOf(miner), misfit));
 	return risk;
 }
 
 /** `misfit` says why the mesh would not make the proofs. That matters only to software that requests them. */
-function softwareFailure(path: PlannedPath, before: PlannedPath, misfit: string | undefined): Failure | undefined {
+function softwareFailure(path: PlannedPath, before: PlannedPath, misfit: Misfit): Failure | undefined {
 	const off = provingOff(path.software());
 	const fault = off ? `${off.reason} ${off.advice}`.replace(/\.$/, '') : faultOf(path, SOFTWARE_PATH);
 	if (fault !== undefined) return failureOf(fault);
 	if (path.situation.oldWindowPost(path.miner) === 'off')
 		return failureOf(`WindowPoSt is switched off in ${path.software().program.name}`);
 	// The change may remove the last adapter, while the software is still set to call it.
-	const requesters = [...before.requesters(), ...path.requesters()];
-	if (requesters.length === 0) return undefined;
-	const isServed = path.requesters().length > 0 && path.situation.miners.includes(path.miner);
-	const hasFallback = requesters.every(({ provesItself }) => provesItself);
-	return failureOf(isServed ? misfit : PROBLEMS['no-adapter'].text, !hasFallback);
+	const served = path.situation.miners.includes(path.miner) ? callersFor(path, 'window') : [];
+	const callers = [...callersFor(before, 'window'), ...served];
+	if (callers.length === 0) return undefined;
+	// It sends the proofs itself, and may also read the sectors itself.
+	const readsItself = callers.every(({ program }) => program.suppliesVanilla === 'always');
+	const unneeded: readonly unknown[] = readsItself ? ['chain', 'submitter', 'storage'] : ['chain', 'submitter'];
+	const problems = misfit.problems.filter((one) => !unneeded.includes(PROBLEMS[one].role));
+	const reason = served.length > 0 ? whyNot({ ...misfit, problems }) : PROBLEMS['no-adapter'].text;
+	return failureOf(reason, !callers.every(({ provesItself }) => provesItself));
 }
 
 function failureOf(reason: string | undefined, isCertain = true): Failure | undefined {
-	return reason === undefined ? undefined : { reason, isCertain };
+	return reason ? { reason, isCertain } : undefined;
 }
 
 function faultOf(path: PlannedPath, components: readonly Component[]): string | undefined {

@@ -121,6 +121,20 @@ for (const when of sweep(1, ['before', 'after'])) {
 	});
 }
 
+test('beside standby too, Lotus gets back a deadline for which the slots are too few', async () => {
+	const sectors = [1, 2, 3, 4, 5, 6];
+	const miners = [{ id: 1000, mode: 'standby', partitionSectors: 1, deadlines: { [DUE]: sectors } }];
+	const one = { ...complete('one'), disks: { '/a': { 1000: sectors } }, hasAdapter: true };
+	const more = { caller: 'lotus', miners, startEpoch: CHALLENGE - 40, epochMs: 2000, proveMs: 70_000 };
+	using world = await World.create(layoutOf([one], more));
+	// The slot needs 120 epochs for the six partitions. Lotus needs 70, so it must get them from the start.
+	world.machine('one').hardware.proveMs = 40_000;
+	await world.machine('one').start();
+	await world.runTo(CHALLENGE - 8);
+	assert.ok(isWorker(world));
+	await untilLanded(world, 88);
+});
+
 test('Lotus proves its blocks while the spool of the only prover is full', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 });
 	await attach(world, 'winning');
