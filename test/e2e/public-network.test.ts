@@ -26,12 +26,12 @@ const REFUSALS = [
 	rpcError('server busy. rate: Wait(n=3) would exceed context deadline'),
 ];
 
-/** It has no WebSocket and 2,000 epochs of state, and its rate limit refuses every third call of poster-node. */
+/** It has no WebSocket and 2,000 epochs of state, and its rate limit refuses three of poster-node's first nine calls. */
 async function publicEndpoint(t, chain) {
 	const heights = new Map();
 	const endpoint = { requests: 0, answer: () => undefined };
 	const server = await jsonServer(async (call, { headers }) => {
-		const refusal = headers['user-agent'] === 'poster-node' && REFUSALS[(endpoint.requests++ % 9) / 3];
+		const refusal = headers['user-agent'] === 'poster-node' && REFUSALS[++endpoint.requests / 3 - 1];
 		const scripted = endpoint.answer(call, headers) ?? refusal;
 		if (scripted) return scripted;
 		const height = heights.get(JSON.stringify(call.params.at(-1)));

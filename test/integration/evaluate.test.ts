@@ -142,7 +142,10 @@ test('evaluate', async (t) => {
 
 			// Without the cluster's index, the sectors of the other machines are not known to be missing.
 			const variables = { POSTER_PROC: curio.machines[0].proc, CURIO_REPO_PATH: '' };
-			t.mock.method(curio.database, 'storageList', () => assert.fail('the database is busy'));
+			const index = curio.database.storageList();
+			const { mock } = t.mock.method(curio.database, 'storageList', () => assert.fail('the database is busy'));
+			// Discovery still gets it.
+			mock.mockImplementationOnce(() => index);
 			const { statuses, steps } = await evaluate(['--from', curio.layerFile, ...keys], variables);
 			assert.equal(statuses, 'not-run,not-run,passed,not-run');
 			assert.match(steps[0].details.join(), /StorageList failed.*the database is busy/);

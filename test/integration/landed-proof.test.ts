@@ -81,6 +81,9 @@ for (const [what, state, sent, status, receipt = () => recordedResult('237')] of
 	['was tampered with, and may have been refused', PLAIN, '229', 'not-run', noReceipt],
 ] as const) {
 	test(`a recorded proof that ${what} is shown as ${status}`, async (t) => {
-		assert.equal(await judge(t, state, sent, receipt), status);
+		const search = t.mock.fn(receipt);
+		assert.equal(await judge(t, state, sent, search), status);
+		// A hosted endpoint may take long to refuse the search.
+		assert.equal(search.mock.callCount() === 0, status === 'passed');
 	});
 }

@@ -2,8 +2,8 @@
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain.ts';
-import { expected } from '../../../domain/errors.ts';
-import { type ActorId, type CidText, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import { type ActorId, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
 import type { IncludedMessage } from '../../../domain/message.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -15,29 +15,54 @@ export interface ProofChain extends Chain {
 	includedProofs(miner: ActorId, at: TipSetKey): Promise<readonly IncludedMessage[]>;
 }
 
-interface LandedProof {
-	readonly cid: CidText;
-	readonly post: SubmitWindowedPoStParams;
+/** The first tipset in which a deadline got a proof. */
+interface Landing {
+	/** Anyone can send a message to the miner, so the actor may have refused some of these. */
+	readonly messages: readonly IncludedMessage[];
 	readonly challenge: Epoch;
-	/** The tipset with the receipt. Its parents include the message, and show the state that the message met. */
+	readonly challengeWindow: number;
+	/** The tipset with the receipts. Its parents include the messages, and show the state that they met. */
 	readonly executed: TipSet;
-	/** False if the full node cannot show that the message succeeded. */
-	readonly hasReceipt: boolean;
 }
 
 const NEXT_PROOF = "Run the command again after the miner's next proof has landed, or name a larger miner.";
+const NO_PROOF = notRun('found no proof on the chain in the last proving period', NEXT_PROOF);
 
-/** Rejects with the errors of the chain and the verifier. */
+/**
+ * Only a proof that does not verify needs its receipt. A full node has none from before its snapshot, and a hosted one
+ * may refuse the search. Rejects with the errors of the chain and the verifier.
+ */
 export async function checkLandedProof(chain: ProofChain, verifier: Verifier, miner: ActorId): Promise<Outcome> {
-	const landed = await findProof(chain, miner);
-	if (landed === undefined) return notRun('found no proof on the chain in the last proving period', NEXT_PROOF);
-	const { ok, detail, sectors } = await verifyProof(chain, verifier, miner, landed);
-	const { cid, post, executed, hasReceipt } = landed;
-	const facts = { message: cid, deadline: post.deadline, epoch: executed.height, sectors };
-	const subject = `the proof of ${countOf(sectors, 'sector')} of deadline ${post.deadline} from epoch ${executed.height}`;
+	const landing = await findLanding(chain, miner);
+	if (landing === undefined) return NO_PROOF;
+	let fallback = NO_PROOF;
+	for (const message of landing.messages) {
+		const outcome = await judge(chain, verifier, miner, landing, message).catch(expected);
+		if (!(outcome instanceof PosterError) && outcome.status === 'passed') return outcome;
+		const receipt = await chain
+			.searchMessage(message.cid, landing.executed.key, landing.challengeWindow)
+			.catch((error) => void expected(error));
+		if (receipt && receipt.exitCode !== 0) continue;
+		if (outcome instanceof PosterError) throw outcome;
+		if (receipt) return outcome;
+		fallback = { ...outcome, ...notRun(`${outcome.text}, but the full node did not give its receipt`, NEXT_PROOF) };
+	}
+	return fallback;
+}
+
+async function judge(
+	chain: Chain,
+	verifier: Verifier,
+	miner: ActorId,
+	landing: Landing,
+	{ cid, params }: IncludedMessage,
+): Promise<Outcome> {
+	const post = decodeSubmitWindowedPoSt(params);
+	const { ok, detail, sectors } = await verifyProof(chain, verifier, miner, landing, post);
+	const { height } = landing.executed;
+	const facts = { message: cid, deadline: post.deadline, epoch: height, sectors };
+	const subject = `the proof of ${countOf(sectors, 'sector')} of deadline ${post.deadline} from epoch ${height}`;
 	if (ok) return { status: 'passed', text: `${subject} verifies`, facts };
-	if (!hasReceipt)
-		return { ...notRun(`${subject} does not verify, but the full node did not give its receipt`, NEXT_PROOF), facts };
 	return {
 		status: 'failed',
 		text: `${subject} does not verify`,
@@ -49,7 +74,7 @@ export async function checkLandedProof(chain: ProofChain, verifier: Verifier, mi
 }
 
 /** Searches the latest deadline first, because a full node may have pruned older state. */
-async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof | undefined> {
+async function findLanding(chain: ProofChain, miner: ActorId): Promise<Landing | undefined> {
 	const head = await chain.head();
 	const info = await chain.provingDeadline(miner, head.key);
 	const { challengeWindow, periodDeadlines } = info;
@@ -65,17 +90,9 @@ async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof
 			Boolean((await chain.deadlines(miner, key))[deadline]?.postSubmissions.size),
 		);
 		if (executed === undefined) continue;
-		for (const { cid, params } of await chain.includedProofs(miner, executed.parents)) {
-			// Anyone can send a message to the miner, so only the receipt shows which proof counts. But a snapshot has no
-			// receipts, so a new full node lacks them, and a hosted one may refuse the search. A proof that verifies is a
-			// pass even then.
-			const receipt = await chain
-				.searchMessage(cid, executed.key, challengeWindow)
-				.catch((error) => void expected(error));
-			if (receipt && receipt.exitCode !== 0) continue;
-			const challenge = epoch(open - info.challengeLookback);
-			return { cid, post: decodeSubmitWindowedPoSt(params), challenge, executed, hasReceipt: Boolean(receipt) };
-		}
+		const messages = await chain.includedProofs(miner, executed.parents);
+		const challenge = epoch(open - info.challengeLookback);
+		if (messages.length > 0) return { messages, challenge, challengeWindow, executed };
 	}
 	return undefined;
 }
@@ -106,7 +123,8 @@ async function verifyProof(
 	chain: Chain,
 	verifier: Verifier,
 	miner: ActorId,
-	{ post, challenge, executed: { parents: at } }: LandedProof,
+	{ challenge, executed: { parents: at } }: Landing,
+	post: SubmitWindowedPoStParams,
 ): Promise<Verification & { readonly sectors: number }> {
 	const { windowPoStProofType: proofType, partitionSectors } = await chain.minerInfo(miner, at);
 	const due = (await chain.partitions(miner, post.deadline, at)).map(sectorsToProve);
