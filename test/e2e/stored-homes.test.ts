@@ -44,7 +44,15 @@ const STORED = [
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, SWEPT, async (t) => {
-		const { stored, folder, cluster, node, software, pushed, start, onHome } = await unpackHome(t, release, source);
+		const { stored, folder, cluster, node, software, pushed, editConfig, start, onHome } = await unpackHome(
+			t,
+			release,
+			source,
+		);
+		// This is the upgrade step for a node with [curio] that serves no blocks.
+		await editConfig((text) =>
+			/^\[curio]/m.test(text) && !/^\[winning]/m.test(text) ? `winning = false\n${text}` : text,
+		);
 		await start();
 		const firstVersion = (cid) => Object.values(pushed).find((versions) => versions.includes(cid))?.[0];
 		/** Skips a check of something that this release did not store. */
@@ -243,10 +251,12 @@ for (const [release, source] of STORED) {
 
 		await keeps('afterLoan', 'borrowed token, and returns it with the key', async () => {
 			const { root, config } = node.home.paths;
+			// In some homes the miner software is down, so these changes would cost sectors.
 			for (const { miner, ownSender } of stored.modes.filter(({ borrowed }) => borrowed)) {
 				// A backup lacks the release of the other member, so it refuses this change until that member returns.
-				if (ownSender && source === 'home') assert.equal((await onHome('mode', miner, 'watch')).sender, ownSender);
-				await onHome('roster miner remove', miner);
+				if (ownSender && source === 'home')
+					assert.equal((await onHome('mode', miner, 'watch', '--force')).sender, ownSender);
+				await onHome('roster miner remove', miner, '--force');
 			}
 			await eventually('the loan ends', async () => !existsSync(join(root, 'loan.json')));
 			assert.equal(existsSync(join(root, stored.savedToken)), false);
@@ -311,7 +321,7 @@ test('the stored prover of release 0.9, whose last proof failed, serves lotus-mi
 	await cluster.startNodes([prover.name], []);
 	assert.equal((await prover.status()).id, id);
 	await eventually('the adapter waits for a valid proof', async () =>
-		(await prover.status()).alarms.some(({ facts }) => /no slot's latest WindowPoSt/.test(facts.reason)),
+		(await prover.status()).alarms.some(({ facts }) => /no slot can deliver a verified WindowPoSt/.test(facts.reason)),
 	);
 	assert.equal(lotusMiner.worker('window'), undefined);
 
