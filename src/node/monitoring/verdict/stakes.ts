@@ -28,7 +28,9 @@ export function stakesOf(
 	faults: readonly Incident[],
 	hasRescue: boolean,
 ): Stakes {
-	const causes = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
+	// An adapter for WinningPoSt costs only blocks.
+	const costly = faults.filter((fault) => !risksNoPower(fault) && fault.component !== 'winning-adapter');
+	const causes = costly.filter((fault) => !isCoveredOutage(path, fault));
 	if (causes.length === 0) return { powerBytes: null, epochsLeft: null, leftMs: null };
 	const lostSectors = sectorsBehindBrokenParts(path, pathCheck, causes);
 	const impact = { causes, stopsAll: lostSectors === Infinity, hasRescue };

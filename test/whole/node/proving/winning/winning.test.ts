@@ -152,6 +152,7 @@ test('[curio] alone serves blocks, and a node without their key starts and pages
 	await one.start();
 	const page = await world.until('a page', () => world.notifications.find(({ severity }) => severity === 'critical'));
 	assert.match(page.text, /params fetch/);
+	assert.partialDeepStrictEqual(await verdictOf(world), { powerBytes: null, epochsLeft: null });
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 180);
 });
 
