@@ -194,6 +194,8 @@ test("the guides' commands work as written", async (t) => {
 	await t.test('machines stop, start and leave', async () => {
 		await run(next('stop --drain'), '--home ~/mesh/prover');
 		await run(next('bench prove --self-test'), '--home ~/mesh/prover --repeat 1');
+		// Another page's example has revoked the guide's invitation.
+		await run('poster-node roster invite --name gpu-1 --roles prover --out gpu-1.invite');
 		await run(next('init --join gpu-1.invite'), '--home ~/gpu-1');
 		await run(next('roster remove'));
 		await run(next('roster miner sender'));

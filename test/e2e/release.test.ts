@@ -180,6 +180,8 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 	const held = join(folder, 'held');
 	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
 	await editConfig((text) => text.replace(/^\[native\]$/m, `$&\nworker = ${worker}`));
+	// This is the upgrade step for a node with [curio] that serves no blocks.
+	await editConfig((text) => `winning = false\n${text}`);
 	// An empty list shows no keys, so the reports need a corrupt sector and a missing one.
 	await writeFile(join(folder, 'sectors/sealed/s-t01000-1'), Buffer.alloc(2048, 1));
 	await rm(join(folder, 'sectors/sealed/s-t01000-2'));
@@ -247,9 +249,8 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 	});
 
 	await t.test('the webhook gets the stored misses, and a safe verdict names the lost block', async () => {
-		await eventually('the misses are sent', async () =>
-			receiver.requests.some(({ body }) => body.code === 'deadline-missed'),
-		);
+		for (const code of ['deadline-missed', 'sectors-at-risk'])
+			await eventually(`${code} is sent`, async () => receiver.requests.some(({ body }) => body.code === code));
 		record('(webhook)', ...receiver.requests.map(({ body }) => body));
 		await eventually('a miner is safe', async () => (await onHome('status')).verdicts.some(({ despite }) => despite));
 		for (const name of ['alerts show', 'plan']) await onHome(name);
@@ -259,6 +260,8 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 	await t.test('every gauge that a release exported while running has a value', async () => {
 		const metrics = () => node.control.text('/metrics');
 		await eventually('the loop delay is measured', async () => /^poster_loop_delay/m.test(await metrics()));
+		// The first scrape starts this export.
+		await eventually('an incident is exported', async () => /^poster_incident\{/m.test(await metrics()));
 		const text = await metrics();
 		const gauges = Object.entries<{ type: string; isLive: boolean }>(PROMISED.read('metrics'))
 			.filter(([, { type, isLive }]) => type === 'gauge' && isLive)
@@ -290,7 +293,8 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 		await onHome('roster miner add', 'f01005', '--sender', SENDER);
 		await onHome('roster miner sender', 'f01005', SENDER);
 		await onHome('roster miner remove', 'f01005');
-		await onHome('roster miner remove', 'f01003');
+		// Curio's adapter serves this miner.
+		await onHome('roster miner remove', 'f01003', '--force');
 		await onHome('roster miner import', '--miner', 'f01003');
 		await onHome('roster miner senders --borrow', '--miner', 'f01003');
 		await onHome('mode', 'f01003', 'standby');
@@ -349,7 +353,8 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 	});
 
 	await t.test('the other commands succeed', async () => {
-		await stopBy(() => onHome('stop --drain'));
+		// The chain is paused, so no safe interval would begin.
+		await stopBy(() => onHome('stop --drain', '--force'));
 		await start();
 		await stopBy(() => onHome('stop'));
 		record('(any error)', JSON.parse((await cli('status', '--home', root, '--json')).stdout));
