@@ -67,12 +67,13 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	const node = cluster.add('stored', await openHome(join(folder, 'home')));
 	const editConfig = async (edit: (text: string) => string) =>
 		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
-	/** The CIDs that the node has pushed, by nonce. It raises the fee of an old message once it sees it in the mpool. */
-	const pushed: Record<number, string[]> = {};
+	/** The CIDs that the node has pushed, by sender and nonce. It raises an old message's fee once it sees it in the mpool. */
+	const pushed: Record<string, string[]> = {};
 	const fullNode = await FullNodeProxy.open(cluster.chain.started.url, (request) => {
 		const call = request.slice(request.indexOf('{"jsonrpc"'), request.lastIndexOf('}') + 1);
 		const signed = signedMessageFromJson(JSON.parse(call).params[0]);
-		pushed[signed.message.nonce] = [...(pushed[signed.message.nonce] ?? []), signedMessageCid(signed)];
+		const key = `${signed.message.from}/${signed.message.nonce}`;
+		pushed[key] = [...(pushed[key] ?? []), signedMessageCid(signed)];
 		return false;
 	});
 	t.after(() => fullNode.close());
