@@ -17,7 +17,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { ChainView, EventOf } from '../../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../../membership/index.ts';
 import { clearAlarm, emit, isEpochReached, type Runtime } from '../../runtime/index.ts';
-import { messagesFrom } from '../messages.ts';
+import { headEpoch, messagesFrom } from '../messages.ts';
 import { hasNeededProof, nextNonce } from '../nonces/nonces.ts';
 import { isBorrowed } from '../schedule/modes.ts';
 import { dueProofs, isClosedElsewhere, whyViewUnusable } from '../schedule/readiness.ts';
@@ -112,7 +112,7 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	if (view === undefined || whyNotDeclare(state, recovery, view) !== null) return;
 	progressOf(state, recovery).retryEpoch = view.epoch + 1;
 	const nonce = nextNonce(state, view, event.nextNonce);
-	if (event.batch === null || !mayLand(event.epoch, recovery.item.close)) return;
+	if (event.batch === null || !mayLand(Math.max(event.epoch, headEpoch(state, recovery)), recovery.item.close)) return;
 	if (hasNeededProof(view, nonce) || !isFenced(state, recovery, view, event.actorNonce, nonce)) return;
 	const { declarations, proofGas: proofs, gas, isPredicted } = event.batch;
 	// The partitions' next proofs cost far more than the declaration, and they are sent at least 70 epochs later.

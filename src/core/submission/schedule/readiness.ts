@@ -39,6 +39,8 @@ import { submittersOnTurn } from './turns.ts';
  * of dozens of miners. Such a view will do, because `prepare` reads the nonce and the partition's state again.
  */
 export const STALE_VIEW_EPOCHS = 10;
+/** The same for the full node's own head. If that lags behind the mesh, `prepare` reads an outdated state too. */
+const STALE_HEAD_EPOCHS = 2;
 
 /**
  * Why the view is unsafe to sign on, or null. Without a fresh view and mpool, a nonce may be taken or a partition
@@ -48,7 +50,9 @@ export const STALE_VIEW_EPOCHS = 10;
 export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>, view: ChainView): UnsentReason | null {
 	if (!state.chain.reachable) return 'no-full-node';
 	const hasPool = view.sender.pool !== null;
-	if (hasPool && !isEpochReached(state, view.epoch + STALE_VIEW_EPOCHS + 1)) return null;
+	const head = Math.max(view.epoch, state.clock.own?.epoch ?? -1);
+	const lastEpoch = Math.min(view.epoch + STALE_VIEW_EPOCHS, head + STALE_HEAD_EPOCHS);
+	if (hasPool && !isEpochReached(state, lastEpoch + 1)) return null;
 	const hasUrgentProof = unpostedOf(state, view).some(
 		({ item: { close } }) => isEpochReached(state, urgentFrom(close)) && !isEpochReached(state, close),
 	);

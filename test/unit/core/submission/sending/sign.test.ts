@@ -1,6 +1,7 @@
 /** When a submitter signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { recoveryItem } from '../../../../../src/codec/mesh/recovery.ts';
 import type { Submission } from '../../../../../src/codec/mesh/submission.ts';
 import { resultHash } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf } from '../../../../../src/core/api.ts';
@@ -73,7 +74,7 @@ test('an unreadable mpool stops delaying messages 8 epochs before the close', ()
 	assert.equal(of(bench.see(hurry, { pool: null }), 'prepare').length, 1);
 });
 
-test('a view more than two epochs old is used only near the close', () => {
+test('a view more than ten epochs old is used only near the close', () => {
 	const { close } = challenge;
 	const signedAt = (late: number, skipped = Bitfield.empty): number | undefined => {
 		const bench = new SubmitBench({ connected: false });
@@ -100,6 +101,37 @@ test('a view more than two epochs old is used only near the close', () => {
 	assert.equal(signedAt(STALE_VIEW_EPOCHS + 1), close - limits.hurryEpochs);
 	// The delay for doubtful skips also follows the head epoch.
 	assert.equal(signedAt(limits.skipHoldEpochs, Bitfield.of([1])), close - limits.hurryEpochs);
+});
+
+test('a submitter whose full node has stalled three epochs behind the mesh starts no message', () => {
+	const reasonWhenBehind = (epochs: number): string => {
+		const bench = new SubmitBench();
+		bench.see(NOW);
+		for (const end = bench.now + limits.rankMs + 1; bench.now < end; ) bench.second();
+		for (const chainNode of [1, 2]) bench.receiveEpoch(chainNode, NOW + epochs);
+		bench.prove(0);
+		bench.second();
+		return progressOf(bench.state, workIn(bench, 0)).reason;
+	};
+	assert.notEqual(reasonWhenBehind(2), 'old-view');
+	assert.equal(reasonWhenBehind(3), 'old-view');
+});
+
+test('a recovery is not signed if its cutoff has come while a slow full node prepared it', () => {
+	const signsAt = (head: number): boolean => {
+		const bench = new SubmitBench({ connected: false });
+		const work = recoveryItem(challenge.miner, challenge.deadline + 2, NOW + 5);
+		const good = Bitfield.of([7]);
+		bench.see(NOW);
+		const asked = bench.give({ type: 'recoverable', work, good, bad: Bitfield.empty });
+		assert.equal(of(asked, 'prepare-recovery').length, 1);
+		bench.give({ type: 'head', epoch: head });
+		const gas = { limit: 1_000, feeCap: 10_000n, premium: 1_000n };
+		const batch = { declarations: [{ deadline: work.deadline, partition: 0, sectors: good }], proofGas: [1_000], gas };
+		const read = { epoch: NOW, settled: Bitfield.empty, batch, actorNonce: 0, nextNonce: 0 };
+		return of(bench.give({ type: 'recovery-prepared', work: work.id, ...read }), 'sign').length > 0;
+	};
+	assert.deepEqual([NOW + 3, NOW + 4].map(signsAt), [true, false]);
 });
 
 test('a submitter whose full node catches up signs nothing for a deadline that two other chain nodes saw close', () => {
