@@ -259,7 +259,7 @@ export const METRICS = {
 	poster_chain_call_seconds: {
 		kind: 'histogram',
 		labels: { method: 'the JSON-RPC method' },
-		help: 'Duration of answered full node calls, including queue time.',
+		help: 'Duration of answered full node calls, without queue time.',
 	},
 	poster_chain_call_failures_total: {
 		kind: 'counter',

@@ -4,8 +4,6 @@ import { KIB } from './units.ts';
 export const setupLimits = {
 	/** Timeout of each question that `init` asks a full node, a miner or the GPU driver. An operator is waiting. */
 	discoveryMs: 10_000,
-	/** How long a full node's rate limit may refuse every call before that is an outage. A public endpoint may count the calls of a whole minute. */
-	rateLimitMs: 90_000,
 	/** Maximum size of a join request. */
 	joinRequestBytes: KIB,
 	/** Attempts to redeem an invitation, and the pause between them. The pause also applies to polls for parameters. */
