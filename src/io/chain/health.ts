@@ -48,6 +48,11 @@ interface Sighting {
 	readonly at: number;
 }
 
+interface Streak {
+	readonly error: PosterError;
+	readonly inRow: number;
+}
+
 export class FullNodeHealth {
 	readonly queue: CallQueue;
 	/**
@@ -74,8 +79,8 @@ export class FullNodeHealth {
 	readonly #clock: Clock;
 	#hasAnswered = false;
 	#latencyMs = 0;
-	/** Failed attempts of probes since one was answered. */
-	#failedProbes = 0;
+	/** The last failed attempt of a probe, and how many have failed since one was answered. */
+	#failedProbe: Streak | undefined;
 	/** Defined while it is down. Only a probe's answer ends that. */
 	#outage: PosterError | undefined;
 	/** The last outage that has ended, and whether it followed closely on another while there was trouble. */
@@ -85,7 +90,7 @@ export class FullNodeHealth {
 	/** A call that timed out here and then succeeded elsewhere. A node that hangs on state calls may answer probes. */
 	#hang: Sighting | undefined;
 	/** Defined while the periodic checks fail. */
-	#failedCheck: { readonly error: PosterError; readonly inRow: number } | undefined;
+	#failedCheck: Streak | undefined;
 
 	constructor(url: string, clock: Clock) {
 		this.#url = url;
@@ -141,7 +146,9 @@ export class FullNodeHealth {
 		if (!isProbe(method)) return;
 		if (ms >= SLOW_MS) this.#noteTrouble(slow(this.#url, `took ${Math.round(ms / 1000)} s to answer ${method}`));
 		this.#latencyMs = ms;
-		this.#failedProbes = 0;
+		// Beside another full node, a slow failure is not repeated here. Only the next probe shows that it was random.
+		if (this.#failedProbe && !this.#outage) this.#noteTrouble(flaky(this.#url, this.#failedProbe.error));
+		this.#failedProbe = undefined;
 		if (this.#outage === undefined) return;
 		const isRepeated = this.#lastingTrouble !== undefined && this.#recent(this.#lastOutage, UNFIT_MS) !== undefined;
 		this.#lastOutage = { error: this.#outage, at: this.#clock.now(), isRepeated };
@@ -153,9 +160,8 @@ export class FullNodeHealth {
 	/** Takes each failed attempt, unless a rate limit refused it. A refused token has its own alarm. */
 	noteFailure(method: Method, error: PosterError): void {
 		if (!isProbe(method) || error.code === 'chain-permission') return;
-		this.#failedProbes++;
-		if (this.#failedProbes < DOWN_FAILURES && !isPosterError(error, 'chain-timeout')) return;
-		this.#outage = error;
+		this.#failedProbe = { error, inRow: (this.#failedProbe?.inRow ?? 0) + 1 };
+		if (this.#failedProbe.inRow >= DOWN_FAILURES || isPosterError(error, 'chain-timeout')) this.#outage = error;
 	}
 
 	/** Pauses the queue. Returns false if the waiting calls, and the refused one, should fail instead of waiting. */

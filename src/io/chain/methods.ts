@@ -67,6 +67,7 @@ const URGENT: readonly Method[] = [
 	'StateMinerSectors',
 	'StateGetRandomnessFromBeacon',
 	'GasEstimateMessageGas',
+	'MpoolGetNonce',
 ];
 
 export function isUrgent(method: Method): boolean {

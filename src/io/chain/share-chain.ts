@@ -2,11 +2,10 @@
  * Gives three parts of a node their own chain port over one client. The ports differ in whose calls go first
  * (call-priority.ts), and in whether they read a miner's state through the cache (state-cache.ts).
  */
-import { isPosterError } from '../../domain/errors.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { CallPriority } from './call-priority.ts';
-import { isUnreachable } from './errors.ts';
+import type { Fault } from './health.ts';
 import { StateCache, type StateSource } from './state-cache.ts';
 
 export interface SharedChain {
@@ -20,11 +19,15 @@ export interface SharedChain {
 	readonly monitoring: Chain;
 }
 
-export function shareChain(source: StateSource, clock: Clock): SharedChain {
+export function shareChain(
+	source: StateSource & { readonly whyNoneServes: Fault | undefined },
+	clock: Clock,
+): SharedChain {
 	const priority = new CallPriority(clock);
 	const cache = new StateCache();
 	const noteOutage = (error: unknown): never => {
-		if (isUnreachable(error) || isPosterError(error, 'chain-network')) cache.forgetHeadAnswers();
+		// On a slow full node, optional reads time out at every head. Forgetting then would double the other reads.
+		if (source.whyNoneServes?.state === 'down') cache.forgetHeadAnswers();
 		throw error;
 	};
 	const urgent = wrapCalls(source, (call) => priority.proving(call).catch(noteOutage));

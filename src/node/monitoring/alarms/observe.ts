@@ -34,6 +34,7 @@ export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLa
 	readonly storeStalledMs: number;
 	/** The time since the full node's last sign of life. */
 	readonly chainQuietMs: number;
+	readonly isChainDegraded: boolean;
 };
 
 export function observations(
@@ -71,7 +72,7 @@ export function observations(
 			...view,
 			...state(),
 			isStoreStalled,
-			isOnSchedule: (item) => sendTimes.isOnSchedule(item),
+			isOnSchedule: (item) => sendTimes.isOnSchedule(item, state().isChainDegraded),
 			isUnreadable: (facts) => costs.isUnreadable(facts),
 		});
 		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(withAge(alarm)));

@@ -20,6 +20,8 @@ import { limits } from '../../../domain/limits.ts';
 
 /** The time that a message needs to land. */
 const SENDING_EPOCHS = 5;
+/** The same through a degraded full node, which has its own warning. It ends at the safety margin. */
+const SLOW_SENDING_EPOCHS = 12;
 
 type Core = Pick<CoreReader, 'epoch' | 'chainView' | 'standbyEpoch' | 'timelyProofs'>;
 
@@ -42,7 +44,7 @@ export class SendTimes {
 		}
 	}
 
-	isOnSchedule({ work, miner, result }: ItemView): boolean {
+	isOnSchedule({ work, miner, result, close }: ItemView, isChainDegraded: boolean): boolean {
 		const now = this.#core.epoch();
 		const mode = this.#core.chainView(miner)?.mode?.mode;
 		// In the other modes the mesh sends nothing, so its own progress is no reason to wait.
@@ -63,6 +65,8 @@ export class SendTimes {
 		const isKeptBack = result.heldUntil !== null || now < standbyEpoch;
 		if (isKeptBack) setBounded(this.#lastKeptEpoch, work, now, limits.works);
 		const releaseEpoch = (this.#lastKeptEpoch.get(work) ?? -Infinity) + 1;
-		return now < Math.max(timelyEpoch, standbyEpoch, releaseEpoch) + SENDING_EPOCHS;
+		const dueEpoch = Math.max(timelyEpoch, standbyEpoch, releaseEpoch);
+		const mayBeSlow = isChainDegraded && now < close - limits.marginEpochs;
+		return now < dueEpoch + (mayBeSlow ? SLOW_SENDING_EPOCHS : SENDING_EPOCHS);
 	}
 }

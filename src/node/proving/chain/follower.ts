@@ -123,6 +123,10 @@ export class ChainFollower {
 		return error?.meta['methods'] === undefined ? error?.message : undefined;
 	}
 
+	get isDegraded(): boolean {
+		return this.#options.isDegraded?.() === true;
+	}
+
 	follows(id: ActorId): boolean {
 		return this.#options.miners().some(({ miner }) => miner === id);
 	}
@@ -133,7 +137,7 @@ export class ChainFollower {
 
 	/** On a degraded full node, monitoring reads a miner at the head of its last view, whose answers are in the cache. */
 	cheapHead(miner: ActorId): TipSet | undefined {
-		return this.#options.isDegraded?.() ? this.#lastViewHeads.get(miner) : undefined;
+		return this.isDegraded ? this.#lastViewHeads.get(miner) : undefined;
 	}
 
 	/** Runs in the background. `fatal` receives unexpected errors. */
@@ -237,7 +241,7 @@ export class ChainFollower {
 
 	#skips(miner: ActorId, head: TipSet): boolean {
 		const hasView = Boolean(this.#viewHeads.get(miner));
-		return hasView && this.#options.isDegraded?.() === true && this.#senders.maySkip(miner, head.height);
+		return hasView && this.isDegraded && this.#senders.maySkip(miner, head.height);
 	}
 
 	#senderPlanAt(head: TipSet): HeadReads {
@@ -255,7 +259,7 @@ export class ChainFollower {
 		const refreshCountAtStart = this.#refreshCount;
 		const hasView = await this.#attempt(`f0${miner}`, async () => {
 			// A miner that skips heads could miss every turn of its sender.
-			const isResting = this.#senderPlanAt(head).resting.has(sender) && !this.#options.isDegraded?.();
+			const isResting = this.#senderPlanAt(head).resting.has(sender) && !this.isDegraded;
 			const query = { miner, sender, head, pool, isResting };
 			let view = await this.#options.views.read(query);
 			const isIdle = this.#senders.noteIdle(view);
@@ -303,7 +307,8 @@ export class ChainFollower {
 		// Standby mode looks for the proofs that others send to a miner.
 		const addresses = [...senders, ...miners.map(({ miner }) => minerAddress(miner))];
 		await this.#attempt('MpoolPending', async () => {
-			pool = await readPool(this.#ports.chain, senders, head, busy, this.#mpool.read({ addresses, busy, head }));
+			const queue = this.#mpool.read({ addresses, busy, head, isDegraded: this.isDegraded });
+			pool = await readPool(this.#ports.chain, senders, head, busy, queue);
 			const { marketError: error } = pool;
 			if (error === undefined) this.#marketError.succeeded();
 			else this.#marketError.failed(error, { code: error.code });

@@ -12,13 +12,12 @@ export interface QueueQuery {
 	/** The senders that have work. Their next nonce is read too. */
 	readonly busy: readonly string[];
 	readonly head: TipSet;
+	readonly isDegraded: boolean;
 }
 
 export class SharedMpool {
 	readonly #chain: Chain;
 	#last: { readonly query: QueueQuery; readonly queue: Promise<Queue> } | undefined;
-	/** The readings that are under way. */
-	#running = 0;
 
 	constructor(chain: Chain) {
 		this.#chain = chain;
@@ -27,11 +26,9 @@ export class SharedMpool {
 	/** After a failure, call `forget`. */
 	read(query: QueueQuery): Promise<Queue> {
 		if (this.#last !== undefined && isReusable(this.#last.query, query)) return this.#last.queue;
-		// The nonces take one call for each sender, and only show a landed message one epoch sooner. A full node that has not
-		// even finished the last reading would have no time for anything else.
-		const busy = this.#running > 0 ? [] : query.busy;
-		this.#running++;
-		this.#last = { query, queue: readQueue(this.#chain, query.addresses, busy).finally(() => this.#running--) };
+		// The nonces take one call for each sender, and only show a landed message one epoch sooner. A degraded full node
+		// has no time for that.
+		this.#last = { query, queue: readQueue(this.#chain, query.addresses, query.isDegraded ? [] : query.busy) };
 		return this.#last.queue;
 	}
 

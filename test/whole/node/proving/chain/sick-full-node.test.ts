@@ -173,9 +173,20 @@ for (const [sickness, count, mode, text] of sweep(1, [
 			['warning'],
 		);
 		assert.match(warnings[0].text, text);
-		if (mode === 'active') assert.equal(world.notifications.length, 1, sent(world).join());
+		// Standby also reports that it has had to send.
+		const others = sent(world).filter((one) => !/full-node-unusable|warning standby-sending/.test(one));
+		assert.deepEqual(others, []);
 	});
 }
+
+test('two full nodes that both fail slowly cost no proof, and page nobody', LONG, async () => {
+	const machines = [{ ...LAYOUT.machines[0], fullNodes: [0, 1] }];
+	using world = await World.start({ ...LAYOUT, machines, startEpoch: challenge - 12 });
+	await world.untilHealthy();
+	for (const name of ['lotus-1', 'lotus-2']) await inject(world, `full-node-flaky ${name} fails-slowly`);
+	await untilLanded(world, [MINER], 1, close - 30);
+	assert.doesNotMatch(sent(world).join(), /critical/);
+});
 
 for (const [permille, kind] of sweep(1, [
 	[500, 'HTTP'],

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { timedOut } from '../../../../src/io/chain/errors.ts';
+import { shareChain } from '../../../../src/io/chain/share-chain.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+
+const HEAD = { key: ['head'], parents: ['parent'], height: 1 };
+
+class SlowSource {
+	whyNoneServes = undefined;
+	actorReads = 0;
+
+	async *heads() {
+		yield [{ type: 'current', tipSet: HEAD }];
+	}
+
+	async actor() {
+		this.actorReads++;
+	}
+
+	async marketPremium() {
+		throw timedOut('http://lotus', 'GasEstimateGasPremium', 3_000);
+	}
+}
+
+test("a timeout discards the head's cached answers only if every full node is down", async () => {
+	const source = new SlowSource();
+	const { following } = shareChain(source, new ManualClock());
+	await Array.fromAsync(following.heads());
+	const readsAfterTimeout = async () => {
+		await assert.rejects(following.marketPremium(), { code: 'chain-timeout' });
+		await following.actor('f0100', HEAD.key);
+		return source.actorReads;
+	};
+	await following.actor('f0100', HEAD.key);
+	assert.equal(await readsAfterTimeout(), 1);
+	source.whyNoneServes = { state: 'down' };
+	assert.equal(await readsAfterTimeout(), 2);
+});
