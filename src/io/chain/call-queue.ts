@@ -3,7 +3,8 @@
  *
  * A rate limit may count the calls that it refuses, so calls that retried by themselves would keep it shut. Instead,
  * one refusal pauses the whole queue. After the pause the calls start with a gap between them, which widens each time
- * the limit is reached and narrows with each answer. So the queue settles near the rate that the full node allows.
+ * the limit stays shut and narrows with each answer. So the queue settles near the rate that the full node allows.
+ * A brief refusal does not widen it, because a gateway that others keep busy refuses some calls at any pace.
  */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -11,8 +12,8 @@ import type { Clock } from '../../ports/clock.ts';
 
 /** Without `Retry-After`, the pause doubles with each refusal in a row, between these bounds. */
 const PAUSE_MS = { least: 250, most: 16_000 };
-/** With these factors, a steady limit refuses about one call in twenty. A gap below `least` is dropped. */
-const GAP = { firstMs: 100, leastMs: 10, mostMs: 5_000, widen: 1.5, narrow: 0.98 };
+/** The gap widens after a limit has refused every call for `shutMs`. One below `leastMs` is dropped. */
+const GAP = { firstMs: 100, leastMs: 10, mostMs: 5_000, shutMs: 4_000, widen: 1.5, narrow: 0.98 };
 
 interface Waiter {
 	readonly isUrgent: boolean;
@@ -70,6 +71,7 @@ export class CallQueue {
 	noteAnswer(): void {
 		// The call began before the refusal, so it does not show that the limit has ended.
 		if (this.isPaused) return;
+		if (this.refusedMs >= GAP.shutMs) this.#gapMs = Math.min(this.#gapMs * GAP.widen, GAP.mostMs);
 		this.#refusal = undefined;
 		this.#gapMs = this.#gapMs < GAP.leastMs ? 0 : this.#gapMs * GAP.narrow;
 	}
@@ -79,7 +81,7 @@ export class CallQueue {
 		if (this.isPaused) return;
 		const now = this.#clock.now();
 		const last = this.#refusal;
-		if (last === undefined) this.#gapMs = Math.min(Math.max(GAP.firstMs, this.#gapMs * GAP.widen), GAP.mostMs);
+		this.#gapMs = Math.max(GAP.firstMs, this.#gapMs);
 		const pauseMs = last === undefined ? PAUSE_MS.least : Math.min(2 * last.pauseMs, PAUSE_MS.most);
 		this.#nextStartAt = now + Math.max(pauseMs, Math.min(retryAfterMs, limits.rateLimitMs));
 		this.#refusal = { since: last?.since ?? now, pauseMs, until: this.#nextStartAt };
