@@ -119,8 +119,9 @@ export function repushMissing(
 		if (!mayUseNonce(state, view, message.nonce, message.submission.call)) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
-		// Only a newer view can show that the mpool has lost a message. One that never got there needs no view.
-		const epoch = message.seenInMpool ? view.epoch : headEpoch(state, target);
+		// Only a newer view can show that the mpool lacks a message. After our own push has failed, we need no view.
+		const hasPushFailed = message.pushAgainEpoch !== null && !message.seenInMpool;
+		const epoch = hasPushFailed ? headEpoch(state, target) : view.epoch;
 		if (headEpoch(state, target) >= target.item.close) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;
 		const step = isOwn ? 0 : rankStep(epoch, target.item.close);
