@@ -107,10 +107,11 @@ export function deadlineText({ miner, deadline, partition, method }: Alarm['fact
 	return partition === undefined && method !== 'DeclareFaultsRecovered' ? undefined : `${miner} deadline ${deadline}`;
 }
 
-/** Says which partitions the cause concerns. An alarm with a title of its own says that itself. */
+/** Says which partitions the cause concerns. A proof's alarm with a title of its own says that itself. */
 function detailOf(cause: string, { facts }: Alarm, count: number): string {
 	const { work, miner, deadline, partition } = facts;
-	if (partition === undefined || facts.title !== undefined) return cause;
+	const isRecovery = facts.method === 'DeclareFaultsRecovered';
+	if (partition === undefined || (facts.title !== undefined && !isRecovery)) return cause;
 	const partitions = count === 1 ? `partition ${partition}` : `${count} partitions`;
 	return `${work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`}: ${cause}`;
 }
