@@ -12,6 +12,9 @@ import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 
+/** On a degraded full node, the view that is the newest at standby's turn was begun up to this many epochs before. */
+const SLOW_VIEW_EPOCHS = 10;
+
 interface Reading {
 	readonly close: number;
 	readonly epoch: number;
@@ -24,8 +27,10 @@ export class PendingPosts {
 	readonly #chain: Chain;
 	readonly #readError: LastingError;
 	readonly #last = new Map<ActorId, Reading>();
+	readonly #isDegraded: () => boolean;
 
-	constructor(chain: Chain, log: Log) {
+	constructor(chain: Chain, log: Log, isDegraded: () => boolean = () => false) {
+		this.#isDegraded = isDegraded;
 		this.#chain = chain;
 		this.#readError = new LastingError(log, 'cannot read the pending proofs of a miner in standby mode');
 	}
@@ -42,7 +47,8 @@ export class PendingPosts {
 		sharedMpool?: readonly SignedMessage[],
 	): Promise<Bitfield | undefined> {
 		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
-		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - 1) return undefined;
+		const leadEpochs = this.#isDegraded() ? SLOW_VIEW_EPOCHS : 1;
+		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - leadEpochs) return undefined;
 		const { close } = open.challenge;
 		try {
 			const messages = sharedMpool ?? (await this.#chain.pending([minerAddress(miner)]));
