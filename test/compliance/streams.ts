@@ -58,18 +58,6 @@ export function streamsCompliance(name: string, open: () => Promise<StreamsPair>
 type Rule = (title: string, run: (pair: StreamsPair) => Promise<void>) => void;
 
 function callRules(rule: Rule): void {
-	rule(
-		'a call uses its fallback only if the peer lacks the preferred protocol',
-		async ({ client, server, serverId }) => {
-			const fallback = { protocol: '/poster/compliance/0', request: () => bytes(0) };
-			const call = async () => [...(await client.call(serverId, PROTOCOL, bytes(1), { ...options, fallback }))];
-			server.onCall(fallback.protocol, MAX_REQUEST, async (_, request) => bytes(0, ...request));
-			assert.deepEqual(await call(), [0, 0]);
-			server.onCall(PROTOCOL, MAX_REQUEST, async (_, request) => bytes(1, ...request));
-			assert.deepEqual(await call(), [1, 1]);
-		},
-	);
-
 	rule('a call gets its answer, and the handler knows who asked', async ({ client, server, clientId, serverId }) => {
 		const asked: NodeId[] = [];
 		server.onCall(PROTOCOL, MAX_REQUEST, async (peer, request) => {

@@ -324,7 +324,9 @@ test('an unreachable member is a failure only if its alarm is critical', () => {
 });
 
 test('another version or a wrong clock is a warning', () => {
-	assert.deepEqual(statuses(checkPeers([self, member('a', { version: null })])), ['ok', 'warn']);
+	assert.deepEqual(statuses(checkPeers([self, member('a', { version: '2' })])), ['ok', 'warn']);
+	// A member that has just joined has not published its version yet.
+	assert.deepEqual(statuses(checkPeers([self, member('a', { version: null })])), ['ok']);
 	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a')])), ['ok']);
 	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a', { clockOffsetMs: -60_000 })])), ['warn']);
 	assert.deepEqual(statuses(checkClock('mainnet', { timestamp: Date.now() / 1000 + 3600 }, [])), ['warn']);

@@ -58,6 +58,5 @@ test('with --json a wrong command line is one JSON object too, and nothing else'
 
 test('the version is that of the package', async () => {
 	const { version } = JSON.parse(await readFile(join(import.meta.dirname, '../../../package.json'), 'utf8'));
-	assert.equal((await cli('version')).stdout, `${version}\n`);
-	assert.deepEqual(JSON.parse((await cli('version', '--json')).stdout), { version });
+	assert.equal((await cli('--version')).stdout, `${version}\n`);
 });

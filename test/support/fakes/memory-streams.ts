@@ -62,10 +62,6 @@ export class MemoryStreams implements Streams {
 
 	async call(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
 		this.opening(peer, protocol);
-		const { fallback, ...rest } = options;
-		if (fallback !== undefined && this.#reach(peer)?.served.has(protocol) === false) {
-			return this.call(peer, fallback.protocol, fallback.request(), rest);
-		}
 		const end = this.#begin(peer, options.signal);
 		const cancel = this.#clock.after(options.timeoutMs, () => end.abort(timeout()));
 		try {
