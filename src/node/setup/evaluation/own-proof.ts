@@ -99,8 +99,10 @@ async function compute(
 		if (failure === undefined && run.error === EXPIRED) return undefined;
 		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
 		// The run has ended without an attempt to prove, for example because a call to the full node failed.
-		if (run.state !== 'running')
-			throw new PosterError('compute-failed', run.error ?? 'the partition has no sectors to prove any more');
+		if (run.state !== 'running') {
+			const why = run.error ?? 'the partition has no sectors to prove any more';
+			throw new PosterError('compute-failed', why, { advice: 'Run the command again.' });
+		}
 		if (row?.phase === 'prove') percent = Math.floor(row.permille / 10);
 		const title = `Proving ${miner} deadline ${deadline} partition ${partition}`;
 		progress(title, `${percent} % after ${duration(run.wallMs)}`, percent / 100);
