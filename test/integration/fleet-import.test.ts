@@ -151,6 +151,8 @@ test('a submitter with key files can borrow, and its own key replaces the borrow
 	assert.partialDeepStrictEqual(await row(), { mode: 'shadow', borrowed: devnet.workers.get(1039).address });
 	await succeeds('mode', 'f01039', 'active', '--home', home);
 	await miner('senders', '--miner', 'f01039');
+	// This comes from the last verdict, which may be about the borrowed key.
+	await until('the verdict accepts the sender', async () => (await row()).senderRefused === undefined);
 	assert.deepEqual(await row(), { ...before, mode: 'active' });
 });
 

@@ -107,12 +107,10 @@ const ask = (from, name, request) => clientOf(from).ask(home.identity.id, served
 const MEMBERS = [...homes.keys()].filter((name) => name !== 'node');
 const MINER_NODES = ['operator', 'chain', 'storage', 'prover', 'submitter'];
 const HASH = `${'11'.repeat(31)}00`;
+const INVENTORY = { miner, run: '', since: 0, digest: '', speeds: true };
 const dryRun = { nonce: 1, miner, deadline: 0, partition: null, includeFaulty: false, excluded: Bitfield.empty };
 await until('the node has read the miner and its storage', async () => {
-	const replies = [
-		ask('chain', 'miner', { miner, fresh: true }),
-		ask('chain', 'inventory', { miner, run: '', since: 0 }),
-	];
+	const replies = [ask('chain', 'miner', { miner, fresh: true }), ask('chain', 'inventory', INVENTORY)];
 	return (await Promise.allSettled(replies)).every(({ status }) => status === 'fulfilled');
 });
 const { challenge } = await ask('chain', 'dry-run', { ...dryRun, announce: false });
@@ -150,7 +148,7 @@ const TABLE = {
 	check: [MINER_NODES, () => ({ miner, proofType: 10, randomness: HASH, sectors: [{ number: 1, commR: HASH }] })],
 	commitments: [MINER_NODES, () => ({ miner, sectors: Bitfield.of([0, 1]) })],
 	'dry-run': [MINER_NODES, () => ({ ...dryRun, announce: false })],
-	inventory: [MINER_NODES, () => ({ miner, run: '', since: 0 })],
+	inventory: [MINER_NODES, () => INVENTORY],
 	locate: [MINER_NODES, () => ({ miner, sectors: [1, 99] })],
 	recover: [MINER_NODES, () => ({ id: 'run', miner, sectors: [1] })],
 	'role-check': [MINER_NODES, () => ({ miner, proofType: null })],
@@ -238,7 +236,7 @@ test("only the miner's nodes and the operator's node see its storage paths", asy
 });
 
 test('a batch gives no member more than its single queries would', async () => {
-	const inventory = encodeCbor(['inventory', { miner, run: '', since: 0 }]);
+	const inventory = encodeCbor(['inventory', INVENTORY]);
 	for (const from of MEMBERS.filter((name) => name !== 'operator')) {
 		let reply = null;
 		await until('the answer is in time', async () => {

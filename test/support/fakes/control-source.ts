@@ -2,6 +2,7 @@
 
 import { PosterError } from '../../../src/domain/errors.ts';
 import { eventRoute } from '../../../src/node/base/control/events.ts';
+import { serve } from '../../../src/node/base/control/routes.ts';
 import { ControlServer } from '../../../src/node/base/control/server.ts';
 import { supersedes, verifyRoster } from '../../../src/node/base/membership/roster-file.ts';
 import { membershipRoutes } from '../../../src/node/base/membership/routes.ts';
@@ -183,6 +184,7 @@ export async function serveFakeControl(
 	startClaims(node, monitors, {});
 	startStop(node, { drain: ignore, openCalls: () => 0 }, () => source.stops++);
 	membershipRoutes(node);
+	serve(control, { 'GET /nodes': () => ({ nodes: [] }) });
 	eventRoute(control, { hub: source, clock: source.clock });
 	computeRoutes(control, source);
 	requestRoutes(control, source, true);
