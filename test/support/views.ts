@@ -124,6 +124,9 @@ export const computeRun: ComputeState = {
 	submit: false,
 	startedWallMs: 0,
 	wallMs: 4200,
+	check: { checked: 0, total: 0, ms: 0 },
+	badSectors: [],
+	faultyOmitted: 0,
 	partitions: [
 		{
 			partition: 0,

@@ -235,7 +235,7 @@ test('durations use at most two units', () => {
 });
 
 test('a run shows the time of each step per partition, and that nothing was sent', () => {
-	assert.deepEqual(lines(renderCompute({ ...run, check: { ms: 0 }, badSectors: [], faultyOmitted: 0 })), [
+	assert.deepEqual(lines(renderCompute(run)), [
 		'Deadline 7 of f01000: 1 of 2 partitions proven, 1 sector skipped, 4.2s (done)',
 		'',
 		'Partition  Sectors  Skipped  Prover    Phase   Find  Read  Transfer  Check  Prove  Verify',
