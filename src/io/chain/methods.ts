@@ -68,6 +68,9 @@ const URGENT: readonly Method[] = [
 	'StateGetRandomnessFromBeacon',
 	'GasEstimateMessageGas',
 	'MpoolGetNonce',
+	// A view needs these only after a change of the state, such as a proof that has landed.
+	'ChainReadObj',
+	'StateMinerProvingDeadline',
 ];
 
 export function isUrgent(method: Method): boolean {
