@@ -23,8 +23,8 @@ export const BRIEF_CALL_MS = 3_000;
  * dozens of miners, its hung calls would otherwise take all of `limits.chainCalls`.
  */
 const HUNG_BACKOFF_MS = 120_000;
-/** A loaded full node may need this many timeouts to list the sectors of one partition. */
-const SECTOR_LIST_TIMEOUTS = 6;
+/** A loaded full node may need this many timeouts to list the sectors of one partition, or to send a message. */
+const PATIENT_TIMEOUTS = 6;
 
 export interface ChainRequest<T> extends RpcRequest<T> {
 	readonly method: Method;
@@ -95,8 +95,10 @@ function chooseEffort({ clock, health, timeoutMs }: RpcEndpoint, request: ChainR
 	// This call alone tests whether the optional method works again.
 	if (hasFailedBefore && !isNeeded(method)) health.backoffUntil.set(method, now + timeoutMs);
 	// Another full node gets its chance at a sector list first, but may be just as slow.
-	const isPatient = method === 'StateMinerSectors' && (hasFailedBefore || !health.hasAlternative());
-	return { mayRepeat, timeoutMs: isPatient ? SECTOR_LIST_TIMEOUTS * timeoutMs : timeoutMs };
+	const isSlowList = method === 'StateMinerSectors' && (hasFailedBefore || !health.hasAlternative());
+	// The full node may still run a call that we have given up, and the caller's next attempt would then be a second one.
+	const isPatient = isSlowList || request.isOnce;
+	return { mayRepeat, timeoutMs: isPatient ? PATIENT_TIMEOUTS * timeoutMs : timeoutMs };
 }
 
 /**

@@ -360,6 +360,23 @@ test('the first full node assigns every nonce, and the fallback does so only whi
 	assert.deepEqual(assigners, [0, 0, 1]);
 });
 
+test('a message that the full node needs two minutes to send is sent once', LONG, async () => {
+	using world = await attached({ epochMs: 30_000 });
+	const [fullNode] = world.chain.fullNodes;
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	await run(world, BORROW, ['mode', 'active']);
+	let pushes = 0;
+	fullNode.around = (method, serve) => {
+		if (method !== 'MpoolPushMessage') return serve();
+		pushes++;
+		return fullNode.clock.sleep(120_000).then(serve);
+	};
+	await lands(world, 1, close - world.chain.height);
+	await world.epochs(6);
+	assert.equal(pushes, 2);
+});
+
 for (const sickness of sweep(1, [undefined, 'fails-slowly', 'answers-slowly'])) {
 	const node = `a full node that ${sickness ?? 'is sound'}`;
 	test(`a message whose reply is lost is not sent again, although ${node} estimates nothing`, SWEPT, async () => {
