@@ -63,11 +63,10 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	);
 	const maxFee = (id: ActorId) => (wallet.offers(id) ? wallet.maxFee : undefined);
 	const senders = new SenderCheck(following, maxFee, wallet, monitoring);
-	const pendingPosts = new PendingPosts(following, log, () => chain.isDegraded);
 	const follower = new ChainFollower(
 		{ chain: following, clock, log, metrics },
 		{
-			views: withModes(new ViewReader(following, partitions, senders), modes, pendingPosts),
+			views: withModes(new ViewReader(following, partitions, senders), modes, new PendingPosts(following, log)),
 			miners,
 			get readsPool() {
 				return wallet.isEnabled;

@@ -260,7 +260,7 @@ export class ChainFollower {
 		const hasView = await this.#attempt(`f0${miner}`, async () => {
 			// A miner that skips heads could miss every turn of its sender.
 			const isResting = this.#senderPlanAt(head).resting.has(sender) && !this.isDegraded;
-			const query = { miner, sender, head, pool, isResting };
+			const query = { miner, sender, head, pool, isResting, isSlow: this.isDegraded };
 			let view = await this.#options.views.read(query);
 			const isIdle = this.#senders.noteIdle(view);
 			if (!isIdle && (query.isResting || mayPoolBeOld)) {

@@ -26,6 +26,7 @@ export interface ViewQuery {
 	readonly head: TipSet;
 	/** Use the sender's last balance and nonce instead of reading them. */
 	readonly isResting?: boolean;
+	readonly isSlow?: boolean;
 	/** The mpool for all senders. It is empty on a node that does not submit, and null if the read failed. */
 	readonly pool: Promise<PoolRead | null>;
 }
@@ -106,7 +107,7 @@ export class ViewReader {
 		return { ...view, sender: { ...view.sender, nonce, pool }, ...(marketPremium !== undefined && { marketPremium }) };
 	}
 
-	async #readState({ miner, sender, head, isResting = false }: ViewQuery): Promise<ChainView> {
+	async #readState({ miner, sender, head, isResting = false, isSlow }: ViewQuery): Promise<ChainView> {
 		const at = head.key;
 		const info = await this.#chain.provingDeadline(miner, at);
 		const windows = dueDeadlines(info);
@@ -131,6 +132,7 @@ export class ViewReader {
 			challenges,
 			sender: { address: sender, nonce: actor.nonce, actor, fault, pool: null, ...(maxFee && { maxFee }) },
 			baseFee: head.parentBaseFee,
+			...(isSlow && { isSlow }),
 		};
 	}
 

@@ -12,9 +12,6 @@ import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Log } from '../../../ports/log.ts';
 
-/** On a degraded full node, the view that is the newest at standby's turn was begun up to this many epochs before. */
-const SLOW_VIEW_EPOCHS = 10;
-
 interface Reading {
 	readonly close: number;
 	readonly epoch: number;
@@ -27,10 +24,8 @@ export class PendingPosts {
 	readonly #chain: Chain;
 	readonly #readError: LastingError;
 	readonly #last = new Map<ActorId, Reading>();
-	readonly #isDegraded: () => boolean;
 
-	constructor(chain: Chain, log: Log, isDegraded: () => boolean = () => false) {
-		this.#isDegraded = isDegraded;
+	constructor(chain: Chain, log: Log) {
 		this.#chain = chain;
 		this.#readError = new LastingError(log, 'cannot read the pending proofs of a miner in standby mode');
 	}
@@ -41,14 +36,14 @@ export class PendingPosts {
 	 * `sharedMpool` is the mpool that all miners share, unless that read failed.
 	 */
 	async read(
-		{ miner, epoch, challenges }: ChainView,
+		{ miner, epoch, challenges, isSlow }: ChainView,
 		beforeCloseEpochs: number,
 		head: TipSet,
 		sharedMpool?: readonly SignedMessage[],
 	): Promise<Bitfield | undefined> {
 		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
-		const leadEpochs = this.#isDegraded() ? SLOW_VIEW_EPOCHS : 1;
-		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - leadEpochs) return undefined;
+		// On a slow full node, standby may begin sooner, and its newest view may be several epochs old.
+		if (open === undefined || (!isSlow && epoch < open.challenge.close - beforeCloseEpochs - 1)) return undefined;
 		const { close } = open.challenge;
 		try {
 			const messages = sharedMpool ?? (await this.#chain.pending([minerAddress(miner)]));

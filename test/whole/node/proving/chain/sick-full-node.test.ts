@@ -179,6 +179,18 @@ for (const [sickness, count, mode, text] of sweep(1, [
 	});
 }
 
+for (const mode of ['active', 'standby']) {
+	test(`28 partitions of one deadline land in ${mode} mode although each answer takes 10 s`, LONG, async () => {
+		const machines = [{ ...LAYOUT.machines[0], disks: { '/disk': { [MINER]: range(56) } }, slots: 8 }];
+		const miners = [{ id: MINER, mode, deadlines: { 1: range(56) }, partitionSectors: 2 }];
+		using world = await World.start({ ...LAYOUT, machines, miners, startEpoch: challenge - 12 });
+		await world.untilHealthy();
+		await inject(world, 'full-node-flaky lotus-1 answers-slowly');
+		await untilLanded(world, [MINER], 1);
+		await assertPaidOnce(world, 1, 28);
+	});
+}
+
 test('two full nodes that both fail slowly cost no proof, and page nobody', LONG, async () => {
 	const machines = [{ ...LAYOUT.machines[0], fullNodes: [0, 1] }];
 	using world = await World.start({ ...LAYOUT, machines, startEpoch: challenge - 12 });
