@@ -144,11 +144,13 @@ test('evaluate', async (t) => {
 			const variables = { POSTER_PROC: curio.machines[0].proc, CURIO_REPO_PATH: '' };
 			const index = curio.database.storageList();
 			const { mock } = t.mock.method(curio.database, 'storageList', () => assert.fail('the database is busy'));
-			// Discovery still gets it.
+			// In the first run, discovery still gets it.
 			mock.mockImplementationOnce(() => index);
-			const { statuses, steps } = await evaluate(['--from', curio.layerFile, ...keys], variables);
-			assert.equal(statuses, 'not-run,not-run,passed,not-run');
-			assert.match(steps[0].details.join(), /StorageList failed.*the database is busy/);
+			for (const whyOf of [({ steps }) => steps[0].details, ({ notes }) => notes]) {
+				const report = await evaluate(['--from', curio.layerFile, ...keys], variables);
+				assert.equal(report.statuses, 'not-run,not-run,passed,not-run');
+				assert.match(whyOf(report).join(), /StorageList failed.*the database is busy/);
+			}
 		},
 	);
 

@@ -12,7 +12,14 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { minerIds, ROLES, type Role, type Roster } from '../../domain/roster.ts';
 import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { checkNetwork } from '../../node/entry/config.ts';
-import { adviceFor, PUBLIC_GUIDE, STEPS, type StepResult, surveyForEvaluation } from '../../node/entry/evaluation.ts';
+import {
+	adviceFor,
+	INDEX_SEARCH,
+	PUBLIC_GUIDE,
+	STEPS,
+	type StepResult,
+	surveyForEvaluation,
+} from '../../node/entry/evaluation.ts';
 import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
 import { LAYER_ADVICE } from '../../node/entry/programs.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
@@ -47,6 +54,7 @@ export interface EvaluateOptions extends SurveyFlags {
 interface Setup extends Draft {
 	readonly roster: Roster;
 	readonly chosen: readonly Choice[];
+	readonly lacksIndex: boolean;
 }
 
 /** The temporary node does not use these choices of `init`. */
@@ -118,7 +126,7 @@ async function findSetup(options: EvaluateOptions, file: string, signal: AbortSi
 	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED_SETTINGS.includes(setting));
 	// Without storage the prover does not run, so advice on its settings would only distract.
 	const notes = draft.notes.filter((note) => hasStorage || note !== lowPriorityNote(survey));
-	return { ...draft, roster, chosen, notes };
+	return { ...draft, roster, chosen, notes, lacksIndex: findings.skipped.has(INDEX_SEARCH) };
 }
 
 /** In watch mode a node proves only what it is asked for. The config stays in memory, so no token reaches the disk. */
@@ -154,6 +162,7 @@ async function runSteps(home: Home, setup: Setup, signal: AbortSignal): Promise<
 		await runEvaluation({
 			home,
 			config: setup.config,
+			lacksIndex: setup.lacksIndex,
 			bootstrap: [],
 			version: programVersion(),
 			signal,

@@ -41,16 +41,16 @@ import { openWorkers } from './open-workers.ts';
 import { openServices } from './services.ts';
 import { followModes, startLoop } from './start-node.ts';
 
-export interface EvaluationOptions extends StartOptions, Pick<EvaluationParts, 'progress'> {
+export interface EvaluationOptions extends StartOptions, Pick<EvaluationParts, 'progress' | 'lacksIndex'> {
 	readonly onDownload: (step: ParamsStep) => void;
 	readonly report: (result: StepResult) => void;
 }
 
-type TemporaryNode = Omit<EvaluationParts, 'progress' | 'proverError' | 'downloadError'>;
+type TemporaryNode = Omit<EvaluationParts, 'progress' | 'lacksIndex' | 'proverError' | 'downloadError'>;
 
 /** The home's miners must be in watch mode. Rejects if the node cannot start or fails, and with the signal's reason. */
 export async function runEvaluation(options: EvaluationOptions): Promise<void> {
-	const { home, config, progress, signal, onDownload: onStep } = options;
+	const { home, config, progress, lacksIndex, signal, onDownload: onStep } = options;
 	const folder = join(home.paths.root, 'params');
 	const { params, downloadError } = await provideKeys(createClock(), config, { folder, onStep, signal });
 	if (config.storage === undefined) {
@@ -62,7 +62,8 @@ export async function runEvaluation(options: EvaluationOptions): Promise<void> {
 	const evaluateWith = async (prover: Config['prover'], proverError?: PosterError): Promise<void> => {
 		await using stack = new AsyncDisposableStack();
 		const node = await openNode({ ...options, config: confined({ ...config, prover }, params) }, stack);
-		await raceSignal(runSteps({ ...node, config, progress, proverError, downloadError }, options.report), node.signal);
+		const parts = { ...node, config, progress, lacksIndex, proverError, downloadError };
+		await raceSignal(runSteps(parts, options.report), node.signal);
 	};
 	await evaluateWith(config.prover).catch((error: unknown) => {
 		// A node refuses to start if its prover lacks parameters or memory. The steps that need no prover can still run.

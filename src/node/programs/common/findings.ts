@@ -87,6 +87,8 @@ export class Findings {
 	readonly #sources: Source[] = [];
 	/** Remarks for the operator, such as why a step was skipped. */
 	readonly notes: string[] = [];
+	/** The optional steps that failed. */
+	readonly skipped = new Set<string>();
 	/** Why files that may list storage paths could not be read. */
 	readonly #unreadable: PosterError[] = [];
 
@@ -128,6 +130,7 @@ export class Findings {
 			return await step();
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
+			this.skipped.add(what);
 			this.notes.push(`Skipped ${what}: ${error.message}`);
 			return undefined;
 		}

@@ -30,6 +30,8 @@ export interface EvaluationParts extends VerifierParts, Needs<'clock' | 'core' |
 	/** The latest scan of the storage paths for each miner. */
 	readonly scans: ReadonlyMap<ActorId, Holdings>;
 	readonly rescan: () => void;
+	/** Discovery could not ask the miner software whether other machines have sectors. */
+	readonly lacksIndex: boolean;
 	/** Why the node runs without a prover. */
 	readonly proverError: PosterError | undefined;
 }

@@ -15,7 +15,8 @@ import { allRanges, firstRanges, notRun, type Outcome } from './result.ts';
 
 const MOUNT_ADVICE =
 	'Mount the paths of those sectors, and name every path with --storage. If only other machines have them, each of those needs a storage node.';
-const INDEX_ADVICE = "Check your miner software's log, and run the command again.";
+const INDEX_ADVICE =
+	'The others may be on other machines, but your miner software did not list those. Check that it runs and that this command has its admin token, or name every path with --storage.';
 
 export const NO_SECTORS = notRun('every live sector is faulty, or there is none', 'Name another miner with --miner.');
 
@@ -85,8 +86,9 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	const text = `found ${found} of ${countOf(due, 'sector')}`;
 	if (missing.size === 0) return { status: 'passed', text, ...shown };
 	const failedCall = scans.get(miner)?.problems.find(isFailedCall);
-	if (failedCall !== undefined) return { ...notRun(text, failedCall.advice ?? INDEX_ADVICE), ...shown };
 	const denied = scans.get(miner)?.problems.find(({ cause }) => cause === 'denied');
+	if (!denied && (failedCall || parts.lacksIndex))
+		return { ...notRun(text, failedCall?.advice ?? INDEX_ADVICE), ...shown };
 	const advice = denied ? permissionAdvice('this machine', denied.path, denied.reason) : MOUNT_ADVICE;
 	return { status: 'failed', text, advice, ...shown };
 }
