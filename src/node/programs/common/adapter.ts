@@ -1,6 +1,7 @@
 /** How a node runs the adapter through which a program requests its proofs. */
 
 import type { CallerTimes } from '../../../domain/limits/requests.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
 import type { AdapterList } from '../../../miner-protocols/adapter-list.ts';
 import type { AdapterPorts } from '../../../miner-protocols/ports.ts';
 import type { CheckVanilla } from '../../../miner-protocols/storage/remote-reader.ts';
@@ -28,7 +29,7 @@ export interface AdapterNode extends Needs<'settings' | 'tasks' | 'values'> {
 	readonly name: string;
 	readonly stack: AsyncDisposableStack;
 	/** Undefined without [winning]. */
-	readonly winningTypes: { readonly verifiable: readonly unknown[] } | undefined;
+	readonly winningTypes: { readonly verifiable: readonly PoStProofType[] } | undefined;
 	/** Replaces the real gRPC server, for a node without sockets. */
 	readonly serveGrpc?: ServeGrpc | undefined;
 	/** Opens a check of the vanilla proofs that the program supplies. `folder` names its place in the home. */
