@@ -54,6 +54,13 @@ async function signToken(world: World, suffix = ''): Promise<string[]> {
 	return ['--token-file', file];
 }
 
+/** The way back is refused while the miner software is down. */
+async function goBack(world: World, node, steps: readonly string[]): Promise<void> {
+	await world.callers[0].start();
+	await world.epochs(5);
+	for (const step of steps) await run(node, step);
+}
+
 test(
 	'no rescue is offered while the daemon with the keys is dead, and its fallback needs no token that signs',
 	LONG,
@@ -83,7 +90,7 @@ test(
 		await world.until('the news', () => world.notifications.some(({ text }) => text.includes('is on chain')), 20);
 		assert.ok(!world.notifications.some(({ code }) => code === 'chain-permission'));
 
-		for (const step of wayBack) await run(node, step);
+		await goBack(world, node, wayBack);
 		assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
 		await world.until('the token is gone', () => !readdirSync(node.home.paths.root).join().includes('loan'), 15);
 	},
@@ -140,7 +147,7 @@ for (const mode of sweep(1, ['shadow', 'standby'] as const)) {
 			world.callers[0].kill();
 			const { wayBack } = await run(node, (await offer(world, node)).command);
 			await lands(world);
-			for (const step of wayBack) await run(node, step);
+			await goBack(world, node, wayBack);
 			assert.partialDeepStrictEqual(await modeOf(node), { mode, sender: chain.senderOf(MINER) });
 		},
 	);
@@ -162,7 +169,7 @@ test(
 		assert.match(advice, /on chain-1, and add --operator-key/);
 		const { wayBack } = await run(node, command, '--operator-key', spare, ...(await signToken(world)));
 		await lands(world);
-		for (const step of wayBack) await run(node, step);
+		await goBack(world, node, wayBack);
 		assert.partialDeepStrictEqual(await modeOf(node), { mode: 'shadow', sender: null });
 	},
 );
