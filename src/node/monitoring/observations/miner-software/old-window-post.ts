@@ -14,14 +14,29 @@ import type { OldWindowPost } from '../../../../domain/mode.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import { listText } from '../../../../text/lists.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';
+import type { Needs } from '../../../base/node-base.ts';
 import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
-import type { Member } from '../members/members.ts';
+import type { Member, MemberDirectory } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
 import { MACHINES, type SharedMachine } from './probes/machines.ts';
 import { machineKey } from './skips/skipped-stores.ts';
 
 type Values = Pick<SharedValues, 'list'>;
+
+/** For the proving path, which an error of monitoring must not stop. After one, the software counts as still sending. */
+export function oldWindowPostLookup(
+	{ tasks, values }: Needs<'tasks' | 'values'>,
+	members: Pick<MemberDirectory, 'list'>,
+): (miner: ActorId) => OldWindowPost {
+	return (miner) => {
+		let found: OldWindowPost = { state: 'may-send', missing: 'This node has failed to check it. See its log.' };
+		tasks.guard('old-window-post', () => {
+			found = oldWindowPostOf(values, members.list(), miner);
+		})();
+		return found;
+	};
+}
 
 /** It uses only what the members publish, so they all agree. */
 export function oldWindowPostOf(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
