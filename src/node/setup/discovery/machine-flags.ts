@@ -59,7 +59,8 @@ export async function checkWallets({ wallet = [] }: MachineFlags, senders?: read
 		if (errors[0] !== undefined) throw errors[0];
 		// A directory may get its keys later.
 		if (directory !== undefined || (senders?.some((sender) => keys.has(sender)) ?? true)) continue;
-		throw new PosterError('wallet-key-file', `${path} holds the key of ${[...keys.keys()]}, which is no --sender`, {
+		const addresses = [...keys.keys()].join(', ');
+		throw new PosterError('wallet-key-file', `${path} holds the key of ${addresses}, which is no --sender`, {
 			advice: 'Nothing was changed. Correct --sender, or give a file from `lotus wallet export SENDER`.',
 		});
 	}

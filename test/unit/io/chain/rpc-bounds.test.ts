@@ -287,7 +287,7 @@ for (const [what, answer, errorCode, message] of [
 	['a disabled method', { status: 403, body: disabled }, 'chain-rpc', /^Method disabled$/],
 	['a rate limit', { status: 429, body: { error: { code: -32005, message: 'quota' } } }, 'chain-unreachable', /quota/],
 	['nonsense', { body: 'Service Unavailable' }, 'chain-bad-answer', /Service Unavailable$/],
-]) {
+] as const) {
 	test(`a proxy that returns ${what} is quoted, and causes a failover`, async (t) => {
 		const { chain, nodes } = await open(t, { call: () => answer }, { call: (request) => result(request, true) });
 		assert.equal(await chain.walletHas('f1'), true);

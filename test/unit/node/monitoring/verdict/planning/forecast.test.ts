@@ -174,7 +174,7 @@ test('a change warns of the deadlines that it puts at risk, also beside sectors 
 		['lotus', 'watch', true, { removed: ids.slice(1) }, false],
 		['damocles', 'watch', true, { removed: ids.slice(1) }, true],
 		['damocles', 'watch', true, { removedMiners: ['f01000'] }, true],
-	]) {
+	] as const) {
 		const adapter = { caller: program, name: program, miners: null, window: true, lastRequestWallMs: null };
 		const report = await check(beside(program, base, { mode, adapters: isAttached ? [adapter] : [] }), change);
 		assert.deepEqual([report.warnings.length, report.loss !== undefined], [1, isLost], `${program} ${mode}`);
