@@ -21,7 +21,10 @@ import type { DeadlinesContext, Partition, Tables, Usage, Uses } from './state.t
 export const UNREAD_HEADS = 10;
 /** Those heads must also span this time, because a full node that catches up sends them in a burst. */
 export const UNREAD_MS = 120_000;
-/** Replaces that time while no read has failed. A slow full node takes minutes for a large deadline or many miners. */
+/**
+ * Replaces that time while no read has failed, or if the full node was degraded at the last view. It then takes minutes
+ * for a large deadline or many miners, and some reads must be repeated.
+ */
 export const SLOW_READ_MS = 600_000;
 
 export function onHead(state: Uses<'roster' | 'chain'>, { epoch, errors }: EventOf<'head'>): void {
@@ -98,7 +101,8 @@ function checkUnreadMiners(state: Uses<'roster' | 'chain'>, errors: EventOf<'hea
 		const { heads, since } = unread.get(miner) ?? { heads: 0, since: state.now };
 		unread.set(miner, { heads: heads + 1, since });
 		const error = errors?.find((one) => one.miner === miner)?.error;
-		if (heads >= UNREAD_HEADS && isReached(state, since + (error === undefined ? SLOW_READ_MS : UNREAD_MS)))
+		const mayBeSlow = error === undefined || state.chain.views.get(miner)?.isSlow === true;
+		if (heads >= UNREAD_HEADS && isReached(state, since + (mayBeSlow ? SLOW_READ_MS : UNREAD_MS)))
 			raiseAlarm(state, 'miner-unread', minerAddress(miner), {
 				miner: minerAddress(miner),
 				...(error !== undefined && { error }),

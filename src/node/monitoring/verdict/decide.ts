@@ -242,8 +242,9 @@ function doubtToReport(
 	// A few lost sectors make the verdict "at risk". That must not hide that the mesh knows nothing about the others.
 	const isRestUnknown = doubts.length > 0 && !stopsAllProofs && pathCheck.state !== 'failed';
 	if (verdict.state !== 'unknown' && !isRestUnknown) return undefined;
-	const isExplained = isSplit || doubts.some((one) => one.incidents || EXPECTED_DOUBTS.includes(one.doubt));
-	if (isExplained) return undefined;
+	const isExplained = (one: Unknown): boolean =>
+		Boolean(one.incidents || one.isSlowRead) || EXPECTED_DOUBTS.includes(one.doubt);
+	if (isSplit || doubts.some(isExplained)) return undefined;
 	return evidence.state === 'unknown' ? evidence : undefined;
 }
 

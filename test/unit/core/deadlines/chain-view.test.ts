@@ -43,6 +43,23 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 	assert.deepEqual(unread(), []);
 });
 
+test('failed reads get the longer time while the full node is degraded', () => {
+	const bench = new CoreBench({ self: ['chain'] });
+	const isUnread = () =>
+		view(bench.state, bench.now).alarms.some(({ code, subject }) => code === 'miner-unread' && subject === 'f01000');
+	const sender = { address: 'f1a', nonce: 0, pool: [] };
+	const told = { miner: MINER, epoch: epoch(165), challenges: [], baseFee: attoFil(100n), sender, isSlow: true };
+	bench.give({ type: 'chain-view', view: told });
+	const errors = [{ miner: MINER, error: 'no state' }];
+	for (let i = 0; i < UNREAD_HEADS; i++) bench.give({ type: 'head', epoch: epoch(166 + i), errors });
+	for (let ms = 0; ms < UNREAD_MS; ms += 1_000) bench.second();
+	bench.give({ type: 'head', epoch: epoch(180), errors });
+	assert.equal(isUnread(), false);
+	for (let ms = UNREAD_MS; ms < SLOW_READ_MS; ms += 1_000) bench.second();
+	bench.give({ type: 'head', epoch: epoch(200), errors });
+	assert.equal(isUnread(), true);
+});
+
 test("a miner's alarms clear when it leaves the roster", () => {
 	const bench = new CoreBench({ self: ['chain', 'submitter'] });
 	const alarms = () => view(bench.state, bench.now).alarms.map(({ code, subject }) => `${code} ${subject}`);

@@ -179,6 +179,18 @@ for (const [sickness, count, mode, text] of sweep(1, [
 	});
 }
 
+test('a full node that fails slowly for an hour gives 40 active miners only its one warning', LONG, async () => {
+	const ids = range(40, MINER);
+	const fleet = fleetOf(ids);
+	const miners = fleet.miners.map((miner, periodOffset) => ({ ...miner, periodOffset }));
+	using world = await World.start({ ...fleet, miners, startEpoch: challenge - 12 });
+	await world.untilHealthy();
+	failAtRandom(world.chain.fullNodes[0], 500, [FAILURES['JSON-RPC']], 10_000);
+	for (const [offset, id] of ids.entries()) await untilLanded(world, [id], 1, close + offset);
+	await world.runTo(close + ids.length);
+	assert.deepEqual(sent(world), ['firing warning full-node-unusable']);
+});
+
 for (const mode of ['active', 'standby']) {
 	test(`28 partitions of one deadline land in ${mode} mode although each answer takes 10 s`, LONG, async () => {
 		const machines = [{ ...LAYOUT.machines[0], disks: { '/disk': { [MINER]: range(56) } }, slots: 8 }];
