@@ -15,15 +15,6 @@ const parse = (text) => parseConfig(text, '/etc/poster/config.toml');
 const SUBMITTER = '[chain]\nurl = "h:1"\n[submitter]\nminers = { miner = 1000, wallet = "node" }\n';
 
 const kinds = {
-	amounts: {
-		flag: flags.filAmount,
-		config: (value) => parse(`${SUBMITTER}max_fee_fil = ${value}`).submitter.maxFeeFil,
-		good: [
-			[5n * 10n ** 17n, 0.5, '0.5', '.5', '0.5 FIL', '0.5fil', '500 mFIL', '500000 μFIL', ' 0.50\u00a0FIL '],
-			[10n ** 11n, '100 nanoFIL', '100_000_000_000 attoFIL'],
-		],
-		bad: { '0,5': /comma/, '-1': /negative/, '5 USD': /unit/, '0.5 aFIL': /smallest/, '500000000000000000': /supply/ },
-	},
 	sizes: {
 		flag: flags.sizeBytes,
 		config: (value) => parse(`[spool]\nmax_bytes = ${value}`).spool.maxBytes,
@@ -94,6 +85,21 @@ for (const [name, { flag, config, good, bad }] of Object.entries(kinds)) {
 		}
 	});
 }
+
+test('an amount in the config may have any unit of FIL', () => {
+	const limit = (form) => parse(`${SUBMITTER}max_fee_fil = ${JSON.stringify(form)}`).submitter.maxFeeFil;
+	for (const form of [0.5, '0.5', '.5', '0.5 FIL', '0.5fil', '500 mFIL', '500000 μFIL', ' 0.50\u00a0FIL '])
+		assert.equal(limit(form), 5n * 10n ** 17n, String(form));
+	for (const form of ['100 nanoFIL', '100_000_000_000 attoFIL']) assert.equal(limit(form), 10n ** 11n, form);
+	const bad = {
+		'0,5': /comma/,
+		'-1': /negative/,
+		'5 USD': /unit/,
+		'0.5 aFIL': /smallest/,
+		'500000000000000000': /supply/,
+	};
+	for (const [form, cause] of Object.entries(bad)) assert.throws(() => limit(form), cause, form);
+});
 
 test('a duration needs a unit unless the name of the flag has one', () => {
 	assert.throws(() => flags.durationMs('24'), /unit is missing/);
