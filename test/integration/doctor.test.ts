@@ -178,6 +178,8 @@ async function serveAnswers(t, paths) {
 		proofTimes: [],
 		alarms: [],
 		meshAlarms: [],
+		miners: [],
+		modes: [],
 		verdicts: [],
 	};
 	const answers = { '/status': status, '/nodes': { nodes: [] } };
