@@ -84,6 +84,8 @@ export const coreLimits = {
 	/** Retry delay after the chain rejects a message, and the number of rejections that raises an alarm. */
 	refusedRetryEpochs: 2,
 	refusalsAlarming: 2,
+	/** The same number for failures that may be random. If half of all calls fail, one message in 1,000 reaches it. */
+	randomFailuresAlarming: 10,
 	/** Pending messages per sender. The mpool refuses more. */
 	pendingMessages: 1_000,
 	/**

@@ -5,7 +5,6 @@
  * This file has the calls: their methods, parameters and results. Which full node gets a call is decided by
  * failover.ts, or by key-holders.ts for a borrowed key.
  */
-import { randomUUID } from 'node:crypto';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
 import { addressBytes, minerAddress, parseAddress } from '../../codec/chain/address.ts';
 import * as lotus from '../../codec/chain/lotus-json.ts';
@@ -54,6 +53,7 @@ import type { Method } from './methods.ts';
 import { checkNetwork, NETWORK_NAME } from './network-check.ts';
 import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint } from './rpc-endpoint.ts';
+import { sendOnce, sendSpec } from './send-once.ts';
 import type { StateSource } from './state-cache.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
@@ -402,17 +402,9 @@ export class LotusChain implements StateSource {
 		return this.#broadcast.push(signed);
 	}
 
-	/** A failed call is repeated neither on this full node nor on the next, because it may have sent the message. */
 	async pushMessage(message: Message): Promise<SignedMessage> {
-		const { signal } = this.#closing;
 		const endpoint = await this.#keyHolders.choose(message.from);
-		// Without MaxFee, the full node lowers the fee cap to its own default.
-		const maxFee = message.gasFeeCap * BigInt(message.gasLimit);
-		// json-rpc.ts repeats a request if its connection is reset. Lotus recognizes the UUID of a message that it has
-		// sent, and returns that message instead of paying for a second one.
-		const params = [lotus.messageToJson(message), sendSpec(maxFee, randomUUID())];
-		const request = { method: 'MpoolPushMessage', params, read: lotus.signedMessageFromJson, isOnce: true } as const;
-		return this.#failover.use(endpoint, () => ask(endpoint, request, signal));
+		return this.#failover.use(endpoint, () => sendOnce(endpoint, message, this.#closing.signal));
 	}
 
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
@@ -450,11 +442,6 @@ export class LotusChain implements StateSource {
 		const { signal } = this.#closing;
 		return this.#failover.call((endpoint) => ask(endpoint, request, signal), signal);
 	}
-}
-
-/** Forest requires every field. Lotus takes the zero UUID as none. */
-function sendSpec(maxFee: bigint, uuid = '00000000-0000-0000-0000-000000000000'): unknown {
-	return { MaxFee: maxFee.toString(), MsgUuid: uuid, MaximizeFeeCap: false };
 }
 
 /** An empty tipset key would mean "current head", and some methods reject it. */

@@ -66,7 +66,7 @@ export function onPushed(
 
 /** Counts a failure to prepare or push the target's message. A repeated one raises `submission-refused`. */
 export function noteRejection(
-	state: Uses<'partitions' | 'recoveries' | 'submissions'>,
+	state: Uses<'partitions' | 'recoveries' | 'chain' | 'submissions'>,
 	target: Target,
 	code: string,
 	detail: string,
@@ -76,8 +76,11 @@ export function noteRejection(
 	const progress = progressOf(state, target);
 	progress.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
-	if (progress.rejections < limits.refusalsAlarming) return;
 	const blamesFullNode = code.startsWith('chain-') && !detail.includes('funds');
+	// A borrowed sender's push gets only one attempt, so it often fails on a degraded full node, which has its warning.
+	const view = state.chain.views.get(target.item.miner);
+	const mayBeRandom = blamesFullNode && !actor && view?.isSlow === true && isBorrowed(view);
+	if (progress.rejections < (mayBeRandom ? limits.randomFailuresAlarming : limits.refusalsAlarming)) return;
 	const fix = blamesFullNode && { advice: "Check the full node's log, or add another full node to [chain] fallback." };
 	const cause = actor ? explainRefusal(actor) : { reason: `The message could not be sent: ${detail}`, ...fix };
 	// The actor's reason replaces an earlier cause, such as a timeout.

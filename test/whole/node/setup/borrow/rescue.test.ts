@@ -360,21 +360,44 @@ test('the first full node assigns every nonce, and the fallback does so only whi
 	assert.deepEqual(assigners, [0, 0, 1]);
 });
 
-test('a message that the full node needs two minutes to send is sent once', LONG, async () => {
+for (const [minutes, balancerMs] of sweep(0, [[2], [5], [3, 60_000]])) {
+	const where = balancerMs ? ', behind a balancer that gives up,' : '';
+	test(`a message that the full node${where} needs ${minutes} minutes to send is sent once`, SWEPT, async () => {
+		using world = await attached({ epochMs: 30_000 });
+		const { chain } = world;
+		const [fullNode] = chain.fullNodes;
+		await world.machine('first').installToken('sign');
+		world.callers[0].kill();
+		await run(world, BORROW, ['mode', 'active']);
+		// As in Lotus, later pushes of the sender wait for the slow one.
+		let slowPush: Promise<unknown> | undefined;
+		fullNode.around = (method, serve) => {
+			if (method !== 'MpoolPushMessage') return serve();
+			const answer = (slowPush ?? fullNode.clock.sleep(minutes * 60_000)).then(serve);
+			slowPush ??= answer;
+			if (!balancerMs) return answer;
+			return Promise.race([answer, fullNode.clock.sleep(balancerMs).then(() => ({ status: 504, body: '' }))]);
+		};
+		await lands(world, 1, close - chain.height);
+		await world.epochs(6);
+		assert.equal(await chain.call('Filecoin.MpoolGetNonce', chain.senderOf(MINER)), 2);
+	});
+}
+
+test('a few failed pushes on a degraded full node page nobody', LONG, async () => {
 	using world = await attached({ epochMs: 30_000 });
 	const [fullNode] = world.chain.fullNodes;
 	await world.machine('first').installToken('sign');
+	await inject(world, 'full-node-flaky lotus-1');
+	await world.until('the warning', () => world.notifications[0]);
 	world.callers[0].kill();
 	await run(world, BORROW, ['mode', 'active']);
-	let pushes = 0;
-	fullNode.around = (method, serve) => {
-		if (method !== 'MpoolPushMessage') return serve();
-		pushes++;
-		return fullNode.clock.sleep(120_000).then(serve);
-	};
+	const { around } = fullNode;
+	let failures = 4;
+	fullNode.around = async (method, serve) =>
+		method === 'MpoolPushMessage' && failures-- > 0 ? { status: 502, body: '' } : around(method, serve);
 	await lands(world, 1, close - world.chain.height);
-	await world.epochs(6);
-	assert.equal(pushes, 2);
+	assert.doesNotMatch(world.notifications.map(({ code }) => code).join(), /submission-refused/);
 });
 
 for (const sickness of sweep(1, [undefined, 'fails-slowly', 'answers-slowly'])) {
