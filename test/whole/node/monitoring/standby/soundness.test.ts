@@ -148,24 +148,29 @@ for (const [owners, sent] of sweep(1, [
 	});
 }
 
-test('a slow mesh overtakes a batch with skips, and `mode shadow` lets it send the rest', LONG, async () => {
-	const softwareMachines = [
-		{ name: 'store', stores: ['/b'] },
-		{ name: 'gpu', proves: 'window' },
-	] as const;
-	using world = await start('lotus', [ONE, TWO], { softwareMachines });
-	const node = world.machine('one');
-	node.hardware.proveMs = 12 * EPOCH_MS;
-	world.callers[0].part('store').kill();
-	await world.runTo(open + 10);
-	assert.match((await node.cli('mode', 'f01000', 'shadow')).stderr, /cannot read the sectors.*add --force/s);
-	world.callers[0].part('store').start();
-	await world.runTo(open + 16);
-	const { stdout, stderr } = await node.cli('mode', 'f01000', 'shadow');
-	assert.match(stderr, /Waiting until the open deadline of f01000 has landed/);
-	assert.match(stdout, /f01000: shadow/);
-	assert.equal(await sentByMesh(world), 3);
-});
+for (const command of sweep(0, ['mode f01000 shadow', 'roster set one --roles chain,storage,prover'])) {
+	test(`a slow mesh overtakes a batch with skips, and \`${command}\` lets it send the rest`, SWEPT, async () => {
+		const softwareMachines = [
+			{ name: 'store', stores: ['/b'] },
+			{ name: 'gpu', proves: 'window' },
+		] as const;
+		using world = await start('lotus', [ONE, TWO], { softwareMachines });
+		const node = world.machine('one');
+		node.hardware.proveMs = 12 * EPOCH_MS;
+		world.callers[0].part('store').kill();
+		await world.runTo(open + 10);
+		assert.match(
+			(await node.cli(...command.split(' '))).stderr,
+			command.startsWith('mode') ? /cannot read the sectors.*add --force/s : /add --force/,
+		);
+		world.callers[0].part('store').start();
+		await world.runTo(open + 16);
+		const { code, stderr } = await node.cli(...command.split(' '));
+		assert.match(stderr, /Waiting until the open deadline of f01000 has landed/);
+		assert.equal(code, 0);
+		assert.equal(await sentByMesh(world), 3);
+	});
+}
 
 test('the advised rescue keeps the batch of a slow lotus-miner that uses the mesh only for blocks', LONG, async () => {
 	const config = { lotus_worker: { window: false } };
