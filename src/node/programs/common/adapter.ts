@@ -29,7 +29,7 @@ export interface AdapterNode extends Needs<'settings' | 'tasks' | 'values'> {
 	readonly name: string;
 	readonly stack: AsyncDisposableStack;
 	/** Undefined without [winning]. */
-	readonly winningTypes: { readonly verifiable: readonly PoStProofType[] } | undefined;
+	readonly winningTypes: Readonly<Record<'provable' | 'verifiable', readonly PoStProofType[]>> | undefined;
 	/** Replaces the real gRPC server, for a node without sockets. */
 	readonly serveGrpc?: ServeGrpc | undefined;
 	/** Opens a check of the vanilla proofs that the program supplies. `folder` names its place in the home. */

@@ -15,7 +15,7 @@ import { checkParameterLayout } from '../../../io/params/inspect.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier, VerifyingKey } from '../../../ports/verifier.ts';
-import { type Config, impliesWinning, isWinningOnly } from '../../base/config/config.ts';
+import { type Config, impliesWinning, isWinningOnly, provesBlocks } from '../../base/config/config.ts';
 import { planSlots } from '../prover/slot-filters.ts';
 
 export interface ProofKeys {
@@ -49,7 +49,7 @@ export async function readProofKeys({ proofs, prover }: Config, verifier: Verifi
 
 /** The WinningPoSt types that a node supports. */
 export interface WinningTypes {
-	/** Configured types whose parameters are present. Empty without the prover role. */
+	/** Configured types whose parameters are present. Empty without a WinningPoSt slot. */
 	readonly provable: readonly PoStProofType[];
 	/** Types with an accepted verifying key. */
 	readonly verifiable: readonly PoStProofType[];
@@ -69,7 +69,7 @@ export async function readWinningTypes(config: Config, verifier: Verifier, log: 
 			meta: { folder },
 		});
 	}
-	const present = prover === undefined ? [] : await withParameters(folder, keys, log);
+	const present = provesBlocks(config) ? await withParameters(folder, keys, log) : [];
 	const wanted = winning?.proofTypes ?? present;
 	const missing = prover === undefined ? undefined : wanted.find((type) => !present.includes(type));
 	if (missing !== undefined) {

@@ -10,7 +10,7 @@ import {
 	type SectorSizeName,
 } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { Config } from '../../base/config/config.ts';
+import { type Config, provesBlocks } from '../../base/config/config.ts';
 
 /** Command-line choices, which override the config. */
 export interface NamedParameters {
@@ -31,7 +31,7 @@ const DEFAULT_SIZE: SectorSizeName = '32GiB';
  * the parameters for 32 GiB.
  */
 export function wantedParameters(
-	{ prover, winning, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'proofs'>>,
+	{ prover, winning, curio, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'curio' | 'proofs'>>,
 	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
 ): readonly ParameterFile[] {
 	const { slots = [], external = [] } = prover ?? {};
@@ -50,7 +50,7 @@ export function wantedParameters(
 	const windows = kinds.includes('window') ? windowTypes : [];
 	const winnings = kinds.includes('winning') ? winningTypes : [];
 	const isProvenHere = (type: PoStProofType): boolean => {
-		if (!windows.includes(type)) return prover !== undefined;
+		if (!windows.includes(type)) return prover !== undefined || provesBlocks({ winning, curio });
 		// A requested size that the config does not mention is assumed to be for the built-in slots.
 		return builtInTypes.has(type) || (slots.length > 0 && !externalTypes.includes(type));
 	};

@@ -128,7 +128,7 @@ export async function openWinning(
 		proofTypes: winningTypes.verifiable,
 		holders: ({ miner, sector }) =>
 			inAskingOrder(core.members('storage', miner), core.likelyHolders(miner, Bitfield.of([sector.number]))),
-		provers: (miner) => inAskingOrder(core.members('prover', miner)),
+		provers: (miner) => [...new Set([...(prover ? [self] : []), ...inAskingOrder(core.members('prover', miner))])],
 		folder,
 		clock,
 		log,

@@ -17,7 +17,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { BuiltInWorker, GpuNeed, MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
-import type { Config, ExternalProverConfig } from '../../base/config/config.ts';
+import { type Config, type ExternalProverConfig, provesBlocks } from '../../base/config/config.ts';
 import { attachedPrograms } from '../../programs/index.ts';
 import type { LocalSource } from '../storage/local-source.ts';
 import { openSource } from '../storage/open-source.ts';
@@ -30,7 +30,7 @@ export interface Workers {
 	readonly verifier: Verifier;
 	/** Empty without the prover role. */
 	readonly slots: readonly ProverSlot[];
-	/** The separate WinningPoSt worker. It needs both [prover] and [winning]. */
+	/** The separate WinningPoSt worker (`provesBlocks`). */
 	readonly winning: ProverSlot | undefined;
 	/** The slots that run the native worker, including that for WinningPoSt. */
 	readonly builtIn: ReadonlyMap<ProverSlot, BuiltInWorker>;
@@ -87,7 +87,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		: undefined;
 	const source = storage?.paths.length ? openSource(options, storage, paths, open, components) : undefined;
 	const files: SectorFiles = { folders: paths, folderOf: (miner, sector) => source?.pathOf(miner, sector) };
-	const winningSlot = prover && winning && openWinning(options, winning, files, open, clock);
+	const winningSlot = winning && provesBlocks(config) ? openWinning(options, winning, files, open, clock) : undefined;
 	const builtInWinning = winning?.worker === undefined ? winningSlot : undefined;
 	const builtIn = new Map<ProverSlot, BuiltInWorker>(
 		own.flatMap(({ config, slots, first }) => (config.worker === undefined ? slots.map((slot) => [slot, first]) : [])),

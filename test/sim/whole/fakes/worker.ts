@@ -8,7 +8,7 @@ import { parameterFiles } from '../../../../src/domain/parameters.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import { GpuDevice } from '../../../../src/io/native/gpu/gpu-device.ts';
 import { GpuWatch } from '../../../../src/io/native/gpu/gpu-watch.ts';
-import type { Config } from '../../../../src/node/base/config/config.ts';
+import { type Config, provesBlocks } from '../../../../src/node/base/config/config.ts';
 import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
 import { listerOf } from '../../../../src/node/proving/storage/open-source.ts';
 import { probeEpochMs, slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
@@ -136,7 +136,7 @@ export class Hardware {
 		return {
 			verifier: new KeyedVerifier(this),
 			slots: slots.sort((a, b) => Number(a.spareOf !== undefined) - Number(b.spareOf !== undefined)),
-			winning: prover && winning && new TimedSlot('winning', this, clock),
+			winning: provesBlocks(config) ? new TimedSlot('winning', this, clock) : undefined,
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
 			checker: [prover, chain, winning, lotusWorker, storage?.proxy].some(Boolean)

@@ -50,10 +50,11 @@ export class WinningStep {
 	}
 
 	steps(): readonly Step[] {
-		const { core, settings } = this.#parts;
+		const { config, core, settings } = this.#parts;
 		const winningMiners = this.#parts.winningMiners();
 		const miners = minersOfSize(this.#parts, this.#proofType).filter(
-			(miner) => core.hasRole('prover', miner) && (winningMiners?.includes(miner) ?? true),
+			(miner) =>
+				(config.curio !== undefined || core.hasRole('prover', miner)) && (winningMiners?.includes(miner) ?? true),
 		);
 		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
 		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];

@@ -34,15 +34,16 @@ async function open(node: AdapterNode, ports: AdapterPorts): Promise<void> {
 			advice: `Run \`poster-node params fetch\` on this node, and restart it. ${WITHOUT_BLOCKS}`,
 		});
 	}
-	if (hasKey) awaitWinningProver(node, ports, { ...listed, name: `curio-winning/${curio.listen}`, window: false });
+	if (hasKey && winningTypes?.provable.length === 0)
+		awaitWinningProver(node, ports, { ...listed, name: `curio-winning/${curio.listen}`, window: false });
 	// gRPC is slow to load, and most nodes do not need it.
 	const serve = serveGrpc ?? (await import('./server.ts')).startCurioServer;
 	stack.use(await serve({ ...ports, onRequest: () => ports.adapters.requested(listed) }, curio));
 }
 
 /**
- * Pages while the mesh has provers, but none of them makes WinningPoSt. It ends with the first one that does, because a
- * later failure of that prover has its own alarm.
+ * For a node that lacks the WinningPoSt parameters. Pages while the mesh has provers, but none of them makes
+ * WinningPoSt. It ends with the first one that does, because a later failure of that prover has its own alarm.
  */
 function awaitWinningProver({ stack, winningTypes }: AdapterNode, ports: AdapterPorts, blocks: Adapter): void {
 	const { service, clock, tasks, adapters } = ports;
@@ -62,7 +63,7 @@ function awaitWinningProver({ stack, winningTypes }: AdapterNode, ports: Adapter
 			code: 'request-no-prover',
 			title: 'No prover makes WinningPoSt',
 			reason: 'No prover makes WinningPoSt, so Curio loses every block that it asks for here.',
-			advice: `Add [winning] to the config of a prover, run \`poster-node params fetch\` there, and restart it. ${WITHOUT_BLOCKS}`,
+			advice: `Run \`poster-node params fetch\` on this node, and restart it. ${WITHOUT_BLOCKS}`,
 		});
 	};
 	tasks.every(blocks.name, () => limits.adapterPollMs, check, done.signal);

@@ -156,14 +156,24 @@ test('[curio] alone serves blocks, and a node without their key starts and pages
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 180);
 });
 
-test("while no prover makes Curio's blocks, the mesh pages at once, and the page's fix serves them", async () => {
+test("a node with [curio] proves Curio's blocks itself, and pages at once if it and the provers cannot", async () => {
 	const main = { ...complete('one'), roles: ['chain', 'storage'], hasAdapter: true };
 	const machines = [main, { name: 'gpu', roles: ['prover'], config: { winning: false } }];
 	const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
 	const more = { caller: 'curio', hasWinning: true, miners, startEpoch: CHALLENGE - 100, epochMs: 30_000 };
 	using world = await World.start(layoutOf(machines, more));
+	await world.untilHealthy();
+	assert.ok(await world.time.during(world.callers[0].mine(1000, 1)));
+	await world.epochs(6);
+	assert.deepEqual([world.notifications, (await verdictOf(world)).state], [[], 'safe']);
+
+	const one = world.machine('one');
+	const { name } = parameterFiles([WINNING_TYPE], true).find(({ name }) => name.endsWith('.params'));
+	await one.stop();
+	rmSync(join(one.hardware.params, name));
+	await one.start();
 	const page = await world.until('a page', () => world.notifications[0], 6);
-	assert.match(page.text, /^\[critical\] No prover makes WinningPoSt.*Add \[winning\]/s);
+	assert.match(page.text, /^\[critical\] No prover makes WinningPoSt.*params fetch/s);
 	assert.notEqual((await verdictOf(world)).state, 'safe');
 	const gpu = world.machine('gpu');
 	gpu.editConfig((config) => Object.assign(config, { winning: {} }));
