@@ -20,7 +20,7 @@ import { limits } from '../../../domain/limits.ts';
 
 /** The time that a message needs to land. */
 const SENDING_EPOCHS = 5;
-/** The same through a degraded full node, which has its own warning. It ends at the safety margin. */
+/** The same through a degraded full node. It ends at the safety margin. */
 const SLOW_SENDING_EPOCHS = 12;
 
 type Core = Pick<CoreReader, 'epoch' | 'chainView' | 'standbyEpoch' | 'timelyProofs'>;
@@ -44,7 +44,8 @@ export class SendTimes {
 		}
 	}
 
-	isOnSchedule({ work, miner, result, close }: ItemView, isChainDegraded: boolean): boolean {
+	isOnSchedule(item: ItemView, isChainDegraded: boolean): boolean {
+		const { work, miner, result } = item;
 		const now = this.#core.epoch();
 		const mode = this.#core.chainView(miner)?.mode?.mode;
 		// In the other modes the mesh sends nothing, so its own progress is no reason to wait.
@@ -66,7 +67,23 @@ export class SendTimes {
 		if (isKeptBack) setBounded(this.#lastKeptEpoch, work, now, limits.works);
 		const releaseEpoch = (this.#lastKeptEpoch.get(work) ?? -Infinity) + 1;
 		const dueEpoch = Math.max(timelyEpoch, standbyEpoch, releaseEpoch);
-		const mayBeSlow = isChainDegraded && now < close - limits.marginEpochs;
-		return now < dueEpoch + (mayBeSlow ? SLOW_SENDING_EPOCHS : SENDING_EPOCHS);
+		return now < dueEpoch + SENDING_EPOCHS || (isSending && isChainDegraded && this.#isSlowButOnTime(item, dueEpoch));
+	}
+
+	/**
+	 * Through a degraded full node, a message takes longer, and waits for those of the other partitions. The view that
+	 * shows its landing also comes late. That full node has its own warning.
+	 */
+	#isSlowButOnTime({ miner, open, close, submission }: ItemView, dueEpoch: number): boolean {
+		const view = this.#core.chainView(miner);
+		if (view === undefined) return false;
+		// Once the mpool has the message, only a view can show that it has not landed.
+		const epoch = submission?.phase === 'pending' ? view.epoch : this.#core.epoch();
+		const endEpoch = close - limits.marginEpochs;
+		if (epoch >= endEpoch) return false;
+		if (epoch < dueEpoch + SLOW_SENDING_EPOCHS) return true;
+		// At their pace so far, all proofs of the deadline land before the safety margin.
+		const { due = [], posted } = view.challenges.find(({ challenge }) => challenge.close === close) ?? {};
+		return (posted?.size ?? 0) / due.length >= (epoch - open) / (endEpoch - open);
 	}
 }
