@@ -173,8 +173,7 @@ for (const [sickness, count, mode, text] of sweep(1, [
 			['warning'],
 		);
 		assert.match(warnings[0].text, text);
-		// With dozens of miners, the view that shows standby's proof can come so late that the proof counts as overdue.
-		if (count === 1) assert.doesNotMatch(sent(world).join(), /critical/);
+		assert.doesNotMatch(sent(world).join(), /critical/);
 		if (mode === 'active') assert.equal(world.notifications.length, 1, sent(world).join());
 	});
 }
@@ -200,8 +199,29 @@ for (const mode of ['active', 'standby']) {
 		await inject(world, 'full-node-flaky lotus-1 answers-slowly');
 		await untilLanded(world, [MINER], 1);
 		await assertPaidOnce(world, 1, 28);
+		assert.doesNotMatch(sent(world).join(), /critical/);
 	});
 }
+
+test('a proof that stays in the mpool of a slow full node still pages before the close', LONG, async () => {
+	using world = await World.start({ ...LAYOUT, startEpoch: challenge - 12 });
+	await world.untilHealthy();
+	await inject(world, 'full-node-flaky lotus-1 answers-slowly');
+	await world.runTo(open);
+	await world.chain.call('Devnet.SetBaseFee', '1000000000000');
+	await world.runTo(close - 15);
+	assert.ok(!world.chain.hasLanded(MINER, 1));
+	const { incidents } = await world.machine('one').get('/alerts');
+	assert.ok(incidents.some(({ code }) => code === 'deadline-at-risk'));
+});
+
+test('a batch that standby holds for a lost sector still lands through a slow full node', LONG, async () => {
+	const machines = [{ ...LAYOUT.machines[0], disks: { '/disk': { [MINER]: range(5) } } }];
+	using world = await World.start({ ...fleetOf([MINER], 'standby'), machines, startEpoch: challenge - 12 });
+	await inject(world, 'full-node-flaky lotus-1 answers-slowly');
+	await world.runTo(close + 2);
+	assert.deepEqual(world.chain.faults(MINER), [5]);
+});
 
 test('two full nodes that both fail slowly cost no proof, and page nobody', LONG, async () => {
 	const machines = [{ ...LAYOUT.machines[0], fullNodes: [0, 1] }];
