@@ -45,10 +45,12 @@ export class ShortfallWatch {
 		const byClose = [...outlooksOf(forecast)].sort((a, b) => a.window.close - b.window.close);
 		for (const outlook of byClose) {
 			const { miner, close } = outlook.window;
-			const hasFallback = callersFor(forecast.pathOf(miner), 'window').some(({ provesItself }) => provesItself);
-			if (!hasFallback || this.#current.has(miner)) continue;
+			const fallback = callersFor(forecast.pathOf(miner), 'window').find(({ provesItself }) => provesItself)?.setup
+				.window;
+			if (fallback === undefined || this.#current.has(miner)) continue;
+			const isKnown = fallback.hasBuiltin === true || fallback.otherWorkers > 0;
 			const before = previous.get(miner);
-			this.#current.set(miner, judge(situation, outlook, before?.close === close ? before : undefined));
+			this.#current.set(miner, judge(situation, outlook, isKnown, before?.close === close ? before : undefined));
 		}
 		return new Map(
 			situation.miners.map((miner) => {
@@ -76,11 +78,18 @@ export class ShortfallWatch {
 /**
  * Until Lotus starts, it gets back a deadline that does not fit. Later, a hand-back discards the finished proofs. So
  * the mesh then keeps the deadline unless it would miss the close, and for longer than a prover takes to restart.
+ *
+ * If no member can read Lotus's config, its own prover may be off. The mesh then keeps whatever ends before the close.
  */
-function judge({ epoch, epochMs }: Situation, outlook: WindowOutlook, before: Current | undefined): Current {
+function judge(
+	{ epoch, epochMs }: Situation,
+	outlook: WindowOutlook,
+	isFallbackKnown: boolean,
+	before: Current | undefined,
+): Current {
 	const { window, problems, spareMs } = outlook;
-	const isSlow = problems.includes('too-slow') || problems.includes('slow-storage');
 	const missesClose = problems.includes('too-slow') && (spareMs ?? 0) < -limits.marginEpochs * epochMs;
+	const isSlow = (isFallbackKnown ? problems.includes('too-slow') : missesClose) || problems.includes('slow-storage');
 	const startEpoch = before?.startEpoch ?? Math.max(window.challenge, epoch);
 	const lateEpoch = missesClose ? (before?.lateEpoch ?? epoch) : undefined;
 	const isServed = epoch > startEpoch && !before?.isLeftToSoftware;
