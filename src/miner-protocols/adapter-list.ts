@@ -54,10 +54,6 @@ export class AdapterList {
 		return adapter;
 	}
 
-	remove({ name }: Adapter): void {
-		this.#adapters.delete(name);
-	}
-
 	/** The time is coarse, because each change sends the node's profile to every member. */
 	requested(adapter: Adapter): void {
 		const now = Math.round(this.#clock.wallMs());

@@ -21,9 +21,12 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 	assert.deepEqual(after(0), []);
 });
 
-test('a burst of requests changes the list once', () => {
+test('a request lists no ext-prover, and a burst from one that is listed changes the list once', () => {
 	const ports = adapterPorts();
 	const watch = new ExtProverWatch(ports);
+	watch.requested('window');
+	assert.deepEqual(ports.adapters.list(), []);
+	watch.announced('window');
 	const times = [5, ADAPTER_REQUEST_MS - 1, 1].map((ms) => {
 		ports.clock.advance(ms);
 		watch.requested('window');
