@@ -68,6 +68,17 @@ test('evaluate on a busy machine', async (t) => {
 		assert.match(advice, /CPU time/);
 	});
 
+	await bench.rule(t, 'does not call the proof bad if its prover is killed', async () => {
+		const { pid, steps } = await startProof();
+		for (const child of await descendants(pid)) {
+			const words = await readFile(`/proc/${child}/cmdline`, 'utf8').catch(() => '');
+			if (words.includes('\0prove\0')) process.kill(child, 'SIGKILL');
+		}
+		const { status, advice } = (await steps()).at(-1);
+		assert.equal(status, 'not-run');
+		assert.match(advice, /kernel log/);
+	});
+
 	await bench.rule(t, 'keeps the result of a proof during which the full node died', async () => {
 		const { steps } = await startProof();
 		await fullNode.close();

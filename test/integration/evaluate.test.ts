@@ -140,8 +140,14 @@ test('evaluate', async (t) => {
 				assert.ok(report.next.startsWith(`poster-node init --roles chain,storage --from ${curio.layerFile}`));
 			}
 
-			// Without the cluster's index, the sectors of the other machines are not known to be missing.
 			const variables = { POSTER_PROC: curio.machines[0].proc, CURIO_REPO_PATH: '' };
+			// A machine that does not answer shows nothing about its sectors.
+			const outage = t.mock.method(curio.machines[1], 'serveVanilla', () => Promise.reject(new Error('down')));
+			const unread = await evaluate(['--from', curio.layerFile, ...keys], variables);
+			assert.partialDeepStrictEqual(unread.steps, [{ step: 'read', status: 'not-run', facts: { bad: '3,5' } }]);
+			outage.mock.restore();
+
+			// Without the cluster's index, the sectors of the other machines are not known to be missing.
 			const index = curio.database.storageList();
 			const { mock } = t.mock.method(curio.database, 'storageList', () => assert.fail('the database is busy'));
 			// In the first run, discovery still gets it.

@@ -78,7 +78,7 @@ async function compute(
 	read: DeadlineRead,
 ): Promise<{ row: ComputePartition; proofFacts: ControlEvent['facts'] } | undefined> {
 	let proofFacts: ControlEvent['facts'] = {};
-	let failure: string | undefined;
+	let failure: PosterError | undefined;
 	let percent = 0;
 	using stack = new DisposableStack();
 	stack.defer(
@@ -97,7 +97,7 @@ async function compute(
 		const [row] = run.partitions;
 		if (failure === undefined && row?.proof) return { row, proofFacts };
 		if (failure === undefined && run.error === EXPIRED) return undefined;
-		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
+		if (failure !== undefined) throw failure;
 		// The run has ended without an attempt to prove, for example because a call to the full node failed.
 		if (run.state !== 'running') {
 			const why = run.error ?? 'the partition has no sectors to prove any more';
@@ -110,10 +110,14 @@ async function compute(
 	}
 }
 
-function failureIn({ type, facts }: ControlEvent): string | undefined {
-	if (type === 'proof-failed') return String(facts['message']);
-	if (type === 'alarm' && facts['code'] === 'bad-result') return 'our proof does not verify';
-	if (type === 'release' && facts['reason'] === 'failed') return `the attempt failed with ${facts['cause']}`;
+/** The code is `prover-failed` only for a proof that is bad. A crashed worker or a failed read shows nothing about that. */
+function failureIn({ type, facts }: ControlEvent): PosterError | undefined {
+	const failure = (code: unknown, text: string): PosterError =>
+		new PosterError(String(code), text, { advice: PROVER_ADVICE });
+	if (type === 'proof-failed') return failure(facts['code'], String(facts['message']));
+	if (type === 'alarm' && facts['code'] === 'bad-result') return failure('prover-failed', 'our proof does not verify');
+	if (type === 'release' && facts['reason'] === 'failed')
+		return failure(facts['cause'], `the attempt failed with ${facts['cause']}`);
 	return undefined;
 }
 

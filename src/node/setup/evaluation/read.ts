@@ -58,7 +58,10 @@ export async function readSectors(
 		facts: { deadline, checked, good, bad: allRanges(bad), ms },
 	};
 	if (bad.size === 0) return { status: 'passed', ...shown };
-	return { status: 'failed', advice: adviceFor(read), ...shown };
+	// A disk or machine that does not answer shows nothing about its sectors.
+	const isUnanswered = ({ status, problems }: CheckedSector): boolean =>
+		status === 'good' || problems.some(({ cause }) => cause === 'unavailable');
+	return { status: sectors.every(isUnanswered) ? 'not-run' : 'failed', advice: adviceFor(read), ...shown };
 }
 
 /** Only a file that was reached can be damaged. */
