@@ -10,6 +10,7 @@ import { INSTALLATION } from './installed.ts';
 /** The node reads these if they are set. */
 const OPTIONAL = [
 	...['POSTER_NATIVE', 'POSTER_NATIVE_CUDA', 'POSTER_NATIVE_OPENCL', 'FIL_PROOFS_PARAMETER_CACHE', 'IPFS_GATEWAY'],
+	...['SSL_CERT_FILE', 'SSL_CERT_DIR'],
 	...['HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
 ];
 

@@ -6,8 +6,8 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -127,7 +127,24 @@ async function setUp(): Promise<void> {
 	await run('dpkg-deb', '-Znone', '--build', tree, newerDeb);
 
 	await createBridge();
-	const receiver = createServer((request, response) => {
+	// Only the system's store of the first host has the receiver's certificate.
+	const pemFile = join(folder, 'receiver.pem');
+	const subject = ['-subj', '/CN=receiver', '-addext', `subjectAltName=IP:${CONTROLLER}`];
+	await run(
+		'openssl',
+		'req',
+		'-x509',
+		'-newkey',
+		'rsa:2048',
+		'-nodes',
+		...subject,
+		'-keyout',
+		pemFile,
+		'-out',
+		pemFile,
+	);
+	const pem = await readFile(pemFile, 'utf8');
+	const receiver = createServer({ key: pem, cert: pem }, (request, response) => {
 		void text(request).then((body) => {
 			notifications.push(body);
 			response.end();
@@ -139,6 +156,7 @@ async function setUp(): Promise<void> {
 		// The hosts reach no package archive, and nobody answers apt's questions.
 		await host.sh(`rm -rf /var/lib/apt/lists/*; echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`);
 	}
+	await first.sh(`echo ${quote(pem)} | openssl x509 >>/etc/ssl/certs/ca-certificates.crt`);
 	chain = await createMiner(first);
 	minersFiles = await permissions();
 }
@@ -157,7 +175,7 @@ async function watch(): Promise<void> {
 	await waitUntilSafe();
 
 	for (const words of ['doctor', 'status', 'roster operator add']) await type(first, fromManual('guides/watch', words));
-	await addToConfig('[alerts]', (snippet) => snippet.replaceAll(/https:[^"]+/g, `http://${CONTROLLER}:8080/`));
+	await addToConfig('[alerts]', (snippet) => snippet.replaceAll(/https:[^"]+/g, `https://${CONTROLLER}:8080/`));
 	for (const words of ['reload', 'alerts test']) await type(first, fromManual('guides/watch', words));
 	assert.notDeepEqual(notifications, []);
 }
