@@ -4,14 +4,15 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../domain/limits.ts';
-import type { ModeRow } from '../../node/entry/roster.ts';
 import { minersText } from '../../text/lists.ts';
 import type { ControlClient } from '../client/control-client.ts';
 import { printRemark } from '../terminal/output.ts';
 
-export async function untilBatchesAreSent(node: ControlClient, isAffected: (row: ModeRow) => boolean): Promise<void> {
+export async function untilBatchesAreSent(node: ControlClient, affected: readonly string[]): Promise<void> {
 	const partlySent = async (): Promise<readonly string[]> =>
-		(await node.get('/modes')).miners.filter((row) => row.isPartlySent && isAffected(row)).map(({ miner }) => miner);
+		(await node.get('/modes')).miners
+			.filter((row) => row.isPartlySent && affected.includes(row.miner))
+			.map(({ miner }) => miner);
 	const miners = await partlySent();
 	if (miners.length === 0) return;
 	printRemark(
