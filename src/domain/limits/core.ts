@@ -81,6 +81,8 @@ export const coreLimits = {
 	 */
 	hurryEpochs: 8,
 	lastEpochs: 3,
+	/** Through a full node that takes 10 s for each answer, one message takes up to this long. */
+	slowMessageEpochs: 2,
 	/** Retry delay after the chain rejects a message, and the number of rejections that raises an alarm. */
 	refusedRetryEpochs: 2,
 	refusalsAlarming: 2,

@@ -82,8 +82,10 @@ export class SendTimes {
 		const endEpoch = close - limits.marginEpochs;
 		if (epoch >= endEpoch) return false;
 		if (epoch < dueEpoch + SLOW_SENDING_EPOCHS) return true;
-		// At their pace so far, all proofs of the deadline land before the safety margin.
 		const { due = [], posted } = view.challenges.find(({ challenge }) => challenge.close === close) ?? {};
-		return (posted?.size ?? 0) / due.length >= (epoch - open) / (endEpoch - open);
+		const landed = posted?.size ?? 0;
+		// The messages that have landed account for the wait, and at their pace the rest land before the safety margin.
+		const isQueued = epoch < open + landed * limits.slowMessageEpochs;
+		return isQueued && landed / due.length >= (epoch - open) / (endEpoch - open);
 	}
 }

@@ -63,7 +63,7 @@ function awaitWinningProver({ stack, winningTypes }: AdapterNode, ports: Adapter
 			code: 'request-no-prover',
 			title: 'No prover makes WinningPoSt',
 			reason: 'No prover makes WinningPoSt, so Curio loses every block that it asks for here.',
-			advice: `Run \`poster-node params fetch\` on this node, and restart it. ${WITHOUT_BLOCKS}`,
+			advice: `Run \`poster-node params fetch\` on this node, and restart it. Or add [winning] to a prover, and do the same there. ${WITHOUT_BLOCKS}`,
 		});
 	};
 	tasks.every(blocks.name, () => limits.adapterPollMs, check, done.signal);
