@@ -164,7 +164,7 @@ for (const command of sweep(0, ['mode f01000 shadow', 'roster set one --roles ch
 			command.startsWith('mode') ? /cannot read the sectors.*add --force/s : /add --force/,
 		);
 		world.callers[0].part('store').start();
-		await world.runTo(open + 16);
+		await world.runTo(open + 14);
 		const { code, stderr } = await node.cli(...command.split(' '));
 		assert.match(stderr, /Waiting until the open deadline of f01000 has landed/);
 		assert.equal(code, 0);
