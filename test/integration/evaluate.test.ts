@@ -144,7 +144,9 @@ test('evaluate', async (t) => {
 			// A machine that does not answer shows nothing about its sectors.
 			const outage = t.mock.method(curio.machines[1], 'serveVanilla', () => Promise.reject(new Error('down')));
 			const unread = await evaluate(['--from', curio.layerFile, ...keys], variables);
-			assert.partialDeepStrictEqual(unread.steps, [{ step: 'read', status: 'not-run', facts: { checked: 2, good: 1 } }]);
+			assert.partialDeepStrictEqual(unread.steps, [
+				{ step: 'read', status: 'not-run', facts: { checked: 2, good: 1 } },
+			]);
 			outage.mock.restore();
 
 			// Without the cluster's index, the sectors of the other machines are not known to be missing.

@@ -31,9 +31,10 @@ const DEFAULT_SIZE: SectorSizeName = '32GiB';
  * the parameters for 32 GiB.
  */
 export function wantedParameters(
-	{ prover, winning, curio, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'curio' | 'proofs'>>,
-	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
+	config: Partial<Config>,
+	{ sizes, kinds = config.winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
 ): readonly ParameterFile[] {
+	const { prover, winning, proofs } = config;
 	const { slots = [], external = [] } = prover ?? {};
 	const defaultSizes = proofs?.sectorSizes ?? [DEFAULT_SIZE];
 	/** Only built-in slots need parameters. An external prover has its own, so the node needs only the verifying key. */
@@ -50,7 +51,7 @@ export function wantedParameters(
 	const windows = kinds.includes('window') ? windowTypes : [];
 	const winnings = kinds.includes('winning') ? winningTypes : [];
 	const isProvenHere = (type: PoStProofType): boolean => {
-		if (!windows.includes(type)) return prover !== undefined || provesBlocks({ winning, curio });
+		if (!windows.includes(type)) return prover !== undefined || provesBlocks(config);
 		// A requested size that the config does not mention is assumed to be for the built-in slots.
 		return builtInTypes.has(type) || (slots.length > 0 && !externalTypes.includes(type));
 	};

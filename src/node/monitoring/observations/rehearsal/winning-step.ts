@@ -7,9 +7,11 @@
  * Example: the interval is 20 epochs, and the step first sees a valid proof at epoch 100. At 120 there is no newer
  * one, so it asks for a sample and returns `later`. If there is still none at 123, it reports the prover as hung.
  */
+
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
+import { impliesWinning } from '../../../base/config/config.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
 import type { ParamsStep } from './params-step.ts';
 import { minersOfSize, type StepParts } from './parts.ts';
@@ -53,8 +55,7 @@ export class WinningStep {
 		const { config, core, settings } = this.#parts;
 		const winningMiners = this.#parts.winningMiners();
 		const miners = minersOfSize(this.#parts, this.#proofType).filter(
-			(miner) =>
-				(config.curio !== undefined || core.hasRole('prover', miner)) && (winningMiners?.includes(miner) ?? true),
+			(miner) => (impliesWinning(config) || core.hasRole('prover', miner)) && (winningMiners?.includes(miner) ?? true),
 		);
 		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
 		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];
