@@ -15,7 +15,8 @@ const DEADLINES = Object.fromEntries(range(5, 1).map((index) => [index, [index]]
 function beside(caller: CallerKind, miners: readonly MinerLayout[], roles = complete('one').roles): Promise<World> {
 	const sectors = Object.fromEntries(miners.map(({ id, deadlines }) => [id, Object.values(deadlines).flat()]));
 	const machine = { ...complete('one'), roles, disks: { '/disk': sectors }, hasRecord: true };
-	return startHealthy([machine], { caller, miners, startEpoch: epochsOf(1).challenge - 20 });
+	// A rescue repeats some requests without sleeping, so they must not count as polls that take epochs.
+	return startHealthy([machine], { caller, miners, startEpoch: epochsOf(1).challenge - 20, pollMs: 100 });
 }
 
 /** Lets the program prove deadlines 1 to 3. It sends each proof this many epochs after the opening. */
