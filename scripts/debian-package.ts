@@ -80,7 +80,7 @@ function trim(files: string): string[] {
 		rmSync(path, { recursive: true });
 	}
 	const binaries = find(`{bin/poster-native,node_modules/node-${PLATFORM}/bin/node,${addons}/*/*.node}`);
-	run(files, 'find', 'node_modules', '-name', '.npmignore', '-delete');
+	run(files, 'find', 'node_modules', '(', '-name', '.npmignore', '-o', '-name', '.eslintrc*', ')', '-delete');
 	// These scripts would need a Node of the system, and nothing starts them directly.
 	run(files, 'sh', '-c', 'find dist src node_modules -type f -executable ! -name node -exec chmod a-x {} +');
 	run(files, 'strip', '--strip-unneeded', ...binaries, ...find('bin/poster-native-*'));
