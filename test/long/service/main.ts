@@ -262,6 +262,8 @@ async function testPackage() {
 
 async function rollOut() {
 	const source = join(folder, '0.15');
+	// Its script builds a Debian package too, and the extracted source has no commit that names a maintainer.
+	Object.assign(process.env, { DEBFULLNAME: 'poster-node tests', DEBEMAIL: 'tests@example.invalid' });
 	const old = await build(releasedSource('0.15').extractReleaseScript(source), source);
 	runWithHosts('fleet.ts', old, archive);
 }

@@ -23,10 +23,12 @@ async function attached({
 	caller = 'lotus',
 	fullNodes = [0],
 	epochMs = 6_000,
+	pollMs = undefined,
 } = {}): Promise<World> {
 	const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, [0, 1, 2, 3, 4]])) };
 	const world = await World.start({
 		epochMs,
+		pollMs,
 		startEpoch: challenge - 20,
 		caller,
 		machines: [
@@ -536,7 +538,8 @@ test(
 );
 
 test('a rescue at the last moment uses every slot for the open deadline', LONG, async () => {
-	using world = await attached();
+	// The commands repeat some requests without sleeping, so those must not count as polls that take epochs.
+	using world = await attached({ pollMs: 100 });
 	await world.machine('first').installToken('sign');
 	world.callers[0].kill();
 	await world.runTo(close - 7);
