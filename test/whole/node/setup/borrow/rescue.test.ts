@@ -23,7 +23,7 @@ async function attached({
 	caller = 'lotus',
 	fullNodes = [0],
 	epochMs = 6_000,
-	pollMs = undefined,
+	pollMs,
 } = {}): Promise<World> {
 	const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, [0, 1, 2, 3, 4]])) };
 	const world = await World.start({
