@@ -56,7 +56,7 @@ test('resets are blamed on the link, unless the member restarts each time', LONG
 
 test('a firewall between the adapter and the only WinningPoSt prover is critical', async () => {
 	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];
-	using world = await startHealthy(machines, { caller: 'curio', hasWinning: true, epochMs: 4000 });
+	using world = await startHealthy(machines, { caller: 'ext-prover', hasWinning: true, epochMs: 30_000 });
 	await inject(world, 'chain-prover-firewall chain prover');
 	// This is all that a member has on a LAN with only IPv6, if it listens on IPv4.
 	world.network.get(world.machine('chain').id).mesh.addressesOf = async () => ['/ip4/127.0.0.1/tcp/4101'];
@@ -64,6 +64,14 @@ test('a firewall between the adapter and the only WinningPoSt prover is critical
 	assert.match(text, /loopback address of prover is known\. Set its \[network\] listen/);
 	assert.doesNotMatch(text, /127\.0\.0\.1/);
 	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), false);
+});
+
+test('that firewall is only a warning beside Curio, whose node proves the block itself', async () => {
+	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];
+	using world = await startHealthy(machines, { caller: 'curio', hasWinning: true, epochMs: 30_000 });
+	await inject(world, 'chain-prover-firewall chain prover');
+	await expectNext(world, 'warning member-unreachable');
+	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), true);
 });
 
 for (const caller of sweep(1, ['curio', 'damocles', 'lotus'] as const)) {
