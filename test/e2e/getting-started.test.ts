@@ -58,8 +58,13 @@ async function startChain(t: TestContext) {
 	const started = JSON.parse(event.exec(await type(`TMPDIR=~ ${devnet.replace('&', `${flags} &`)}`, event))[0]);
 	const chain = await DevnetClient.open(started);
 	const mineTo = async (height: number) => chain.call('Devnet.Mine', [Math.max(0, height - (await chain.height())), 0]);
+	let landed = 0;
 	const land = async () => {
-		await eventually('a proof is pending', async () => (await chain.call('Filecoin.MpoolPending', [[]]))?.length > 0);
+		const isPending = async () => (await chain.call('Filecoin.MpoolPending', [[]]))?.length > 0;
+		// The chain's own clock may mine the message between two polls.
+		const isMined = async () => (await chain.stats()).acceptedPartitions > landed;
+		await eventually('a proof is sent', async () => (await isPending()) || isMined());
+		landed++;
 		await chain.call('Devnet.Mine', [8, 0]);
 	};
 	const shows = (lines: string, pattern: RegExp) =>
