@@ -34,20 +34,20 @@ function simulator(name: string, minutes: number): Harness {
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 22 },
-	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 10 },
-	long: { ...tests('test/{long,conformance}/**/*.test.ts'), rebuildsDist: true, minutes: 24 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 41 },
+	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 8 },
+	long: { ...tests('test/{long,conformance}/**/*.test.ts'), rebuildsDist: true, minutes: 29 },
 	core: simulator('core', 3),
-	whole: simulator('whole', 16),
-	native: { command: 'node scripts/test-native.ts --ignored', minutes: 7 },
-	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 9 },
+	whole: simulator('whole', 26),
+	native: { command: 'node scripts/test-native.ts --ignored', minutes: 9 },
+	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 12 },
 	interop: {
 		command: 'node test/long/interop/main.ts',
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
-		minutes: 8,
+		minutes: 9,
 	},
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, rebuildsDist: true, minutes: 26 },
-	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 52 },
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, rebuildsDist: true, minutes: 28 },
+	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 56 },
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
 	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 12 },
