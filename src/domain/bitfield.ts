@@ -102,7 +102,7 @@ export class Bitfield {
 		if (this.runCount < other.runCount) return other.union(this);
 		return this.rewrite(other, (from, to, bounds) => {
 			// Merges the two lists of runs by their starts.
-			for (let i = from, j = 0; i < to || j < other.bounds.length; ) {
+			for (let i = from, j = 0; i < to || j < other.bounds.length;) {
 				if (this.#bound(i) <= other.#bound(j)) appendRun(bounds, this.#bound(i++), this.#bound(i++));
 				else appendRun(bounds, other.#bound(j++), other.#bound(j++));
 			}

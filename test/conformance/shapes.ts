@@ -39,7 +39,7 @@ export function someSectors(random: Random, count: number): Bitfield {
 	const widestGap = random.pick([1, 15, 200, 20_000]);
 	const bounds: number[] = [];
 	let start = random.pick([0, random.between(0, 200), random.between(0, 30_000_000), someInteger(random, 40)]);
-	for (let left = count; left > 0; ) {
+	for (let left = count; left > 0;) {
 		const length = Math.min(left, random.between(1, longestRun));
 		bounds.push(start, start + length);
 		start += length + random.between(1, widestGap);

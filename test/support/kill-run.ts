@@ -35,7 +35,7 @@ export async function killRun(folder: string, kills: number, seed: number): Prom
 	for (let killed = 0; killed < kills; sums.stores++) {
 		const store = join(folder, `${sums.stores}`);
 		const promises = new Promises();
-		for (let done = false; !done; ) {
+		for (let done = false; !done;) {
 			const death = DEATHS[killed % DEATHS.length] as Death;
 			const kill = killed < kills ? { batch: 1 + (drawn(seed, killed) % BATCHES), death } : null;
 			const life = await live(store, kill);

@@ -69,7 +69,7 @@ export class Market {
 	}
 
 	#run(first): void {
-		for (let effects = first; effects.length > 0; ) effects = effects.flatMap((effect) => this.#answer(effect));
+		for (let effects = first; effects.length > 0;) effects = effects.flatMap((effect) => this.#answer(effect));
 	}
 
 	#answer(effect) {

@@ -31,7 +31,7 @@ export function topicsOf(bytes: Uint8Array): string[] {
 
 function frames(bytes: Uint8Array): Uint8Array[] {
 	const found: Uint8Array[] = [];
-	for (let at = 0; at < bytes.length; ) {
+	for (let at = 0; at < bytes.length;) {
 		const [length, start] = readVarint(bytes, at);
 		found.push(bytes.subarray(start, start + length));
 		at = start + length;
@@ -42,7 +42,7 @@ function frames(bytes: Uint8Array): Uint8Array[] {
 /** Returns the values of the fields with this number. An RPC uses only wire types 0 and 2. */
 function fieldsOf(bytes: Uint8Array, number: number): Uint8Array[] {
 	const found: Uint8Array[] = [];
-	for (let at = 0; at < bytes.length; ) {
+	for (let at = 0; at < bytes.length;) {
 		const [tag, start] = readVarint(bytes, at);
 		const [value, next] = readVarint(bytes, start);
 		at = (tag & 7) === 2 ? next + value : next;

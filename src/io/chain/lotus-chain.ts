@@ -459,7 +459,7 @@ function* chunks(numbers: Bitfield, size: number): Generator<Bitfield> {
 	let chunk: { start: number; end: number }[] = [];
 	let room = size;
 	for (const run of numbers.runs) {
-		for (let start = run.start; start < run.end; ) {
+		for (let start = run.start; start < run.end;) {
 			const end = Math.min(run.end, start + room);
 			chunk.push({ start, end });
 			room -= end - start;

@@ -70,7 +70,7 @@ export class LineWriter {
 
 	/** Rejects on a write error, or when the reader stalls for `LOG_STALL_MS`. */
 	async #writeOut(bytes: Buffer): Promise<void> {
-		for (let rest = bytes; rest.length > 0; ) {
+		for (let rest = bytes; rest.length > 0;) {
 			try {
 				const { bytesWritten } = await writeSome(this.#fd, rest);
 				rest = rest.subarray(bytesWritten);

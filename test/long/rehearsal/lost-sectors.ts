@@ -26,7 +26,7 @@ function pickRuns(sectors: readonly number[], random: Random) {
 	const longestRun = Math.min(LONGEST_RUN, Math.ceil(sectors.length / 6));
 	const longestGap = Math.min(8 * LONGEST_RUN, Math.ceil(sectors.length / 3));
 	const picked: number[] = [];
-	for (let end = 0; end < sectors.length; ) {
+	for (let end = 0; end < sectors.length;) {
 		const start = end + random.between(1, longestGap);
 		end = start + random.between(1, longestRun);
 		picked.push(...sectors.slice(start, end));

@@ -127,7 +127,7 @@ async function startAll(mesh: Mesh) {
 		cluster.node(name).process.kill('SIGSTOP');
 	};
 	await startSuspended(BOOTSTRAP);
-	for (const waiting = [...names]; waiting.length > 0; ) {
+	for (const waiting = [...names]; waiting.length > 0;) {
 		await Promise.all(waiting.splice(0, 7 * availableParallelism()).map(startSuspended));
 		note(`${mesh.running.length} nodes are ready to join.`);
 	}
@@ -153,7 +153,7 @@ async function measureIdle({ cluster, options }: Mesh, traffic: Traffic) {
 	note(`Measuring the idle mesh for ${options.idleMs / 1000} s.`);
 	let maxConnections = await traffic.sample();
 	const before = await read();
-	for (const endMs = performance.now() + options.idleMs; performance.now() < endMs; ) {
+	for (const endMs = performance.now() + options.idleMs; performance.now() < endMs;) {
 		await sleep(SAMPLE_MS);
 		maxConnections = Math.max(maxConnections, await traffic.sample());
 	}

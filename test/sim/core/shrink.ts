@@ -17,7 +17,7 @@ export function shrink(
 	let runs = 0;
 	// Large pieces first, then smaller ones, down to one fault at a time.
 	for (let piece = Math.ceil(kept.length / 2); piece > 0; piece = piece === 1 ? 0 : Math.ceil(piece / 2)) {
-		for (let from = 0; from < kept.length; ) {
+		for (let from = 0; from < kept.length;) {
 			if (runs++ >= RUNS_MOST || performance.now() > end) return kept;
 			const fewer = kept.filter((_, i) => i < from || i >= from + piece);
 			if (fails(withFaults(plan, fewer))) kept = fewer;

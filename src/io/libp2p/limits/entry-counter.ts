@@ -51,7 +51,7 @@ export class EntryCounter implements FrameProgress {
 	count(data: Uint8Array | Uint8ArrayList): number | undefined {
 		let entries = 0;
 		for (const chunk of data instanceof Uint8Array ? [data] : data) {
-			for (let at = 0; at < chunk.byteLength; ) {
+			for (let at = 0; at < chunk.byteLength;) {
 				const skipped = Math.min(this.#bytesToSkip, chunk.byteLength - at);
 				if (skipped > 0) {
 					this.#bytesToSkip -= skipped;

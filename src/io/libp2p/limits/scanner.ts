@@ -13,7 +13,7 @@ export class HeaderScanner {
 	/** `onHeaderByte` returns how many bytes to skip after this one, or undefined to stop. Returns false if it stopped. */
 	walk(data: Uint8Array | Uint8ArrayList, onHeaderByte: (byte: number) => number | undefined): boolean {
 		for (const chunk of data instanceof Uint8Array ? [data] : data) {
-			for (let at = this.#skipPayload(chunk.byteLength); at < chunk.byteLength; ) {
+			for (let at = this.#skipPayload(chunk.byteLength); at < chunk.byteLength;) {
 				const skip = onHeaderByte(chunk[at] ?? 0);
 				if (skip === undefined) return false;
 				this.#payloadLeft = skip;

@@ -102,7 +102,7 @@ export class SectorIndex {
 	folderOf(sector: number): number | undefined {
 		const runs = this.#firstCopies.get(Math.floor(sector / PAGE_SECTORS)) ?? [];
 		const offset = sector % PAGE_SECTORS;
-		for (let low = 0, high = runs.length / 3; low < high; ) {
+		for (let low = 0, high = runs.length / 3; low < high;) {
 			const middle = (low + high) >>> 1;
 			if (offset < (runs[3 * middle] as number)) high = middle;
 			else if (offset > (runs[3 * middle + 1] as number)) low = middle + 1;
@@ -134,7 +134,7 @@ function firstCopies(runs: Runs): Runs {
 }
 
 function* readPages(view: DataView): Generator<[number, Runs]> {
-	for (let at = 0; at < view.byteLength; ) {
+	for (let at = 0; at < view.byteLength;) {
 		if (at + PAGE_HEAD_BYTES > view.byteLength) throw frameError('a truncated holdings page');
 		const page = Number(view.getBigUint64(at, true));
 		const values = 3 * view.getUint32(at + 8, true);

@@ -40,7 +40,7 @@ export class ScrapedAlerts {
 		this.#hasMeshStatus = mesh !== undefined;
 		if (mesh === undefined) return;
 		// A tick sends at most one notification, so tick until one sends nothing.
-		for (let before = -1; before !== this.#sendCount; ) {
+		for (let before = -1; before !== this.#sendCount;) {
 			before = this.#sendCount;
 			await this.#notifier.tick(mesh);
 		}

@@ -89,7 +89,7 @@ async function writeSlots(path: string, entries: readonly [number, Uint8Array][]
 		}
 		if (slots.equals(old)) continue;
 		// A full disk cuts one write short, and fails the next.
-		for (let at = 0; at < slots.length; ) {
+		for (let at = 0; at < slots.length;) {
 			at += (await file.write(slots, at, slots.length - at, offsetOf(first) + at)).bytesWritten;
 		}
 		isChanged = true;

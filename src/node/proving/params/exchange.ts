@@ -120,7 +120,7 @@ async function sendSegment(
 	writer: BulkWriter,
 	signal: AbortSignal,
 ): Promise<void> {
-	for (let at = from; at < to; ) {
+	for (let at = from; at < to;) {
 		signal.throwIfAborted();
 		const { bytes } = await mounts.read(path, at, Math.min(limits.paramsChunkBytes, to - at));
 		if (bytes.length === 0) return;

@@ -156,7 +156,7 @@ export class ReadQueue {
 	#startReads(): void {
 		for (const [priority, queues] of this.#waiting) {
 			// Each round starts one read per path, so that the paths share the free jobs.
-			for (let before = -1; before < this.#running.size; ) {
+			for (let before = -1; before < this.#running.size;) {
 				before = this.#running.size;
 				for (const [folder, queue] of queues) {
 					const task = this.#next(folder, priority, queue);

@@ -32,7 +32,7 @@ export class RecordWriter {
 	}
 
 	async #append(bytes: Uint8Array): Promise<void> {
-		for (let at = 0; at < bytes.length; ) {
+		for (let at = 0; at < bytes.length;) {
 			const part = bytes.subarray(at, at + this.#frame.length - this.#filled);
 			this.#frame.set(part, this.#filled);
 			this.#filled += part.length;

@@ -106,7 +106,7 @@ async function firstTipSet(
 ): Promise<TipSet | undefined> {
 	let found = await chain.tipSetByHeight(epoch(last), head.key);
 	if (!(await holds(found))) return undefined;
-	for (let before = first; found.height - before > 1; ) {
+	for (let before = first; found.height - before > 1;) {
 		const middle = Math.floor((before + found.height) / 2);
 		const tipSet = await chain.tipSetByHeight(epoch(middle), head.key);
 		if (await holds(tipSet)) found = tipSet;

@@ -274,7 +274,7 @@ export class TimedSlot implements ProverSlot {
 		const drawnMs = kind === 'window' ? hardware.drawProofMs?.(this.#clock) : undefined;
 		const startMs = this.#clock.now();
 		onPhase({ phase: 'prove', state: 'start' });
-		for (let step = 0; step < STEPS; ) {
+		for (let step = 0; step < STEPS;) {
 			await this.#clock.sleep((kind === 'window' ? (drawnMs ?? hardware.proveMs) : hardware.winningMs) / STEPS, signal);
 			const cause = hardware.failureOf('prove');
 			if (cause || hardware.crashes > crashes)

@@ -34,7 +34,7 @@ test('no (incarnation, sequence) is used twice, whenever the node crashes and wh
 			for (const { statements, torn } of plan) {
 				const state = createState(config, [...disk]);
 				let now = 0;
-				for (let made = 0; made <= statements; ) {
+				for (let made = 0; made <= statements;) {
 					now += 250;
 					// Force a record, to use up a sequence number.
 					state.recordChanged = true;

@@ -128,7 +128,7 @@ test('results are verified by earliest close, with closed deadlines last', () =>
 	for (const item of [busyWith, ...items]) bench.announce(item);
 	const receive = ({ id }: WorkItem) => bench.receive('p', { kind: 'res', body: resultOf(id, 1) }, 165);
 	const order: WorkId[] = [];
-	for (let effects = [busyWith, ...items].flatMap(receive); ; ) {
+	for (let effects = [busyWith, ...items].flatMap(receive); ;) {
 		const [verify] = effects.flatMap((effect) => (effect.type === 'verify' ? [effect] : []));
 		if (verify === undefined) break;
 		order.push(verify.work.id);

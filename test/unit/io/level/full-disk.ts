@@ -18,7 +18,7 @@ const value = randomBytes(64 * 1024);
 writeFileSync(ballast, randomBytes(40 * 1024 * 1024));
 const store = await openStore(join(disk, 'store'), owner);
 let written = 0;
-for (let failed = false; !failed; ) {
+for (let failed = false; !failed;) {
 	try {
 		await store.write([{ type: 'put', key: `k/${written}`, value }]);
 		written++;

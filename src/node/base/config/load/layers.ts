@@ -45,7 +45,7 @@ export interface Layer {
 export async function withBases(layer: Table, file: string): Promise<{ table: Table; layers: readonly Layer[] }> {
 	const layers = [{ file, table: layer }];
 	let table = layer;
-	for (let baseFile = baseOf(layer); baseFile !== undefined; ) {
+	for (let baseFile = baseOf(layer); baseFile !== undefined;) {
 		if (layers.some((one) => one.file === baseFile)) {
 			throw new PosterError('config-invalid', `${baseFile} extends itself`, {
 				advice: 'Remove `extends` from the shared file.',

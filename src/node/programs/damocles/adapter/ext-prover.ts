@@ -122,7 +122,7 @@ async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
 	const parts: Buffer[] = [];
 	let room: number = limits.adapterMessageBytes;
 	for await (const chunk of input) {
-		for (let start = 0; start < chunk.length; ) {
+		for (let start = 0; start < chunk.length;) {
 			const end = chunk.indexOf(NEWLINE, start);
 			const part = chunk.subarray(start, end < 0 ? undefined : end);
 			if (room > 0) parts.push(part.subarray(0, room));

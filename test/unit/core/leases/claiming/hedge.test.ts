@@ -124,7 +124,7 @@ test('past the point of no return two copies run, and later three', () => {
 		const item = bench.itemOfRank(0);
 		const noReturn = item.close - limits.marginEpochs;
 		setEpoch(bench, noReturn - 1);
-		for (const end = bench.now + 30_000 - left; bench.now < end; ) bench.second();
+		for (const end = bench.now + 30_000 - left; bench.now < end;) bench.second();
 		for (const name of bench.others) {
 			const holds = (others as readonly string[]).includes(name);
 			bench.beacon(name, holds ? [leaseOf(item, { permille: 900, workSeconds: 3_600 })] : []);

@@ -182,7 +182,7 @@ test('a submitter waits for better-ranked ones to check first', () => {
 	const rank = availableSubmitters(bench.state, work).indexOf(bench.id('self'));
 	assert.equal(availableSubmitters(bench.state, work).length, 2);
 	let waited = 0;
-	for (let effects = prove(bench, Bitfield.of([7])); questions(effects).length === 0; ) {
+	for (let effects = prove(bench, Bitfield.of([7])); questions(effects).length === 0;) {
 		effects = see(bench, NOW + ++waited);
 	}
 	assert.equal(waited, rank * limits.turnEpochs);

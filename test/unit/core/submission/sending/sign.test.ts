@@ -107,7 +107,7 @@ test('a submitter whose full node has stalled three epochs behind the mesh start
 	const reasonWhenBehind = (epochs: number): string => {
 		const bench = new SubmitBench();
 		bench.see(NOW);
-		for (const end = bench.now + limits.rankMs + 1; bench.now < end; ) bench.second();
+		for (const end = bench.now + limits.rankMs + 1; bench.now < end;) bench.second();
 		for (const chainNode of [1, 2]) bench.receiveEpoch(chainNode, NOW + epochs);
 		bench.prove(0);
 		bench.second();
@@ -154,7 +154,7 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 	// Two of four chain nodes are not a majority.
 	assert.equal(signs([NOW, close, close]), true);
 	const fallSilent = (bench: SubmitBench): void => {
-		for (const end = bench.now + limits.rankMs + 1; bench.now < end; ) bench.second();
+		for (const end = bench.now + limits.rankMs + 1; bench.now < end;) bench.second();
 		bench.receiveEpoch(1, close + 1);
 		assert.equal(bench.state.clock.others?.epoch, close + 1);
 	};

@@ -22,7 +22,7 @@ test('40 healthy miners with 5% orphans get about one false alarm a year, whatev
 		const random = Random.of(1, `wins ${blocksPerDay}`);
 		const uniform = (): number => (random.next() + 0.5) / 2 ** 32;
 		let alarms = 0;
-		for (let [time, last] = [0, 0]; time < 40 * years * 365 * DAY; ) {
+		for (let [time, last] = [0, 0]; time < 40 * years * 365 * DAY;) {
 			time += Math.ceil(Math.log(uniform()) / Math.log(1 - blocksPerDay / DAY));
 			if (uniform() < 0.05) continue;
 			if (time - last > limit) alarms++;

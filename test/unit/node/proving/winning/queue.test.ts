@@ -106,7 +106,7 @@ async function meshOf(t, proofMs, { entries = ['entry'], loadMs = 1_000 } = {}) 
 				({ code }) => results.push(code),
 			);
 		}
-		for (await pass(0); results.length < at.length; ) await pass(STEP_MS);
+		for (await pass(0); results.length < at.length;) await pass(STEP_MS);
 		return results;
 	};
 	/** Starts the hourly measurement of a prover. */
