@@ -7,7 +7,7 @@ import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { signingBytes } from '../codec/chain/message.ts';
 import { PosterError } from '../domain/errors.ts';
 import type { Message, SignedMessage } from '../domain/message.ts';
-import { type SigningKey, signingKey } from '../io/chain/signing-key.ts';
+import { type SigningKey, signingKey } from '../io/chain/wallets/signing-key.ts';
 
 export type KeyType = 'secp256k1' | 'bls';
 

@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { failureOf } from '../internet/connections.ts';
-import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/json-rpc.ts';
+import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/rpc/json-rpc.ts';
 import { type Http, type Post, type Posted, ResponseTooLarge } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
 import { MINER_API, type RpcApi } from './miner-api.ts';

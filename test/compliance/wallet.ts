@@ -8,7 +8,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import type { Gas, PostParams } from '../../src/domain/message.ts';
-import type { WalletOptions } from '../../src/io/chain/post-policy.ts';
+import type { WalletOptions } from '../../src/io/chain/wallets/post-policy.ts';
 import type { Wallet } from '../../src/ports/wallet.ts';
 import { verifySignature } from '../support/verify-signature.ts';
 

@@ -18,7 +18,7 @@ import { editRoster } from '../../src/cli/roster/roster-edit.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
-import { parseApiInfo } from '../../src/io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../src/io/chain/rpc/endpoint-url.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { lockHome } from '../../src/node/base/home/lock.ts';
 import { CLI_MAIN } from '../support/cli.ts';

@@ -5,8 +5,8 @@ import { faultSectors, setAddresses, setBalance, setFeeDebt } from '../../src/de
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
-import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/io/chain/call-priority.ts';
-import { KEYS_PER_CHECK } from '../../src/io/chain/health-check.ts';
+import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/io/chain/calls/call-priority.ts';
+import { KEYS_PER_CHECK } from '../../src/io/chain/checks/health-check.ts';
 import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../src/io/chain/share-chain.ts';
 import { MinerReader } from '../../src/node/monitoring/observations/sectors/chain/miner-reader.ts';

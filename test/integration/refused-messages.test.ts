@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { decodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import { recoveryItem } from '../../src/codec/mesh/recovery.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { rpcError } from '../../src/io/chain/errors.ts';
+import { rpcError } from '../../src/io/chain/rpc/errors.ts';
 import { incidentsOf } from '../../src/node/monitoring/alarms/describe.ts';
 import { MINER } from '../support/core.ts';
 import { CLOSE, FAULTY, OPEN, SubmitWorld } from '../support/submit-world.ts';

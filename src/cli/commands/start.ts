@@ -13,7 +13,7 @@ import { resolve } from 'node:path';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Role, type Roster, type RosterPeer } from '../../domain/roster.ts';
-import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../io/chain/rpc/endpoint-url.ts';
 import { isLoopback } from '../../io/libp2p/connections/addresses.ts';
 import {
 	type Config,

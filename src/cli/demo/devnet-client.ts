@@ -12,7 +12,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, attoFil, type DeadlineIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message } from '../../domain/message.ts';
-import { bearer, parseRpcMessage, post, rpcCall } from '../../io/chain/json-rpc.ts';
+import { bearer, parseRpcMessage, post, rpcCall } from '../../io/chain/rpc/json-rpc.ts';
 
 /** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */
 const DEMO_CALL_MS = 120_000;

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { parseEnv } from 'node:util';
 import { expected } from '../../domain/errors.ts';
-import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
+import { parseApiInfo, splitApiInfos } from '../../io/chain/rpc/endpoint-url.ts';
 import { findUnit } from '../service/installed.ts';
 import { environmentFile } from '../service/unit.ts';
 

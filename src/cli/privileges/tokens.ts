@@ -6,7 +6,7 @@
  * name a server of its own.
  */
 
-import { isSameServer } from '../../io/chain/same-server.ts';
+import { isSameServer } from '../../io/chain/rpc/same-server.ts';
 import { isLoopback } from '../../miner-protocols/listen.ts';
 import {
 	claimedPermissions,

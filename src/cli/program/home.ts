@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { PROGRAM_KINDS } from '../../domain/program-kinds.ts';
 import { badValue, parseList, unquote } from '../../input/values.ts';
-import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
+import { parseApiInfo, splitApiInfos } from '../../io/chain/rpc/endpoint-url.ts';
 import {
 	command,
 	count,

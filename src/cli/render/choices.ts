@@ -2,7 +2,7 @@
 
 import { minerAddress } from '../../codec/chain/address.ts';
 import { hasSender, type Roster } from '../../domain/roster.ts';
-import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../io/chain/rpc/endpoint-url.ts';
 import { type Config, configuredRoles } from '../../node/entry/config.ts';
 import { walletsOf } from '../../node/entry/home.ts';
 import type { Facts, Findings } from '../../node/entry/setup.ts';

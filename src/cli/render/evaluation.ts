@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util';
 import { minerAddress } from '../../codec/chain/address.ts';
-import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../io/chain/rpc/endpoint-url.ts';
 import { PUBLIC_GUIDE, STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
 import { forOperator } from '../../node/entry/home.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';

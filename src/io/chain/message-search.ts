@@ -4,10 +4,10 @@ import { lookupFromJson } from '../../codec/chain/lotus-json-state.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText } from '../../domain/ids.ts';
-import { ask } from './ask.ts';
-import { isRpcError } from './errors.ts';
-import type { Failover } from './failover.ts';
-import type { RpcEndpoint } from './rpc-endpoint.ts';
+import { ask } from './calls/ask.ts';
+import type { RpcEndpoint } from './calls/rpc-endpoint.ts';
+import type { Failover } from './routing/failover.ts';
+import { isRpcError } from './rpc/errors.ts';
 
 /**
  * StateSearchMsg errors that mean a different message used the nonce (lotus `chain/stmgr/searchwait.go`, forest

@@ -4,8 +4,8 @@
  */
 import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { CallPriority } from './call-priority.ts';
-import type { Fault } from './health.ts';
+import { CallPriority } from './calls/call-priority.ts';
+import type { Fault } from './calls/health.ts';
 import { StateCache, type StateSource } from './state-cache.ts';
 
 export interface SharedChain {

@@ -1,6 +1,6 @@
 /** Imports miners and creates their senders. */
 
-export { keyFileOf } from '../../io/chain/key-file-wallet.ts';
+export { keyFileOf } from '../../io/chain/wallets/key-file-wallet.ts';
 export { toolOf } from '../monitoring/observations/members/setup.ts';
 export type { Call } from '../programs/common/connect.ts';
 export { fullNodesOf } from '../proving/chain/chain-settings.ts';

@@ -8,7 +8,7 @@ import { encodeSignedMessage, signedMessageCid, signingBytes } from '../../../sr
 import { exportedKey, type KeyType, keyFromSeed } from '../../../src/devnet/keys.ts';
 import { attoFil } from '../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../src/domain/message.ts';
-import { KeyFileWallet } from '../../../src/io/chain/key-file-wallet.ts';
+import { KeyFileWallet } from '../../../src/io/chain/wallets/key-file-wallet.ts';
 import type { Kind } from '../kind.ts';
 import { hex, someAmount, someCall, someInteger, someMiner } from '../shapes.ts';
 import type { UpstreamMessage } from '../upstream.ts';

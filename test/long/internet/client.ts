@@ -9,8 +9,8 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
 import { fetchReceiver } from '../../../src/internet/connections.ts';
-import { openSocket, post } from '../../../src/io/chain/json-rpc.ts';
-import { postToFullNode } from '../../../src/io/chain/rpc-request.ts';
+import { openSocket, post } from '../../../src/io/chain/rpc/json-rpc.ts';
+import { postToFullNode } from '../../../src/io/chain/rpc/rpc-request.ts';
 import { gatewaySource } from '../../../src/io/params/source.ts';
 import { startProxy } from '../../support/fakes/tunnel-proxy.ts';
 

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
 import type { SectorChallenge } from '../../../src/codec/mesh/vanilla.ts';
-import { decodeBulk } from '../../../src/io/chain/responses.ts';
+import { decodeBulk } from '../../../src/io/chain/rpc/responses.ts';
 import { PrometheusMetrics } from '../../../src/io/observe/metrics.ts';
 import { loadWithOrigins } from '../../../src/node/base/config/config.ts';
 import type { RunningNode } from '../../../src/node/base/config/reload/start-options.ts';

@@ -17,7 +17,7 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
 import { hasSender, ROLES } from '../../../domain/roster.ts';
 import { adviceOf } from '../../../domain/setup.ts';
-import { stepOf } from '../../../io/chain/errors.ts';
+import { stepOf } from '../../../io/chain/rpc/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Verifier } from '../../../ports/verifier.ts';

@@ -1,10 +1,10 @@
 /** A JSON-RPC client for commands such as `init`, which call a full node or lotus-miner without a running node. */
 
 import { limits } from '../../../domain/limits.ts';
-import { BulkDecoder } from '../../../io/chain/bulk-decoder.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { RpcEndpoint } from '../../../io/chain/calls/rpc-endpoint.ts';
 import { SOCKETS } from '../../../io/chain/lotus-chain.ts';
-import { RpcEndpoint } from '../../../io/chain/rpc-endpoint.ts';
+import { BulkDecoder } from '../../../io/chain/rpc/bulk-decoder.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { createClock } from '../../../io/observe/clock.ts';
 import { createMetrics } from '../../../io/observe/metrics.ts';
 import { readToken } from '../../base/config/load/token-file.ts';

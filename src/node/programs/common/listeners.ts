@@ -5,8 +5,8 @@
  */
 import { readFile } from 'node:fs/promises';
 import { PosterError } from '../../../domain/errors.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { isSameServer } from '../../../io/chain/same-server.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
+import { isSameServer } from '../../../io/chain/rpc/same-server.ts';
 import { serviceUid } from '../../base/home/location.ts';
 
 /** The state of a listening socket in /proc/net/tcp. */

@@ -11,7 +11,7 @@ import { z } from 'zod';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { keyFileOf, readKeyFile } from '../../../io/chain/key-file-wallet.ts';
+import { keyFileOf, readKeyFile } from '../../../io/chain/wallets/key-file-wallet.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { servedMinerIds, walletsOf } from '../../base/config/served-miners.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';

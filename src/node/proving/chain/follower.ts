@@ -17,7 +17,7 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
-import type { Fault } from '../../../io/chain/health.ts';
+import type { Fault } from '../../../io/chain/calls/health.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -3,8 +3,8 @@
 import { type Alarm, DEGRADED } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
 import { tokenAdvice } from '../../../domain/setup.ts';
-import { stepOf } from '../../../io/chain/errors.ts';
 import type { LotusChain } from '../../../io/chain/lotus-chain.ts';
+import { stepOf } from '../../../io/chain/rpc/errors.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import type { Needs } from '../../base/node-base.ts';
 
@@ -32,7 +32,7 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
  * addresses whose keys its wallet must have.
  *
  * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
- * failed check in a row, or when the full node's record (io/chain/health.ts) shows it degraded. If there is only one full
+ * failed check in a row, or when the full node's record (io/chain/calls/health.ts) shows it degraded. If there is only one full
  * node, `chain-lost` and `sender-refused` already report an outage or a missing key.
  */
 export function startFullNodeChecks(

@@ -12,7 +12,7 @@ import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { readSmallFile, writeFileAtomic } from '../../base/home/files.ts';

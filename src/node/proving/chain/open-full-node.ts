@@ -8,9 +8,9 @@
 import { raceSignal } from 'race-signal';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { hasSender, type Roster } from '../../../domain/roster.ts';
-import { missingPermission } from '../../../io/chain/errors.ts';
+import type { EndpointOptions } from '../../../io/chain/calls/rpc-endpoint.ts';
 import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
-import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
+import { missingPermission } from '../../../io/chain/rpc/errors.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';

@@ -10,7 +10,7 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { proofGas, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import type { SectorDeclaration } from '../../../domain/message.ts';
-import { actorRefusal, isOutOfGas } from '../../../io/chain/actor-refusal.ts';
+import { actorRefusal, isOutOfGas } from '../../../io/chain/rpc/actor-refusal.ts';
 
 /** Parameters of a recovery message. With its other fields it fits `limits.submissionBytes`. */
 export const RECOVERY_BYTES = 30 * 1024;

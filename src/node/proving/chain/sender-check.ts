@@ -15,7 +15,7 @@ import { findShortfall } from '../../../domain/fees.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import { isUnreachable, stepOf } from '../../../io/chain/errors.ts';
+import { isUnreachable, stepOf } from '../../../io/chain/rpc/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
 import { estimateTrialMessage, signTrialMessage } from './trial-message.ts';

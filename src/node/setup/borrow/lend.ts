@@ -9,9 +9,9 @@ import { expected, isPosterError, PosterError } from '../../../domain/errors.ts'
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { tokenFileAdvice } from '../../../domain/rescue.ts';
-import { isUnreachable } from '../../../io/chain/errors.ts';
+import type { EndpointOptions } from '../../../io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../io/chain/lotus-chain.ts';
-import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
+import { isUnreachable } from '../../../io/chain/rpc/errors.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { tokenPower } from '../../base/config/resolve/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';

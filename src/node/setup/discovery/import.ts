@@ -11,7 +11,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import type { Roster } from '../../../domain/roster.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { rpcTargets } from '../../base/config/resolve/software-targets.ts';
 import { endpointsFromEnv } from '../../base/config/values/environment.ts';

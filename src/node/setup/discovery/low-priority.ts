@@ -1,7 +1,7 @@
 /** The low-priority profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
 
 import { existsSync } from 'node:fs';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { isLoopback } from '../../../miner-protocols/listen.ts';
 import type { Table } from '../../base/config/load/normalize.ts';
 import { toml } from '../../base/config/show/template.ts';

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
-import { readKeyFiles } from '../../../io/chain/key-file-wallet.ts';
+import { readKeyFiles } from '../../../io/chain/wallets/key-file-wallet.ts';
 import { compact, type Table } from '../../base/config/load/normalize.ts';
 import { gpuSlots, RESERVE_SLOT } from '../../base/config/resolve/gpus.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';

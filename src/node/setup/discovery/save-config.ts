@@ -5,7 +5,7 @@
  * "chain-token"`. The token of a second full node goes into `chain-token-2`.
  */
 import { dirname, join } from 'node:path';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { isTable, type Table } from '../../base/config/load/normalize.ts';
 import { configText } from '../../base/config/show/template.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';

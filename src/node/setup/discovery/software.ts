@@ -7,7 +7,7 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../domain/program-kinds.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { minersText } from '../../../text/lists.ts';
 import { compact, type Table } from '../../base/config/load/normalize.ts';
 import type { Endpoint, Findings, Software } from '../../programs/common/findings.ts';

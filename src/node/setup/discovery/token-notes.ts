@@ -1,8 +1,8 @@
 /** Tells the operator which powers the tokens of a new config carry. */
 
 import { expected, isPosterError } from '../../../domain/errors.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import type { Permission } from '../../../io/chain/permissions.ts';
+import type { Permission } from '../../../io/chain/checks/permissions.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { minerPower, signingPower } from '../../base/config/resolve/powers.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';

@@ -1,7 +1,7 @@
 /** What `evaluate` finds: one result for each step and miner. */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PosterError } from '../../../domain/errors.ts';
-import { isMissingMethod, isRateLimited, isUnreachable } from '../../../io/chain/errors.ts';
+import { isMissingMethod, isRateLimited, isUnreachable } from '../../../io/chain/rpc/errors.ts';
 import { rangesText } from '../../monitoring/observations/sectors/alarms/text.ts';
 
 export const STEPS = ['sectors', 'read', 'landed-proof', 'own-proof'] as const;

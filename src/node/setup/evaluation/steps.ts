@@ -9,7 +9,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { minerIds } from '../../../domain/roster.ts';
-import { isMissingMethod } from '../../../io/chain/errors.ts';
+import { isMissingMethod } from '../../../io/chain/rpc/errors.ts';
 import { bytesText } from '../../../text/format.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { checkLandedProof } from './landed-proof.ts';

@@ -7,7 +7,7 @@
  */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { minersText } from '../../../text/lists.ts';
 import { mayReachService } from '../../programs/common/listeners.ts';
 import { listSectorMiners } from '../../programs/common/sector-files.ts';

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { link, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { hasCode } from '../../../domain/errors.ts';
-import { readKeyFile } from '../../../io/chain/key-file-wallet.ts';
-import { newSecpKey } from '../../../io/chain/signing-key.ts';
+import { readKeyFile } from '../../../io/chain/wallets/key-file-wallet.ts';
+import { newSecpKey } from '../../../io/chain/wallets/signing-key.ts';
 import { fileError, syncFolder, writeTempFile } from '../../base/home/files.ts';
 
 /** The address of the key, or undefined without the file. Rejects `wallet-key-…` if the file is unusable. */

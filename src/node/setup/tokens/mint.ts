@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import { parseJson, readBytes } from '../../../codec/json-read.ts';
-import { parseApiInfo, parseToken } from '../../../io/chain/endpoint-url.ts';
-import { isStronger, PERMISSIONS, type Permission } from '../../../io/chain/permissions.ts';
+import { isStronger, PERMISSIONS, type Permission } from '../../../io/chain/checks/permissions.ts';
+import { parseApiInfo, parseToken } from '../../../io/chain/rpc/endpoint-url.ts';
 import { readToken } from '../../base/config/load/token-file.ts';
 import type { Endpoint } from '../../programs/common/findings.ts';
 import { connectFullNode } from '../discovery/probes.ts';

@@ -7,8 +7,8 @@
  */
 
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
-import { isStronger, type Permission } from '../../../io/chain/permissions.ts';
+import { isStronger, type Permission } from '../../../io/chain/checks/permissions.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import { resolveConfig } from '../../base/config/config.ts';
 import { isTable, type Table } from '../../base/config/load/normalize.ts';
 import { tokenPower, weakTokenSource } from '../../base/config/resolve/powers.ts';

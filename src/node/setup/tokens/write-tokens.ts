@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { tokenFileAdvice } from '../../../domain/rescue.ts';
 import type { FullNodeProgram } from '../../../domain/setup.ts';
-import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import type { HomePaths } from '../../base/home/home.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { timedOut } from '../../../../src/io/chain/errors.ts';
+import { timedOut } from '../../../../src/io/chain/rpc/errors.ts';
 import { shareChain } from '../../../../src/io/chain/share-chain.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

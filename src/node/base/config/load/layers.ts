@@ -11,7 +11,7 @@ import { z } from 'zod';
 import { PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { decodeText } from '../../../../input/values.ts';
-import { splitApiInfos } from '../../../../io/chain/endpoint-url.ts';
+import { splitApiInfos } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import { readSmallFile } from '../../home/files.ts';
 import { path } from '../schema/fields.ts';

@@ -2,7 +2,7 @@
 
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { decodeText } from '../../../../input/values.ts';
-import { parseToken } from '../../../../io/chain/endpoint-url.ts';
+import { parseToken } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import { readSecretFile } from '../../home/files.ts';
 

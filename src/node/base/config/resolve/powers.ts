@@ -6,7 +6,7 @@
  */
 
 import { type FullNodeProgram, tokenCommand } from '../../../../domain/setup.ts';
-import { isStronger, type Permission } from '../../../../io/chain/permissions.ts';
+import { isStronger, type Permission } from '../../../../io/chain/checks/permissions.ts';
 import type { Config } from '../config.ts';
 
 export interface TokenFacts {

@@ -8,7 +8,7 @@ import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { ownValue } from '../../../../domain/own-value.ts';
 import { decodeText } from '../../../../input/values.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { existingPaths } from '../../../../io/native/storage/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../../miner-protocols/rpc-client.ts';
 import { minerPaths } from '../../../../miner-protocols/storage/store-paths.ts';

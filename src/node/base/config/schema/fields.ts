@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { badValue, findChoice, parseDuration, parseFil, parseMiner, parseSize } from '../../../../input/values.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { parsePath } from '../values/paths.ts';
 import { parseListenAddress, parsePeerAddress } from '../values/peer-address.ts';
 

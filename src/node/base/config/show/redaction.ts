@@ -7,7 +7,7 @@
  * Example: the webhook https://hooks.example.net/T0123456789 is shown with its server alone. If an error in the report
  * quotes T0123456789, that is hidden too.
  */
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../../text/safe-text.ts';
 import { redact } from '../load/issues.ts';
 import { isTable } from '../load/normalize.ts';

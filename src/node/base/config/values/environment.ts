@@ -2,7 +2,7 @@
 
 import { isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { unquote } from '../../../../input/values.ts';
-import { parseApiInfo, splitApiInfos } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo, splitApiInfos } from '../../../../io/chain/rpc/endpoint-url.ts';
 
 /** An empty variable counts as unset. Throws `config-invalid`. */
 export function fromEnv<T>(env: NodeJS.ProcessEnv, name: string, parse: (text: string) => T): T | undefined {

@@ -10,7 +10,7 @@
 
 import { isIP } from 'node:net';
 import { ownValue } from '../../../../domain/own-value.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { minerSoftwareOf } from '../../../base/config/resolve/miner-software.ts';
 import { rpcTargets } from '../../../base/config/resolve/software-targets.ts';

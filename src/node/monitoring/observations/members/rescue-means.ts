@@ -25,7 +25,7 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { softwareProves } from '../../../../domain/mode.ts';
 import type { FullNodeWallet, LotusChain } from '../../../../io/chain/lotus-chain.ts';
-import { isSameServer } from '../../../../io/chain/same-server.ts';
+import { isSameServer } from '../../../../io/chain/rpc/same-server.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { servedMiners, walletsOf } from '../../../base/config/served-miners.ts';

@@ -9,7 +9,7 @@
  */
 
 import type { Diagnosis } from '../../../../domain/alarms.ts';
-import { readKeyFiles } from '../../../../io/chain/key-file-wallet.ts';
+import { readKeyFiles } from '../../../../io/chain/wallets/key-file-wallet.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { walletsOf } from '../../../base/config/served-miners.ts';
 import { IN_FULL_NODE, type Wallets } from '../../../proving/chain/wallets.ts';

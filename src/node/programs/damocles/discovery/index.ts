@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { apiInfo } from '../../../base/config/schema/fields.ts';
 import type { Discovery, PathContent, Search } from '../../common/discovery.ts';
 import { Findings, type Software, type Source } from '../../common/findings.ts';

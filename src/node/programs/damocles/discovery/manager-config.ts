@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { minersText } from '../../../../text/lists.ts';
 import { damoclesPaths } from '../../../base/config/load/storage-files.ts';
 import { apiInfo, miner } from '../../../base/config/schema/fields.ts';

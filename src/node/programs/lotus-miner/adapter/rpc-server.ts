@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { METHOD_NOT_FOUND } from '../../../../io/chain/json-rpc.ts';
+import { METHOD_NOT_FOUND } from '../../../../io/chain/rpc/json-rpc.ts';
 import type { Reply } from '../../../../miner-protocols/http.ts';
 import { readAll, UNCHECKED_REQUEST_BYTES } from '../../../../miner-protocols/input.ts';
 import { errorText } from '../../../../miner-protocols/ports.ts';

@@ -1,7 +1,7 @@
 /** What `init --attach lotus` configures and prints. */
 
 import { PosterError } from '../../../../domain/errors.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { isLoopback } from '../../../../miner-protocols/listen.ts';
 import { readToken } from '../../../base/config/load/token-file.ts';
 import type { Attachment } from '../../common/discovery.ts';

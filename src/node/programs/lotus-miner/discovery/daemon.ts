@@ -1,7 +1,7 @@
 /** Finds the Lotus daemons that a shell or a running lotus-miner uses. */
 
 import { join } from 'node:path';
-import { parseApiInfo, parseToken } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo, parseToken } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { endpointsFromEnv } from '../../../base/config/values/environment.ts';
 import { type Endpoint, Findings } from '../../common/findings.ts';
 import { inRepo } from '../../common/pinned-repo.ts';

@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { parseMiner } from '../../../../input/values.ts';
-import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { RpcClient } from '../../../../miner-protocols/rpc-client.ts';
 import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';
 import { readToken } from '../../../base/config/load/token-file.ts';

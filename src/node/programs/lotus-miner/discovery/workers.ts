@@ -17,7 +17,7 @@ import { z } from 'zod';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { parseMiner } from '../../../../input/values.ts';
-import { parseApiInfo, parseToken } from '../../../../io/chain/endpoint-url.ts';
+import { parseApiInfo, parseToken } from '../../../../io/chain/rpc/endpoint-url.ts';
 import { createClock } from '../../../../io/observe/clock.ts';
 import { RpcClient } from '../../../../miner-protocols/rpc-client.ts';
 import { minerStores } from '../../../../miner-protocols/storage/store-paths.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { rpcCall } from '../../../../../src/io/chain/json-rpc.ts';
+import { RpcEndpoint } from '../../../../../src/io/chain/calls/rpc-endpoint.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
-import { RpcEndpoint } from '../../../../../src/io/chain/rpc-endpoint.ts';
+import { rpcCall } from '../../../../../src/io/chain/rpc/json-rpc.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { startFullNodeChecks, TOKEN_CHECK_MS } from '../../../../../src/node/proving/chain/full-node-checks.ts';

@@ -4,7 +4,7 @@ import { signedMessageToJson } from '../../../../../src/codec/chain/lotus-json.t
 import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../../../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
-import { bulkReaders } from '../../../../../src/io/chain/responses.ts';
+import { bulkReaders } from '../../../../../src/io/chain/rpc/responses.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { missingRoles } from '../../../../../src/node/base/config/resolve/roles.ts';
 import { MinerModes } from '../../../../../src/node/proving/modes/miner-modes.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROLES } from '../../../../../src/domain/roster.ts';
-import { methodsFor, NEEDED, OTHERS, WANTED } from '../../../../../src/io/chain/methods.ts';
+import { methodsFor, NEEDED, OTHERS, WANTED } from '../../../../../src/io/chain/rpc/methods.ts';
 import { FAILURES, failAtRandom } from '../../../../sim/whole/faults/chain.ts';
 import { range } from '../../../../sim/whole/layout.ts';
 import { assertPaidOnce, epochsOf, pushPost, untilLanded } from '../../../../sim/whole/steps/deadline-steps.ts';

@@ -11,8 +11,8 @@
 import { readInteger, readObject } from '../../../../../codec/json-read.ts';
 import { expected, isPosterError, type PosterError } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import { decodeResponse } from '../../../../../io/chain/responses.ts';
-import { postToFullNode } from '../../../../../io/chain/rpc-request.ts';
+import { decodeResponse } from '../../../../../io/chain/rpc/responses.ts';
+import { postToFullNode } from '../../../../../io/chain/rpc/rpc-request.ts';
 import type { RpcTarget } from '../../../../../miner-protocols/rpc-client.ts';
 import type { Http } from '../../../../../ports/http.ts';
 import type { MinerSoftware } from '../../../../base/config/resolve/miner-software.ts';

@@ -5,7 +5,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as flags from '../../../../../../src/cli/arguments/options.ts';
-import { parseApiInfo, parseToken } from '../../../../../../src/io/chain/endpoint-url.ts';
+import { parseApiInfo, parseToken } from '../../../../../../src/io/chain/rpc/endpoint-url.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../../src/node/base/config/config.ts';
 import { temporaryFolder } from '../../../../../support/temporary-folder.ts';
 

@@ -1,7 +1,7 @@
 /** Probes over real sockets, against the model of a Curio cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { post } from '../../../../../../../src/io/chain/json-rpc.ts';
+import { post } from '../../../../../../../src/io/chain/rpc/json-rpc.ts';
 import { parseConfig } from '../../../../../../../src/node/base/config/config.ts';
 import { minerSoftwareOf, programIn } from '../../../../../../../src/node/base/config/resolve/miner-software.ts';
 import { probeProgram } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
