@@ -15,16 +15,9 @@ import { runPlan } from './gate/run.ts';
 import { type Outcomes, REPOSITORY, runStages, WORKER } from './stages.ts';
 
 const FOLDER = join(REPOSITORY, '.cache/gate');
+const PASSES = join(FOLDER, 'passed-inputs.json');
 /** When one of these runs alone, it gets `--json`, and its own line of JSON comes last. */
 const WITH_OWN_JSON = ['service', 'gpu'];
-
-function git(...args: readonly string[]): string | undefined {
-	const { status, stdout } = spawnSync('git', args, { cwd: REPOSITORY, encoding: 'utf8' });
-	return status === 0 ? stdout.trim() : undefined;
-}
-
-const cleanCommit = (): string | undefined =>
-	git('status', '--porcelain') === '' ? git('rev-parse', 'HEAD') : undefined;
 
 function parseSeed(text: string): number {
 	if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= SEEDS.most) return Number(text);
@@ -36,12 +29,13 @@ const program = new Command('npm run gate --')
 	.argument('[option...]', "the stage's own options, in place of the gate's")
 	.option('--long', 'explore drawn seeds in place of the fixed ones, and add the mutants and the benchmarks')
 	.option('--seed <number>', 'the seed of --long (default: drawn from the commit)', parseSeed)
-	.option('--fresh', 'forget what has passed on this commit')
+	.option('--fresh', 'also run the stages that have passed with the same inputs')
 	.option('--json', 'end with a line of JSON')
 	.passThroughOptions()
 	.parse(process.argv.filter((word) => word !== '--json'));
 const wantsJson = process.argv.includes('--json');
-const commit = git('rev-parse', 'HEAD');
+const head = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY, encoding: 'utf8' });
+const commit = head.status === 0 ? head.stdout.trim() : undefined;
 const { long: isLong, fresh: isFresh = false, seed = isLong ? seedOf(commit ?? '0') : undefined } = program.opts();
 if (!isLong && seed !== undefined) program.error('error: --seed needs --long. Without it, the seeds are fixed.');
 const [name, ...args] = program.args;
@@ -49,24 +43,25 @@ const plan = planOf(HARNESSES, { seed, name });
 const hasOwnJson = wantsJson && WITH_OWN_JSON.includes(name);
 
 /** A harness that is named writes to the terminal, and runs even if it has passed. */
-async function runHarness(record: PassRecord): Promise<Outcomes> {
+async function runHarness(): Promise<Outcomes> {
 	const step = args.length === 0 ? plan[name] : { ...plan[name], options: args };
+	const record = new PassRecord(PASSES, [step]);
 	const outcomes = await runStages({ [name]: step }, hasOwnJson ? [name, '--json'] : [name]);
 	record.add(step, outcomes[name]);
 	return outcomes;
 }
 
-async function runWithWorker(steps: Plan, record: PassRecord): Promise<Outcomes> {
+async function runWithWorker(steps: Plan): Promise<Outcomes> {
+	const record = new PassRecord(PASSES, Object.values(steps));
+	if (isFresh) for (const step of Object.values(steps)) record.forget(step);
 	const { worker } = await runStages({ worker: WORKER }, ['worker']);
 	if (!worker.ok) process.exit(1);
-	if (cleanCommit() === undefined) console.log('The tree has uncommitted changes, so a stopped run must start again.');
 	return runPlan(steps, record, FOLDER);
 }
 
 if (isLong) console.log(`The seed is ${seed}.`);
 mkdirSync(FOLDER, { recursive: true });
-const record = new PassRecord(join(FOLDER, 'passes.json'), cleanCommit, isFresh);
-const stages = await (name === undefined ? runWithWorker(plan, record) : runHarness(record));
+const stages = await (name === undefined ? runWithWorker(plan) : runHarness());
 const failed = Object.keys(stages).filter((known) => !stages[known].ok);
 if (name === undefined) {
 	for (const known of failed) console.log(`Repeat: npm run gate -- ${isLong ? `--long --seed ${seed} ` : ''}${known}`);

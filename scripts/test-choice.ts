@@ -45,8 +45,8 @@ function mirrored(path: string): string {
 let imports: ReadonlyMap<string, readonly string[]> | undefined;
 
 /** A file also counts as importing the programs that it starts. An import of types alone loads nothing. */
-function importsOf(file: string): readonly string[] {
-	const code = read(file).replace(/^import type [^;]*/gm, '');
+export function importsOf(file: string, root = REPOSITORY): readonly string[] {
+	const code = readFileSync(join(root, file), 'utf8').replace(/^import type [^;]*/gm, '');
 	return [...code.matchAll(/'(\.[^']+\.ts)'/g)].map(([, name]) => join(dirname(file), name));
 }
 

@@ -6,8 +6,9 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GPU_TOOLS, LOTUS, SYSTEMD } from '../needs.ts';
 import { REPOSITORY, type Stage, simulations, tests, unitTests } from '../stages.ts';
+import type { Inputs } from './inputs.ts';
 
-export interface Harness extends Stage {
+export interface Harness extends Stage, Inputs {
 	/** Its measured time on two cores, beside another harness. It orders the run, and gives the time left. */
 	readonly minutes: number;
 	/** With `--long`, this command replaces the usual one. `$SEED` stands for the drawn seed. */
@@ -15,6 +16,14 @@ export interface Harness extends Stage {
 	/** Only `--long` or its name runs it, because it has no tests of its own. */
 	readonly isLongOnly?: boolean;
 }
+
+/** The tests of other stages, and the gate itself, whose only effect on a stage is its command line. */
+const OTHER_CHECKS = ['**/*.test.ts', '**/*.story', 'scripts/gate/**'];
+const CODE: Inputs = { ignores: [...OTHER_CHECKS, '**/*.md'] };
+const CODE_AND_GUIDES: Inputs = { ...CODE, reads: ['docs/guides/**'] };
+/** For a stage that installs the package, and follows the manual in it. */
+const PACKAGE: Inputs = { ignores: [...OTHER_CHECKS, 'docs/development/**', 'CONTRIBUTING.md'] };
+const RUST: Inputs = { ignores: [...OTHER_CHECKS, '**/*.md', 'src/**', 'test/**'], reads: ['test/vectors/native/**'] };
 
 function filesImporting(name: string, patterns: readonly string[]): readonly string[] {
 	const files = globSync(patterns, { cwd: REPOSITORY }).sort();
@@ -28,26 +37,39 @@ function restOf({ command, files = [] }: Stage): Stage {
 
 function simulator(name: string, minutes: number): Harness {
 	const command = `node --max-semi-space-size=32 test/sim/${name}/main.ts`;
-	return { command, explore: `${command} --explore $SEED`, minutes };
+	return { command, explore: `${command} --explore $SEED`, minutes, ...CODE };
 }
 
 const properties = unitTests(filesImporting('seeded.ts', ['test/{unit,conformance}/**/*.test.ts']));
 
 export const HARNESSES: Readonly<Record<string, Harness>> = {
-	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), minutes: 41 },
-	processes: { ...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)), isAlone: true, minutes: 8 },
-	long: { ...tests('test/{long,conformance}/**/*.test.ts'), rebuildsDist: true, minutes: 29 },
+	simulations: { ...restOf(simulations(['test/{sim,whole}/**/*.test.ts'])), ...CODE_AND_GUIDES, minutes: 41 },
+	processes: {
+		...restOf(tests('test/{e2e,integration}/**/*.test.ts', 2)),
+		...CODE,
+		reads: ['docs/guides/**', 'docs/development/embedded-chain.md'],
+		isAlone: true,
+		minutes: 8,
+	},
+	long: {
+		...tests('test/{long,conformance}/**/*.test.ts'),
+		...PACKAGE,
+		reads: ['docs/development/testing.md'],
+		rebuildsDist: true,
+		minutes: 29,
+	},
 	core: simulator('core', 3),
-	whole: simulator('whole', 26),
-	native: { command: 'node scripts/test-native.ts --ignored', minutes: 9 },
-	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], needs: GPU_TOOLS, minutes: 12 },
+	whole: { ...simulator('whole', 26), ...CODE_AND_GUIDES },
+	native: { command: 'node scripts/test-native.ts --ignored', ...RUST, minutes: 9 },
+	gpu: { command: 'node scripts/test-gpu.ts', files: ['test/gpu/*.test.ts'], ...CODE, needs: GPU_TOOLS, minutes: 12 },
 	interop: {
 		command: 'node test/long/interop/main.ts',
 		options: ['--faults', 'kill', 'empty-mount', '--epochs-left', '8'],
+		...CODE,
 		minutes: 9,
 	},
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD, rebuildsDist: true, minutes: 28 },
-	lotus: { command: 'node test/long/lotus/main.ts', needs: LOTUS, isAlone: true, minutes: 56 },
+	service: { command: 'node test/long/service/main.ts', ...PACKAGE, needs: SYSTEMD, rebuildsDist: true, minutes: 28 },
+	lotus: { command: 'node test/long/lotus/main.ts', ...CODE_AND_GUIDES, needs: LOTUS, isAlone: true, minutes: 56 },
 
 	properties: { ...properties, explore: `env TEST_SEED=$SEED ${properties.command}`, isLongOnly: true, minutes: 4 },
 	mutants: { command: 'node test/long/mutants/run.ts', isLongOnly: true, minutes: 12 },

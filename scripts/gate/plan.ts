@@ -1,6 +1,7 @@
 /** Chooses the harnesses of a run of the gate, with their arguments and their order. */
 import type { Stage } from '../stages.ts';
 import type { Harness } from './harnesses.ts';
+import type { Inputs } from './inputs.ts';
 
 export interface Choice {
 	/** The drawn seed of `--long`. Without it, the gate runs its fixed cases. */
@@ -9,7 +10,7 @@ export interface Choice {
 	readonly name?: string | undefined;
 }
 
-export interface Step extends Stage {
+export interface Step extends Stage, Inputs {
 	readonly minutes: number;
 }
 

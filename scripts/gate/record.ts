@@ -1,47 +1,48 @@
-/** Remembers which harnesses have passed, so that a stopped gate goes on where it was. */
+/** Remembers each stage's pass with the hash of its inputs, so that the gate runs only what a change can affect. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import type { Outcome } from '../stage-output.ts';
+import { commandLineOf, hashInputs } from './inputs.ts';
 import type { Step } from './plan.ts';
 
-interface Saved {
-	readonly commit: string;
-	/** By command line, because a pass says nothing about another seed or form. */
-	readonly passes: Record<string, Outcome>;
-}
-
-const commandLineOf = ({ command, options = [], files = [] }: Step): string =>
-	[command, ...options, ...files].join(' ');
+/** By command line, because a pass says nothing about another seed or form. */
+type Passes = Record<string, { readonly inputs: string; readonly outcome: Outcome } | undefined>;
 
 export class PassRecord {
 	readonly #path: string;
-	readonly #commitNow: () => string | undefined;
-	readonly #saved: Saved | undefined;
+	readonly #hashOf: (step: Step) => string | undefined;
+	readonly #hashesAtStart: ReadonlyMap<string, string | undefined>;
 
-	/** `commitNow` returns nothing while the tree has uncommitted changes. Such a run neither uses nor saves a pass. */
-	constructor(path: string, commitNow: () => string | undefined, isFresh: boolean) {
+	/** Open it before any of the steps runs. A step without a hash neither uses nor saves a pass. */
+	constructor(path: string, steps: readonly Step[], hashOf: (step: Step) => string | undefined = hashInputs) {
 		this.#path = path;
-		this.#commitNow = commitNow;
-		const commit = commitNow();
-		if (commit === undefined) return;
-		const earlier: Saved | undefined = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
-		this.#saved = !isFresh && earlier?.commit === commit ? earlier : { commit, passes: {} };
-		this.#write();
+		this.#hashOf = hashOf;
+		this.#hashesAtStart = new Map(steps.map((step) => [commandLineOf(step), hashOf(step)]));
 	}
 
 	passOf(step: Step): Outcome | undefined {
-		return this.#saved?.passes[commandLineOf(step)];
+		const key = commandLineOf(step);
+		const pass = this.#read()[key];
+		return pass?.inputs === this.#hashesAtStart.get(key) ? pass?.outcome : undefined;
 	}
 
-	/** A failure removes an earlier pass. A harness reads the working tree, so it counts only if that is still the commit. */
+	/** A stage reads the working tree, so its outcome counts only if none of its inputs was edited during the run. */
 	add(step: Step, outcome: Outcome): void {
-		if (this.#saved === undefined || this.#commitNow() !== this.#saved.commit) return;
-		if (outcome.ok) this.#saved.passes[commandLineOf(step)] = outcome;
-		else delete this.#saved.passes[commandLineOf(step)];
-		this.#write();
+		const key = commandLineOf(step);
+		const inputs = this.#hashOf(step);
+		if (inputs === undefined || inputs !== this.#hashesAtStart.get(key)) return;
+		this.#write({ ...this.#read(), [key]: outcome.ok ? { inputs, outcome } : undefined });
 	}
 
-	#write(): void {
-		writeFileSync(`${this.#path}.new`, JSON.stringify(this.#saved));
+	forget(step: Step): void {
+		this.#write({ ...this.#read(), [commandLineOf(step)]: undefined });
+	}
+
+	#read(): Passes {
+		return existsSync(this.#path) ? JSON.parse(readFileSync(this.#path, 'utf8')) : {};
+	}
+
+	#write(passes: Passes): void {
+		writeFileSync(`${this.#path}.new`, JSON.stringify(passes));
 		renameSync(`${this.#path}.new`, this.#path);
 	}
 }

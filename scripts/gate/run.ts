@@ -13,7 +13,7 @@ export async function runPlan(plan: Plan, record: PassRecord, folder: string): P
 		if (pass !== undefined) earlier[name] = pass;
 	}
 	const passed = Object.keys(earlier);
-	if (passed.length > 0) console.log(`Passed earlier on this commit: ${passed.join(', ')}. --fresh runs them again.`);
+	if (passed.length > 0) console.log(`Passed with the same inputs: ${passed.join(', ')}. --fresh runs them again.`);
 	const rest = Object.fromEntries(Object.entries(plan).filter(([name]) => !passed.includes(name)));
 	const output = new GateOutput(rest, folder, (name, outcome) => record.add(rest[name], outcome));
 	console.log(`${output.summary()}. The logs are in ${folder}.`);

@@ -90,8 +90,9 @@ test('a stopped gate runs only what had not passed', async (t) => {
 	const script = `
 		import { PassRecord } from './scripts/gate/record.ts';
 		import { runPlan } from './scripts/gate/run.ts';
-		const record = new PassRecord('${folder}/passes.json', () => 'abc', false);
-		console.log(JSON.stringify(await runPlan(${JSON.stringify(plan)}, record, '${folder}')));`;
+		const plan = ${JSON.stringify(plan)};
+		const record = new PassRecord('${folder}/passes.json', Object.values(plan), () => 'abc');
+		console.log(JSON.stringify(await runPlan(plan, record, '${folder}')));`;
 	const first = spawn(process.execPath, ['-e', script], { cwd: REPOSITORY, detached: true, stdio: 'ignore' });
 	await until('the third harness', () => existsSync(join(folder, 'waits')), 120_000);
 	process.kill(-Number(first.pid), 'SIGINT');
@@ -99,30 +100,31 @@ test('a stopped gate runs only what had not passed', async (t) => {
 	writeFileSync(join(folder, 'fixed'), '');
 	const { status, stdout } = spawnSync(process.execPath, ['-e', script], { cwd: REPOSITORY, encoding: 'utf8' });
 	assert.equal(readFileSync(join(folder, 'ran'), 'utf8'), 'passes\nfails\nstopped\nfails\nstopped\n');
-	assert.match(stdout, /^Passed earlier on this commit: passes\..*\n0 of 2 done, about 2 min left/);
+	assert.match(stdout, /^Passed with the same inputs: passes\..*\n0 of 2 done, about 2 min left/);
 	assert.deepEqual([status, Object.keys(JSON.parse(stdout.trimEnd().split('\n').at(-1)))], [0, Object.keys(plan)]);
 });
 
-test('a pass counts only for its commit and its arguments, and until the harness fails', (t) => {
+test('a pass counts only for its inputs and its arguments, and until it fails or is forgotten', (t) => {
 	const path = join(temporaryFolder('poster-gate-', t), 'passes.json');
 	const step = { command: 'play', options: ['--seed', '1'] };
-	const open = (commit, isFresh = false) => new PassRecord(path, () => commit, isFresh);
-	for (const [commit, isFresh] of [['b'], [undefined], ['a', true]]) {
-		open('a').add(step, PASSED);
-		assert.equal(open(commit, isFresh).passOf(step), undefined);
-	}
+	const other = { ...step, options: ['--seed', '2'] };
+	const open = (inputs) => new PassRecord(path, [step, other], () => inputs);
 	open('a').add(step, PASSED);
-	assert.deepEqual(open('a').passOf(step), PASSED);
-	assert.equal(open('a').passOf({ ...step, options: ['--seed', '2'] }), undefined);
+	for (const inputs of ['b', undefined]) assert.equal(open(inputs).passOf(step), undefined);
+	assert.deepEqual([open('a').passOf(step), open('a').passOf(other)], [PASSED, undefined]);
+	open('a').add(other, PASSED);
 	open('a').add(step, { ok: false, seconds: 1 });
-	assert.equal(open('a').passOf(step), undefined);
+	assert.deepEqual([open('a').passOf(step), open('a').passOf(other)], [undefined, PASSED]);
+	open('a').forget(other);
+	assert.equal(open('a').passOf(other), undefined);
 });
 
-test('a pass is not saved if the tree was edited during the run', (t) => {
+test('a pass is not saved if an input was edited during the run', (t) => {
 	const path = join(temporaryFolder('poster-gate-', t), 'passes.json');
-	const commits = ['a', undefined];
-	new PassRecord(path, () => commits.shift(), false).add({ command: 'play' }, PASSED);
-	assert.equal(new PassRecord(path, () => 'a', false).passOf({ command: 'play' }), undefined);
+	const step = { command: 'play' };
+	const hashes = ['a', 'b'];
+	new PassRecord(path, [step], () => hashes.shift()).add(step, PASSED);
+	for (const inputs of ['a', 'b']) assert.equal(new PassRecord(path, [step], () => inputs).passOf(step), undefined);
 });
 
 test('the time left shares work between two lanes, but cannot divide one harness', () => {
