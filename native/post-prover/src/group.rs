@@ -133,13 +133,31 @@ macro_rules! group {
 
 group!(
     /// Over the base field.
-    G1, 6, blst_p1_affine, blst_p1, blst_p1_add_or_double_affine, blst_p1_add_or_double, blst_p1_double, blst_p1_mult,
-    blst_p1_to_affine, blst_p1_is_inf, blst_p1_affine_on_curve
+    G1,
+    6,
+    blst_p1_affine,
+    blst_p1,
+    blst_p1_add_or_double_affine,
+    blst_p1_add_or_double,
+    blst_p1_double,
+    blst_p1_mult,
+    blst_p1_to_affine,
+    blst_p1_is_inf,
+    blst_p1_affine_on_curve
 );
 group!(
     /// Over the quadratic extension.
-    G2, 12, blst_p2_affine, blst_p2, blst_p2_add_or_double_affine, blst_p2_add_or_double, blst_p2_double, blst_p2_mult,
-    blst_p2_to_affine, blst_p2_is_inf, blst_p2_affine_on_curve
+    G2,
+    12,
+    blst_p2_affine,
+    blst_p2,
+    blst_p2_add_or_double_affine,
+    blst_p2_add_or_double,
+    blst_p2_double,
+    blst_p2_mult,
+    blst_p2_to_affine,
+    blst_p2_is_inf,
+    blst_p2_affine_on_curve
 );
 
 const _: () = assert!(

@@ -18,11 +18,17 @@ use crate::lanes::{negative_lanes, sources, targets, vector_lanes, Addition};
 
 vector_lanes!(
     /// Coordinates of G1.
-    FmaG1, G1, difference_g1, add_g1
+    FmaG1,
+    G1,
+    difference_g1,
+    add_g1
 );
 vector_lanes!(
     /// Coordinates of G2.
-    FmaG2, G2, difference_g2, add_g2
+    FmaG2,
+    G2,
+    difference_g2,
+    add_g2
 );
 
 /// Points already have the form of this arithmetic.

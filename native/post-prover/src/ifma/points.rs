@@ -16,11 +16,17 @@ use crate::lanes::{negative_lanes, sources, targets, unroll, vector_lanes, Addit
 
 vector_lanes!(
     /// Coordinates of G1.
-    IfmaG1, G1, difference_g1, add_g1
+    IfmaG1,
+    G1,
+    difference_g1,
+    add_g1
 );
 vector_lanes!(
     /// Coordinates of G2.
-    IfmaG2, G2, difference_g2, add_g2
+    IfmaG2,
+    G2,
+    difference_g2,
+    add_g2
 );
 
 #[inline(always)]
