@@ -140,7 +140,7 @@ fn chunks(
     file: &Path,
     nodes: Range<u64>,
     is_read_once: bool,
-) -> impl Iterator<Item = (Range<u64>, Result<Vec<Word>>)> + '_ {
+) -> impl Iterator<Item = (Range<u64>, Result<Vec<Word>>)> {
     let start = move |first: u64| {
         let range = first..nodes.end.min(first + CHUNK_NODES);
         (!range.is_empty()).then(|| (range.clone(), read_nodes(io, file, range, is_read_once)))

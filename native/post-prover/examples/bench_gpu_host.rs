@@ -93,7 +93,7 @@ impl Disk {
 }
 
 /// Replaces libc's function in this program, so that the prover needs no hook for the benchmark.
-#[no_mangle]
+#[unsafe(no_mangle)]
 unsafe extern "C" fn pread64(fd: i32, buffer: *mut c_void, len: usize, offset: i64) -> isize {
     let bytes = slice::from_raw_parts_mut(buffer.cast::<u8>(), len);
     let offset = offset as usize;

@@ -217,7 +217,7 @@ mod tests {
     fn extreme<P: Affine>(rng: &mut ChaCha20Rng) -> P {
         let mut point = P::ZERO;
         for element in point.elements() {
-            let limbs = [0, 1, (1 << 47) - 1, 1 << 47, u64::MAX, rng.gen()];
+            let limbs = [0, 1, (1 << 47) - 1, 1 << 47, u64::MAX, rng.r#gen()];
             let (usual, mixing) = (*limbs.choose(rng).unwrap(), rng.gen_range(0.0..1.0));
             let limb = |_| match rng.gen_bool(mixing) {
                 true => limbs.choose(rng).unwrap().to_le_bytes()[..6].to_vec(),
@@ -237,7 +237,7 @@ mod tests {
     fn agree<P: Curve>() {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
         for count in (1..36).chain([BATCH; 30]) {
-            let pair = || (extreme::<P>(&mut rng), extreme::<P>(&mut rng), rng.gen());
+            let pair = || (extreme::<P>(&mut rng), extreme::<P>(&mut rng), rng.r#gen());
             let pairs: Vec<_> = std::iter::repeat_with(pair)
                 .filter(|(a, b, _)| a.x() != b.x())
                 .take(count)

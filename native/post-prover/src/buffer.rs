@@ -3,7 +3,7 @@
 use std::slice;
 
 use blstrs::Scalar;
-use memmap2::MmapMut;
+use memmap2::{MmapMut, UncheckedAdvice};
 
 use crate::group::{G1, G2};
 use crate::{ProveError, Signed};
@@ -51,7 +51,8 @@ impl Buffer {
             return Self::new::<T>(len);
         };
         // The unused end goes back to the system. If the kernel refuses, it only stays in memory for longer.
-        let _ = map.advise_range(memmap2::Advice::DontNeed, bytes, map.len() - bytes);
+        // SAFETY: we own the mapping, and no view reaches beyond `bytes`.
+        let _ = unsafe { map.unchecked_advise_range(UncheckedAdvice::DontNeed, bytes, map.len() - bytes) };
         Ok(Self { map, bytes })
     }
 

@@ -23,13 +23,13 @@ pub(crate) struct Addition<P> {
 
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
-pub(crate) fn targets<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+pub(crate) fn targets<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy {
     |lane| group[lane].target.cast_const()
 }
 
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
-pub(crate) fn sources<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+pub(crate) fn sources<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy {
     |lane| group[lane].source
 }
 

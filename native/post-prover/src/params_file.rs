@@ -126,7 +126,7 @@ impl ParamsFile {
         options.offset(self.offset(query, points) as u64);
         options.len(points.len() * query.point_bytes()).populate();
         // SAFETY: nothing reads through the mapping, so a truncated file or a failing disk cannot raise SIGBUS.
-        let mut pages = unsafe { options.map(&self.file) }.ok()?;
+        let pages = unsafe { options.map(&self.file) }.ok()?;
         let _ = pages.lock();
         Some(pages)
     }

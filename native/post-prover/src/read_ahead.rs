@@ -57,8 +57,7 @@ pub(crate) fn for_each_piece<T>(
         }
         work();
     });
-    let result = lock().as_ref().map(drop).map_err(Clone::clone);
-    result
+    lock().as_ref().map(drop).map_err(Clone::clone)
 }
 
 #[cfg(test)]

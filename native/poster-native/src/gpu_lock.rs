@@ -14,7 +14,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use proofs_core::HAS_GPU_CODE;
+use proofs_core::{set_variable, HAS_GPU_CODE};
 
 use crate::error::Failure;
 
@@ -36,8 +36,8 @@ pub fn take_over_locking() -> Result<(), Failure> {
         .and_then(|()| fs::canonicalize(private))
         .map_err(|error| Failure::io(format!("creating ./{private}: {error}")))?;
     SHARED_FOLDER.get_or_init(env::temp_dir);
-    env::set_var("TMPDIR", private);
-    env::set_var("BELLPERSON_GPUS_PER_LOCK", "0");
+    set_variable("TMPDIR", private);
+    set_variable("BELLPERSON_GPUS_PER_LOCK", "0");
     Ok(())
 }
 

@@ -36,7 +36,7 @@ pub use read_plan::{PlannedRead, SectorFile};
 pub use sample::sample_vanilla;
 pub use seal::{seal_sector, update_sector, SealRequest, UpdateRequest};
 pub use sector_files::{discarded_rows, rows_of_length, tree_files, VanillaRequest};
-pub use settings::{apply_settings, start_prover_threads, start_threads, Settings};
+pub use settings::{apply_settings, set_variable, start_prover_threads, start_threads, Settings};
 pub use tree_reader::{Nodes, TreeReader};
 pub use vanilla::{generate_vanilla, CORRUPT};
 pub use verify::{verify_proof, VerifyingKey};

@@ -1,6 +1,7 @@
 //! Settings that the proving libraries read once from the environment.
 
 use std::env;
+use std::ffi::OsStr;
 use std::path::Path;
 
 use ec_gpu_gen::threadpool::THREAD_POOL;
@@ -22,12 +23,19 @@ pub struct Settings<'a> {
 pub fn apply_settings(settings: &Settings<'_>) {
     let threads = settings.threads.to_string();
     // rayon (library), ec-gpu-gen (multi-exponentiation and FFT), filecoin-proofs (synthesis) have one knob each.
-    env::set_var("RAYON_NUM_THREADS", &threads);
-    env::set_var("EC_GPU_NUM_THREADS", &threads);
-    env::set_var("FIL_PROOFS_WINDOW_POST_SYNTHESIS_NUM_CPUS", &threads);
+    set_variable("RAYON_NUM_THREADS", &threads);
+    set_variable("EC_GPU_NUM_THREADS", &threads);
+    set_variable("FIL_PROOFS_WINDOW_POST_SYNTHESIS_NUM_CPUS", &threads);
     if let Some(folder) = settings.parent_cache {
-        env::set_var("FIL_PROOFS_PARENT_CACHE", folder);
+        set_variable("FIL_PROOFS_PARENT_CACHE", folder);
     }
+}
+
+/// Sets a variable for the proving libraries, which have no other way to be configured. Call it before any thread exists.
+#[expect(unsafe_code)]
+pub fn set_variable(name: &str, value: impl AsRef<OsStr>) {
+    // SAFETY: only C code that reads the environment on another thread could race, and the worker has no other thread yet.
+    unsafe { env::set_var(name, value) }
 }
 
 /// Starts rayon's global pool now. If it failed to start lazily, it could never be started again.

@@ -195,7 +195,7 @@ fn proofs_equal_the_library_s_for_sealed_and_snapped_sectors() {
     let [sealed, cache, update, update_cache, staged] =
         ["sealed", "cache", "update", "update-cache", "staged"]
             .map(|name| folder.path().join(name));
-    std::env::set_var("FIL_PROOFS_PARENT_CACHE", folder.path().join("parents"));
+    proofs_core::set_variable("FIL_PROOFS_PARENT_CACHE", folder.path().join("parents"));
     fs::write(&sealed, []).unwrap();
     fs::write(&update, [0; 2048]).unwrap();
     fs::create_dir(&cache).unwrap();

@@ -5,7 +5,7 @@ use std::ffi::{c_char, c_int, c_uint, c_void, CStr};
 use std::ptr;
 
 // The worker links libcuda through bellperson.
-extern "C" {
+unsafe extern "C" {
     fn cuInit(flags: c_uint) -> c_int;
     fn cuDeviceGet(device: &mut c_int, ordinal: c_int) -> c_int;
     fn cuCtxCreate_v2(context: &mut *mut c_void, flags: c_uint, device: c_int) -> c_int;

@@ -11,7 +11,7 @@ use sppark::Error;
 
 pub use driver::{check_driver, driver_version};
 
-extern "C" {
+unsafe extern "C" {
     fn poster_cuda_toolkit() -> i32;
     fn poster_fft(values: *mut blst_fr, log_size: u32, inverse: bool, coset: bool) -> Error;
     fn poster_msm_g1(

@@ -90,7 +90,7 @@ impl Directory {
         self.miners.get(&miner).map(usable).unwrap_or_default()
     }
 
-    pub fn miners(&self) -> impl Iterator<Item = u64> + '_ {
+    pub fn miners(&self) -> impl Iterator<Item = u64> {
         self.miners.keys().copied()
     }
 

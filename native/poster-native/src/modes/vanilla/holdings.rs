@@ -22,7 +22,7 @@ pub const PATHS_MAX: usize = FURTHER_COPY;
 
 /// The sectors that have a replica and a cache of the same kind, ascending. Each comes with the
 /// position of the first storage path that has its replica.
-pub fn sectors(paths: &Held) -> impl Iterator<Item = (u64, usize)> + '_ {
+pub fn sectors(paths: &Held) -> impl Iterator<Item = (u64, usize)> {
     let [sealed, cache, update, update_cache] = std::array::from_fn(|directory| {
         SectorSet::from_words(paths.values().flat_map(|path| path.0[directory].words()))
     });

@@ -275,7 +275,7 @@ impl Search {
         &mut self,
         sources: &[Source],
         context: &Context,
-    ) -> Option<impl FnOnce(StepResult)> {
+    ) -> Option<impl FnOnce(StepResult) + use<>> {
         let is_down = |s: &&Source| context.down.iter().any(|down| Arc::ptr_eq(down, &s.queue));
         if let Some(down) = sources
             .iter()

@@ -24,7 +24,7 @@ impl SectorSet {
     }
 
     /// The index and the bits of each word, ascending.
-    pub fn words(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
+    pub fn words(&self) -> impl Iterator<Item = (u64, u64)> {
         self.0.iter().copied()
     }
 
@@ -44,7 +44,7 @@ impl SectorSet {
     }
 
     /// The members from `first` on, ascending.
-    pub fn iter_from(&self, first: u64) -> impl DoubleEndedIterator<Item = u64> + '_ {
+    pub fn iter_from(&self, first: u64) -> impl DoubleEndedIterator<Item = u64> {
         self.0[self.0.partition_point(|(index, _)| *index < first / 64)..]
             .iter()
             .flat_map(|(index, word)| bits(*word).map(move |bit| index * 64 + bit))

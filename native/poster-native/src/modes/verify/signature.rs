@@ -102,17 +102,17 @@ fn verify_secp256k1(
     message: &[u8],
 ) -> Result<(), String> {
     let (compact, recovery) = (&signature[..64], signature[64]);
-    let mut parsed =
+    let parsed =
         EcdsaSignature::from_slice(compact).map_err(|_| "r or s is out of range".to_string())?;
     let mut recovery =
         RecoveryId::from_byte(recovery).ok_or_else(|| "v is not 0..3".to_string())?;
     // The chain accepts a high s, but k256 does not. (r, n - s) with the other parity recovers the same key.
-    if let Some(normalized) = parsed.normalize_s() {
-        parsed = normalized;
+    let normalized = parsed.normalize_s();
+    if normalized != parsed {
         recovery = RecoveryId::new(!recovery.is_y_odd(), recovery.is_x_reduced());
     }
     let digest = blake2b(32, message);
-    let key = VerifyingKey::recover_from_prehash(&digest, &parsed, recovery)
+    let key = VerifyingKey::recover_from_prehash(&digest, &normalized, recovery)
         .map_err(|_| "no public key fits the signature".to_string())?;
     if address_payload(&key) == address {
         Ok(())
@@ -123,7 +123,7 @@ fn verify_secp256k1(
 
 /// BLAKE2b-160 of the uncompressed public key.
 fn address_payload(key: &VerifyingKey) -> Vec<u8> {
-    blake2b(20, key.to_encoded_point(false).as_bytes())
+    blake2b(20, key.to_sec1_point(false).as_bytes())
 }
 
 fn verify_bls(key: &[u8; 48], signature: &[u8; 96], message: &[u8]) -> Result<(), String> {
@@ -157,12 +157,11 @@ mod tests {
         let key = SigningKey::from_slice(&[7; 32]).unwrap();
         let message = b"a message".to_vec();
         let (parsed, recovery) = key
-            .sign_prehash_recoverable(&blake2b(32, &message))
-            .unwrap();
+            .sign_prehash_recoverable(&blake2b(32, &message));
         let mut signature = [0; 65];
         signature[..64].copy_from_slice(&parsed.to_bytes());
         signature[64] = recovery.to_byte();
-        let point = key.verifying_key().to_encoded_point(false);
+        let point = key.verifying_key().to_sec1_point(false);
         SignedBytes::Secp256k1 {
             address: blake2b(20, point.as_bytes()).try_into().unwrap(),
             signature,
@@ -230,7 +229,7 @@ mod tests {
         let low = EcdsaSignature::from_slice(&signature[..64]).unwrap();
         let (r, s) = low.split_scalars();
         let high = EcdsaSignature::from_scalars(r.to_bytes(), (-*s).to_bytes()).unwrap();
-        assert!(high.normalize_s().is_some());
+        assert_ne!(high.normalize_s(), high);
         signature[..64].copy_from_slice(&high.to_bytes());
         signature[64] ^= 1;
         assert_eq!(verify_secp256k1(&address, &signature, &message), Ok(()));
