@@ -9,11 +9,11 @@ mod full_size;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use cache_repair::{build_trees, Bounded, Trees};
-use filecoin_proofs::{generate_tree_r_last, SectorShape32GiB};
+use cache_repair::{Bounded, Trees, build_trees};
+use filecoin_proofs::{SectorShape32GiB, generate_tree_r_last};
 use frames::{SectorSize, Shape};
 use rand::{RngCore, SeedableRng};
-use rustix::time::{clock_gettime, ClockId};
+use rustix::time::{ClockId, clock_gettime};
 use serde_json::json;
 
 /// Our builder runs this many times, because one run is short.

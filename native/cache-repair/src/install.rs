@@ -5,13 +5,13 @@
 
 use std::fs::{self, File, Metadata, Permissions, TryLockError};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{lchown, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::bounded::Bounded;
 use crate::error::{Cause, RepairError, Result};
-use crate::locate::{unless_missing, Place};
+use crate::locate::{Place, unless_missing};
 use crate::trees::open_for_writing;
 
 const FOLDER: &str = "poster-repair";

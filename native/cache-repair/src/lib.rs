@@ -20,5 +20,5 @@ pub use layout::{SectorId, Trees};
 pub use locate::{find_p_aux, list_replicas};
 pub use p_aux::PAux;
 pub use priority::lower_priority;
-pub use repair::{repair, Event, Repaired, Request};
+pub use repair::{Event, Repaired, Request, repair};
 pub use trees::build_trees;

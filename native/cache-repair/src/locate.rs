@@ -8,7 +8,7 @@ use frames::Shape;
 
 use crate::bounded::Bounded;
 use crate::error::{RepairError, Result};
-use crate::layout::{name_prefixes, Kind, SectorId, Trees, KINDS};
+use crate::layout::{KINDS, Kind, SectorId, Trees, name_prefixes};
 use crate::p_aux::PAux;
 
 /// Directory entries that are listed within one time limit.

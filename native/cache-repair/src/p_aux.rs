@@ -6,7 +6,7 @@ use std::path::Path;
 
 use blstrs::Scalar;
 use ff::PrimeField;
-use frames::{is_canonical, Word};
+use frames::{Word, is_canonical};
 use post_prover::hash_children;
 
 /// The content of a p_aux.

@@ -4,22 +4,22 @@ mod full_size;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
-use std::os::unix::fs::{symlink, MetadataExt, PermissionsExt};
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use cache_repair::{
-    build_trees, repair, Bounded, Cause, Event, PAux, Repaired, Request, SectorId, Trees,
+    Bounded, Cause, Event, PAux, Repaired, Request, SectorId, Trees, build_trees, repair,
 };
 use filecoin_proofs::{
-    generate_tree_r_last, MerkleTreeTrait, SectorShapeBase, SectorShapeSub8, SectorShapeTop2,
+    MerkleTreeTrait, SectorShapeBase, SectorShapeSub8, SectorShapeTop2, generate_tree_r_last,
 };
 use frames::{SectorSize, Shape, Word};
-use proofs_core::{apply_settings, seal_sector, update_sector, SealRequest, UpdateRequest};
+use proofs_core::{SealRequest, UpdateRequest, apply_settings, seal_sector, update_sector};
 use rand::{RngCore, SeedableRng};
-use tempfile::{tempdir, TempDir};
+use tempfile::{TempDir, tempdir};
 
 const IO: Bounded = Bounded(Duration::from_secs(600));
 const TREE: &str = "sc-02-data-tree-r-last.dat";

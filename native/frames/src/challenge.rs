@@ -34,9 +34,11 @@ mod tests {
             let proof_type = ProofType::from_number(number).unwrap();
             let leaves = challenges(proof_type, &randomness, 42);
             assert_eq!(leaves.len(), proof_type.challenges());
-            assert!(leaves
-                .iter()
-                .all(|&leaf| leaf < proof_type.size.shape().leaves()));
+            assert!(
+                leaves
+                    .iter()
+                    .all(|&leaf| leaf < proof_type.size.shape().leaves())
+            );
         }
     }
 

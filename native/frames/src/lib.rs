@@ -15,12 +15,12 @@ mod vanilla;
 
 pub use challenge::challenges;
 pub use field::is_canonical;
-pub use frame::{read_frame, write_frame, Frame, FrameError};
+pub use frame::{Frame, FrameError, read_frame, write_frame};
 pub use hex::{from_hex, to_hex};
 pub use proof_type::{Layout, PostKind, ProofType, ProofTypeError, SectorSize, Shape};
 pub use randomness::{Randomness, RandomnessError};
-pub use sector_list::{encode_sector_list, parse_sector_list, Sector, SectorListError};
-pub use vanilla::{parse_vanilla, Expected, Inclusion, Level, Vanilla, VanillaError};
+pub use sector_list::{Sector, SectorListError, encode_sector_list, parse_sector_list};
+pub use vanilla::{Expected, Inclusion, Level, Vanilla, VanillaError, parse_vanilla};
 
 /// 32 bytes: a commitment, a leaf or an inner node of a tree, little endian.
 pub type Word = [u8; 32];

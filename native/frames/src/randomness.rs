@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{from_hex, Word};
+use crate::{Word, from_hex};
 
 /// 32 bytes whose two top bits are zero, hence a field element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

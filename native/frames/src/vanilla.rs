@@ -7,7 +7,7 @@
 
 use std::fmt;
 
-use crate::{is_canonical, Layout, Sector, Word};
+use crate::{Layout, Sector, Word, is_canonical};
 
 /// The sector and challenges that the proof must match.
 #[derive(Clone, Copy, Debug)]
@@ -260,7 +260,10 @@ impl fmt::Display for VanillaError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Length { found, expected } => {
-                write!(f, "the vanilla proof has {found} bytes instead of {expected}")
+                write!(
+                    f,
+                    "the vanilla proof has {found} bytes instead of {expected}"
+                )
             }
             Self::Sector(number) => write!(f, "the proof is for sector {number}"),
             Self::CommR => f.write_str("the proof is for another comm_r"),

@@ -6,8 +6,8 @@ use std::io::{self, Read};
 
 use common::Random;
 use frames::limits::{FRAME_BYTES_MAX, HEADER_BYTES_MAX};
-use frames::{read_frame, write_frame, Frame, FrameError};
-use serde_json::{json, Map, Value};
+use frames::{Frame, FrameError, read_frame, write_frame};
+use serde_json::{Map, Value, json};
 
 fn frame(header: Value, body: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();

@@ -2,8 +2,8 @@
 
 mod common;
 
-use common::{mutate, Random, Recorded};
-use frames::{parse_vanilla, VanillaError};
+use common::{Random, Recorded, mutate};
+use frames::{VanillaError, parse_vanilla};
 
 const ROUNDS: usize = 30_000;
 
@@ -30,10 +30,12 @@ fn a_real_proof_passes() {
     let recorded = Recorded::load();
     let vanilla = parse_vanilla(&recorded.expected(), &recorded.bytes).unwrap();
     assert_eq!(vanilla.inclusions.len(), 10);
-    assert!(vanilla
-        .inclusions
-        .iter()
-        .all(|inclusion| inclusion.levels.len() == 2));
+    assert!(
+        vanilla
+            .inclusions
+            .iter()
+            .all(|inclusion| inclusion.levels.len() == 2)
+    );
 }
 
 #[test]

@@ -22,13 +22,13 @@ use std::{env, slice, thread};
 
 use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G1Projective, G2Affine, G2Projective, Scalar};
-use common::{comparable, shape, Sample};
-use group::{prime::PrimeCurveAffine, Group};
+use common::{Sample, comparable, shape};
+use group::{Group, prime::PrimeCurveAffine};
 use post_prover::{Assignment, Circuit, Exponent, Fft, Kernels, Memory, Options, Padding, Prover};
 use rand::{RngCore, SeedableRng};
 use rayon::prelude::*;
 use rustix::fd::BorrowedFd;
-use rustix::time::{clock_gettime, ClockId};
+use rustix::time::{ClockId, clock_gettime};
 use serde_json::json;
 use tempfile::NamedTempFile;
 

@@ -10,11 +10,11 @@ use blst::{blst_p1, blst_p2, p1_affines, p2_affines};
 use blstrs::{G1Projective, G2Projective, Scalar};
 use ff::Field;
 use group::Group;
-use post_prover::{msm_g1, msm_g2, Affine, Signed, G1, G2};
+use post_prover::{Affine, G1, G2, Signed, msm_g1, msm_g2};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use serde_json::json;
-use stopwatch::{cores, median, Stopwatch};
+use stopwatch::{Stopwatch, cores, median};
 
 const NAMES: [&str; 3] = ["own", "blst", "gnark"];
 
@@ -129,7 +129,10 @@ fn compare<P: Affine>(
         "group": group, "terms": points.len(), "threads": cores(), "repetitions": rounds.len(),
         "ratioWall": ratio_wall, "ratioCpu": ratio_cpu, "target": 0.65,
     });
-    let mut text = format!("{group}, {} terms: {ratio_wall} of the faster peer's wall time, {ratio_cpu} of its CPU time", points.len());
+    let mut text = format!(
+        "{group}, {} terms: {ratio_wall} of the faster peer's wall time, {ratio_cpu} of its CPU time",
+        points.len()
+    );
     for ((name, wall), cpu) in NAMES.into_iter().zip(wall).zip(cpu) {
         report[name] = json!({"wallMs": wall.round(), "cpuMs": cpu.round()});
         text += &format!("\n  {name:5} {wall:7.0} ms wall {cpu:7.0} ms CPU");

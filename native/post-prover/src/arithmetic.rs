@@ -7,7 +7,7 @@ use crate::fft::{self, Fft};
 use crate::fma::{avx2, avx512};
 use crate::group::{Affine, G1, G2};
 use crate::ifma;
-use crate::lanes::{Kernel, Lanes, LANES_MAX};
+use crate::lanes::{Kernel, LANES_MAX, Lanes};
 use crate::plain::{PlainG1, PlainG2, PlainScalars};
 
 /// The instruction set for field arithmetic. It determines the Montgomery form of the points.
@@ -150,8 +150,8 @@ impl Curve for G2 {
 mod tests {
     use ec_gpu_gen::fft_cpu::serial_fft;
     use ff::Field;
-    use rand::seq::SliceRandom;
     use rand::SeedableRng;
+    use rand::seq::SliceRandom;
     use rand_chacha::ChaCha20Rng;
 
     use super::*;

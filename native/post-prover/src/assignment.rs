@@ -6,7 +6,7 @@ use rayon::prelude::*;
 
 use crate::buffer::Buffer;
 use crate::circuit::assert_rounds;
-use crate::synthesis::{synthesize, Block};
+use crate::synthesis::{Block, synthesize};
 use crate::trace::Trace;
 use crate::{Circuit, ProveError, Signed};
 

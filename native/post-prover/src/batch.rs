@@ -183,7 +183,7 @@ mod tests {
     use super::*;
     use crate::arithmetic::Curve;
     use crate::lanes::Kernel;
-    use crate::{base_field, Arithmetic, G1, G2};
+    use crate::{Arithmetic, G1, G2, base_field};
 
     /// Adds each source to its target. The function changes the first target after its import.
     struct AddPairs<P>(Vec<(P, P, bool)>, fn(&mut P));

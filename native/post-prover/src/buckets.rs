@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use crate::base_field::reduce_fully;
-use crate::batch::{Batch, BATCH};
+use crate::batch::{BATCH, Batch};
 use crate::bucket_set::{BucketSet, Flags, Points};
 use crate::group::Affine;
 use crate::lanes::{Addition, Lanes};

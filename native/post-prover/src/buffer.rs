@@ -52,7 +52,9 @@ impl Buffer {
         };
         // The unused end goes back to the system. If the kernel refuses, it only stays in memory for longer.
         // SAFETY: we own the mapping, and no view reaches beyond `bytes`.
-        let _ = unsafe { map.unchecked_advise_range(UncheckedAdvice::DontNeed, bytes, map.len() - bytes) };
+        let _ = unsafe {
+            map.unchecked_advise_range(UncheckedAdvice::DontNeed, bytes, map.len() - bytes)
+        };
         Ok(Self { map, bytes })
     }
 
@@ -80,7 +82,7 @@ pub(crate) fn prefetch_bytes<T>(pointer: *const T, bytes: usize) {
     #[cfg(target_arch = "x86_64")]
     // SAFETY: a hint that reads nothing.
     unsafe {
-        use std::arch::x86_64::{_mm_prefetch, _MM_HINT_T0};
+        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
         for line in 0..bytes.div_ceil(64) {
             _mm_prefetch::<_MM_HINT_T0>(pointer.cast::<i8>().wrapping_add(64 * line));
         }

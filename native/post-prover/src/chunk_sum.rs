@@ -11,7 +11,7 @@ use rayon::prelude::*;
 use crate::arithmetic::{Arithmetic, Curve};
 use crate::buffer::Buffer;
 use crate::chunks::{Chunk, Scalars};
-use crate::error::{bad_parameters, ProveError};
+use crate::error::{ProveError, bad_parameters};
 use crate::kernels::{Gpu, OnGpu};
 use crate::msm::{Msm, Terms};
 use crate::parameters::Loaded;

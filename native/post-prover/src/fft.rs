@@ -8,10 +8,10 @@ use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use rayon::prelude::*;
 
-use crate::buffer::prefetch;
-use crate::lanes::{ScalarLanes, LANES_MAX, LAYERS_MAX};
-use crate::shared::SharedSlice;
 use crate::Arithmetic;
+use crate::buffer::prefetch;
+use crate::lanes::{LANES_MAX, LAYERS_MAX, ScalarLanes};
+use crate::shared::SharedSlice;
 
 /// Values on each side of a square that [`reverse_order`] swaps.
 const SIDE: usize = 8;

@@ -17,7 +17,7 @@ use memmap2::MmapMut;
 use rayon::prelude::*;
 
 use crate::arithmetic::Curve;
-use crate::batch::{Batch, BATCH};
+use crate::batch::{BATCH, Batch};
 use crate::fma::{avx2, avx512};
 use crate::group::{Affine, G1, G2};
 use crate::lanes::{Addition, Lanes};
@@ -101,7 +101,7 @@ unsafe fn add_batched<'a, L: Lanes>(
 fn prefetch<P>(point: &P) {
     #[cfg(target_arch = "x86_64")]
     for offset in (0..size_of::<P>()).step_by(64) {
-        use std::arch::x86_64::{_mm_prefetch, _MM_HINT_T1};
+        use std::arch::x86_64::{_MM_HINT_T1, _mm_prefetch};
         // SAFETY: the address is inside the point.
         unsafe { _mm_prefetch::<_MM_HINT_T1>(std::ptr::from_ref(point).cast::<i8>().add(offset)) };
     }

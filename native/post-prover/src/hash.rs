@@ -11,10 +11,10 @@ use blst::{blst_fr, blst_fr_mul, blst_fr_sqr};
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
-use frames::{is_canonical, Word};
+use frames::{Word, is_canonical};
 use neptune::poseidon::{Arity, PoseidonConstants};
 
-use crate::scalar::{subtract, MODULUS};
+use crate::scalar::{MODULUS, subtract};
 
 #[cfg(target_arch = "x86_64")]
 mod four;

@@ -13,7 +13,7 @@ use crate::buffer::Buffer;
 use crate::chunks::plan;
 use crate::msm::Terms;
 use crate::params_file::Query;
-use crate::{Circuit, Exponent, Fft, Options, ProveError, G1, G2};
+use crate::{Circuit, Exponent, Fft, G1, G2, Options, ProveError};
 
 /// The operations that run on a GPU. An error is the driver's message.
 pub trait Kernels {

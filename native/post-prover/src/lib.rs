@@ -54,7 +54,7 @@ pub use hash::{hash_children, hash_row};
 pub use kernels::Kernels;
 pub use msm::{msm_g1, msm_g2};
 pub use options::{Memory, Options};
-pub use proof::{Proof, Randomisers, PROOF_BYTES};
+pub use proof::{PROOF_BYTES, Proof, Randomisers};
 pub use prover::{Padding, Phase, Prover};
 pub use scalar::{Exponent, Signed};
 pub use synthesis::Block;

@@ -18,7 +18,7 @@ use crate::buckets::Buckets;
 use crate::lanes::{Kernel, Lanes};
 use crate::schedule::Schedule;
 use crate::windows::{Window, Windows};
-use crate::{Affine, Memory, Signed, G1, G2};
+use crate::{Affine, G1, G2, Memory, Signed};
 
 /// Terms between two reports of progress. The longest piece lasts a few milliseconds, so a pause waits only for reductions.
 const PIECE_MIN: usize = 64;

@@ -10,11 +10,11 @@ use std::sync::{Arc, OnceLock};
 use memmap2::Mmap;
 
 use crate::buffer::Buffer;
-use crate::chunks::{plan, Chunk};
+use crate::chunks::{Chunk, plan};
 use crate::error::ProveError;
 use crate::group::{G1, G2};
 use crate::params_file::{Key, ParamsFile, Query};
-use crate::read_ahead::{read_ahead, CHUNKS_AHEAD};
+use crate::read_ahead::{CHUNKS_AHEAD, read_ahead};
 use crate::{Circuit, Memory, Options};
 
 /// The parameters of one circuit.

@@ -11,11 +11,11 @@ use std::path::Path;
 use blst::{blst_fp, blst_fp_from_uint64, blst_fp_mul};
 use memmap2::{Mmap, MmapOptions};
 
-use crate::buffer::{bytes_mut, Buffer, Pod};
-use crate::error::{bad_parameters, ProveError};
+use crate::buffer::{Buffer, Pod, bytes_mut};
+use crate::error::{ProveError, bad_parameters};
 use crate::group::{Affine, G1, G2};
 use crate::read_ahead::for_each_piece;
-use crate::{base_field, ifma, Arithmetic, Circuit};
+use crate::{Arithmetic, Circuit, base_field, ifma};
 
 const G1_BYTES: usize = size_of::<G1>();
 const G2_BYTES: usize = size_of::<G2>();

@@ -4,22 +4,22 @@
 //! more than two vectors of the domain's size. With the two chunks that are read meanwhile, that is up to 11 GB at 32 GiB.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use blstrs::Scalar;
 
 use crate::assignment::synthesize_into;
 use crate::buffer::Buffer;
-use crate::chunk_sum::{work, ChunkSource, ChunkSums};
+use crate::chunk_sum::{ChunkSource, ChunkSums, work};
 use crate::chunks::{Chunk, Scalars};
-use crate::error::{bad_parameters, ProveError};
+use crate::error::{ProveError, bad_parameters};
 use crate::group::{Affine, G1, G2};
 use crate::kernels::{Gpu, Kernels};
 use crate::parameters::Parameters;
 use crate::params_file::{ParamsFile, Query};
-use crate::proof::{assemble, Proof, Randomisers};
-use crate::quotient::{quotient, FFTS};
+use crate::proof::{Proof, Randomisers, assemble};
+use crate::quotient::{FFTS, quotient};
 use crate::{Assignment, Block, Circuit, Density, Options, Signed};
 
 /// The phases of a proof.

@@ -8,7 +8,7 @@ use ff::{Field, PrimeField};
 use rayon::prelude::*;
 
 use crate::buffer::Buffer;
-use crate::fft::{invert, Fft};
+use crate::fft::{Fft, invert};
 use crate::{ProveError, Signed};
 
 /// The FFTs of one proof.

@@ -1,7 +1,7 @@
 //! Threads that read ahead of a proof. They are not rayon's, because a slow disk must not block a computing thread.
 
-use std::sync::mpsc::{sync_channel, IntoIter};
 use std::sync::Mutex;
+use std::sync::mpsc::{IntoIter, sync_channel};
 use std::thread;
 
 use crate::ProveError;
@@ -62,8 +62,8 @@ pub(crate) fn for_each_piece<T>(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
     use std::sync::Barrier;
+    use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
     use super::*;
 

@@ -8,9 +8,9 @@ use blstrs::Scalar;
 use ff::Field;
 use frames::{Inclusion, Level, Word};
 
-use crate::poseidon::{hash, BINARY, OCT};
-use crate::trace::Trace;
 use crate::ProveError;
+use crate::poseidon::{BINARY, OCT, hash};
+use crate::trace::Trace;
 
 /// The input of one block: a sector with all its inclusion proofs (WindowPoSt) or with one of them (WinningPoSt).
 #[derive(Clone, Copy, Debug)]

@@ -5,7 +5,7 @@ mod common;
 use std::path::Path;
 
 use common::kernels::{prove_on_faulty, prove_on_reference};
-use common::{comparable, mapped, shape, Sample};
+use common::{Sample, comparable, mapped, shape};
 use post_prover::{Arithmetic, Circuit, Memory, Options, Padding, Prover, Randomisers};
 
 /// With a real setup, the proofs must be equal and verify.

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use common::kernels::prove_in_steps;
-use common::{comparable, shape, Sample};
+use common::{Sample, comparable, shape};
 use post_prover::{Circuit, Memory, Options, Padding, ProveError, Prover};
 use tempfile::NamedTempFile;
 

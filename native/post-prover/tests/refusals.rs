@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Mutex, OnceLock};
 
-use common::{comparable, shape, Sample};
+use common::{Sample, comparable, shape};
 use post_prover::{Circuit, Options, Padding, Phase, ProveError, Prover};
 
 fn sample() -> Sample {

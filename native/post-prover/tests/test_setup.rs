@@ -5,10 +5,10 @@ mod common;
 use std::fs::{self, File};
 
 use bellperson::groth16::{
-    generate_parameters, prepare_verifying_key, verify_proof, Proof, VerifyingKey,
+    Proof, VerifyingKey, generate_parameters, prepare_verifying_key, verify_proof,
 };
 use blstrs::{Bls12, G1Projective, G2Projective, Scalar};
-use common::{mapped, shape, Sample};
+use common::{Sample, mapped, shape};
 use filecoin_proofs::SectorShapeBase;
 use group::Group;
 use post_prover::{Block, Circuit, Options, Padding, Prover, Randomisers};

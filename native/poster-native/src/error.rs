@@ -2,7 +2,7 @@
 
 use frames::FrameError;
 use proofs_core::CoreError;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// A failure of the whole process: `fatal` of resident modes, `error` of one-shot commands.
 #[derive(Debug)]

@@ -14,7 +14,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use proofs_core::{set_variable, HAS_GPU_CODE};
+use proofs_core::{HAS_GPU_CODE, set_variable};
 
 use crate::error::Failure;
 

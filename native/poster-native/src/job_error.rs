@@ -74,7 +74,9 @@ impl Code {
             Self::BadRequest | Self::DuplicateJob | Self::UnknownJob => {
                 "this is a bug in the program that sent the request"
             }
-            Self::UnsupportedProofType => "supported types are 0 to 4 (WinningPoSt) and 10 to 14 (WindowPoSt V1_1)",
+            Self::UnsupportedProofType => {
+                "supported types are 0 to 4 (WinningPoSt) and 10 to 14 (WindowPoSt V1_1)"
+            }
             Self::BadRandomness => {
                 "send 64 hexadecimal characters with the two top bits of byte 31 cleared"
             }
@@ -92,11 +94,13 @@ impl Code {
             Self::KeyRefused => {
                 "fetch the published file again; test keys need --test-params and a folder of their own"
             }
-            Self::BadParams => "check that the disk is readable and run `poster-node params verify`; fetch or generate a damaged file again",
-            Self::ProofFailed => "see the reason; check free memory and run `poster-node params verify`",
-            Self::Panic => {
-                "the worker is still usable; report this if it happens again"
+            Self::BadParams => {
+                "check that the disk is readable and run `poster-node params verify`; fetch or generate a damaged file again"
             }
+            Self::ProofFailed => {
+                "see the reason; check free memory and run `poster-node params verify`"
+            }
+            Self::Panic => "the worker is still usable; report this if it happens again",
             Self::NoGpu | Self::GpuFallback => {
                 "check the driver (nvidia-smi or clinfo, kernel log) and other users of the GPU; the worker retries the GPU when it restarts"
             }

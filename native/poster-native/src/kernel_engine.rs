@@ -2,11 +2,11 @@
 //! job while the GPU is busy.
 
 use post_prover::{Assignment, Circuit, Kernels};
-use proofs_core::{bellperson_kernels, Gpu};
+use proofs_core::{Gpu, bellperson_kernels};
 use serde::{Deserialize, Serialize};
 
 use crate::job_error::JobError;
-use crate::partition::{with_blocks, Partition};
+use crate::partition::{Partition, with_blocks};
 
 /// CUDA's texts for the errors 2, 46, 214 and 999, which sppark quotes. Other kernels would meet the same error.
 const DEVICE_ERRORS: [&str; 4] = [

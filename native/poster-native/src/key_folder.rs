@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use frames::limits::VERIFYING_KEY_BYTES_MAX;
-use frames::{to_hex, ProofType};
+use frames::{ProofType, to_hex};
 use proofs_core::{
-    parameter_stem, published_digest, published_name, verifying_key_len, Digest, MappedParameters,
-    VerifyingKey,
+    Digest, MappedParameters, VerifyingKey, parameter_stem, published_digest, published_name,
+    verifying_key_len,
 };
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Failure;

@@ -5,7 +5,7 @@ use std::process;
 use std::sync::{Mutex, PoisonError};
 
 use frames::write_frame;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::job_error::JobError;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use frames::ProofType;
 use post_prover::{Arithmetic, Circuit, Memory, Options, Prover};
-use proofs_core::{guarded, Gpu};
+use proofs_core::{Gpu, guarded};
 
 use crate::arguments::Arguments;
 use crate::error::Failure;

@@ -1,6 +1,6 @@
 //! The input of one proof, which every engine takes.
 
-use frames::{challenges, parse_vanilla, Expected, PostKind, ProofType, Randomness, Sector};
+use frames::{Expected, PostKind, ProofType, Randomness, Sector, challenges, parse_vanilla};
 use post_prover::{Block, Circuit, ProveError};
 
 use crate::job_error::{Code, JobError};

@@ -1,7 +1,7 @@
 //! Parses the fields that all modes' requests share.
 
 use frames::limits::INTEGER_MAX;
-use frames::{parse_sector_list, ProofType, Randomness, Sector};
+use frames::{ProofType, Randomness, Sector, parse_sector_list};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 

@@ -4,9 +4,9 @@ use std::io;
 use std::process::{self, ExitCode};
 use std::sync::Arc;
 
-use frames::{read_frame, Frame};
-use proofs_core::{apply_settings, start_threads, Settings, CRATES};
-use serde_json::{json, Map, Value};
+use frames::{Frame, read_frame};
+use proofs_core::{CRATES, Settings, apply_settings, start_threads};
+use serde_json::{Map, Value, json};
 
 use crate::arguments::Arguments;
 use crate::error::Failure;

@@ -1,7 +1,7 @@
 //! Operating system helpers.
 
 use std::fs;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process;
 use std::sync::{Mutex, MutexGuard};
 use std::thread;

@@ -4,17 +4,17 @@ mod common;
 
 use std::fs;
 use std::io::Write;
-use std::os::unix::fs::{symlink, PermissionsExt};
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use common::{open_all, request, seal, text, vanilla_len, with, Client, WINDOW};
-use frames::{encode_sector_list, read_frame, write_frame, Sector};
-use serde_json::{json, Value};
+use common::{Client, WINDOW, open_all, request, seal, text, vanilla_len, with};
+use frames::{Sector, encode_sector_list, read_frame, write_frame};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 struct Setup {
@@ -123,10 +123,12 @@ fn bad_proofs_are_named_and_not_written() {
     assert_eq!(client.next()["code"], "not-asked");
     client.send(json!({"type": "end", "job": 1}), &[]);
     assert_eq!(client.next()["good"], 0);
-    assert!(fs::read(setup.spool())
-        .unwrap()
-        .iter()
-        .all(|byte| *byte == 0));
+    assert!(
+        fs::read(setup.spool())
+            .unwrap()
+            .iter()
+            .all(|byte| *byte == 0)
+    );
     client.send(blob(4), good);
     assert_eq!(client.next()["ok"], true);
     client.send(blob(4), good);

@@ -6,8 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use common::setup::Setup;
-use common::{text, Client};
-use serde_json::{json, Value};
+use common::{Client, text};
+use serde_json::{Value, json};
 
 /// Proves the partition and verifies the proof. Returns the response header, and the engines that the phases reported.
 fn prove_with_engines(setup: &Setup, engine: &str) -> (Value, Vec<Value>) {
@@ -94,10 +94,12 @@ fn auto_is_ours_from_the_first_proof_and_a_failure_costs_one_job() {
         .collect();
     engines.dedup();
     assert_eq!(engines, ["own", "stock"]);
-    assert!(answer["alarm"]
-        .as_str()
-        .unwrap()
-        .contains("does not verify"));
+    assert!(
+        answer["alarm"]
+            .as_str()
+            .unwrap()
+            .contains("does not verify")
+    );
     swap_last_points(&key);
     assert_eq!(run(&setup, &mut prover, &[]).0["engine"], "own");
     prover.finish();

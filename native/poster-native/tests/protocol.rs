@@ -9,9 +9,9 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use common::{params, text, vectors, Client};
-use frames::{read_frame, Frame};
-use serde_json::{json, Value};
+use common::{Client, params, text, vectors};
+use frames::{Frame, read_frame};
+use serde_json::{Value, json};
 
 const SOON: Duration = Duration::from_secs(10);
 
@@ -76,9 +76,11 @@ fn unreadable_streams_end_with_fatal() {
             let fatal = client.next();
             assert_eq!(fatal["type"], "fatal", "{} {code}", words[0]);
             assert_eq!(fatal["code"], *code, "{fatal}");
-            assert!(fatal["advice"]
-                .as_str()
-                .is_some_and(|text| !text.is_empty()));
+            assert!(
+                fatal["advice"]
+                    .as_str()
+                    .is_some_and(|text| !text.is_empty())
+            );
             assert_eq!(client.wait(SOON).code(), Some(2));
         }
     }

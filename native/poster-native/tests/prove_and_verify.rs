@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::{
-    open_all, params, request, seal, spool, text, vector_json, vectors, with, Client, WINDOW,
-    WINNING,
+    Client, WINDOW, WINNING, open_all, params, request, seal, spool, text, vector_json, vectors,
+    with,
 };
-use frames::{encode_sector_list, from_hex, Sector};
-use serde_json::{json, Value};
+use frames::{Sector, encode_sector_list, from_hex};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 struct Setup {

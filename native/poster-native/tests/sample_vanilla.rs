@@ -4,9 +4,9 @@ mod common;
 
 use std::fs;
 
-use common::{command, params, sector, text, vanilla_len, with, Client, WINDOW};
-use frames::{encode_sector_list, Sector};
-use serde_json::{json, Value};
+use common::{Client, WINDOW, command, params, sector, text, vanilla_len, with};
+use frames::{Sector, encode_sector_list};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 struct Sample {

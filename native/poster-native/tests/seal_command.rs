@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::thread;
 
-use common::{command, open_all, seal, text, WINDOW};
+use common::{WINDOW, command, open_all, seal, text};
 use frames::Sector;
 
 fn replica(folder: &Path, n: u64) -> Vec<u8> {

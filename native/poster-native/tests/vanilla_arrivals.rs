@@ -7,8 +7,8 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use common::{request, seal, text, Client, MINER, WINDOW};
-use frames::{encode_sector_list, Sector};
+use common::{Client, MINER, WINDOW, request, seal, text};
+use frames::{Sector, encode_sector_list};
 use serde_json::json;
 
 /// The file that each failed sector is waiting for, relative to the storage path. It is empty if there is none.

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use common::{
-    open_all, recorded_sectors, request, seal, text, vanilla_len, vectors, with, Client, MINER,
-    RANDOMNESS, WINDOW, WINNING,
+    Client, MINER, RANDOMNESS, WINDOW, WINNING, open_all, recorded_sectors, request, seal, text,
+    vanilla_len, vectors, with,
 };
 use frames::limits::{CANDIDATES_MAX, STUCK_READS_MAX};
-use frames::{encode_sector_list, Sector};
-use serde_json::{json, Value};
+use frames::{Sector, encode_sector_list};
+use serde_json::{Value, json};
 
 /// Requests vanilla proofs and returns the code of each failure.
 fn failures(storage: &[&Path], sectors: &[Sector]) -> BTreeMap<u64, String> {

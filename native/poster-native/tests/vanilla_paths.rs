@@ -5,9 +5,9 @@ mod common;
 use std::fs;
 use std::path::Path;
 
-use common::{request, seal, text, Client, MINER, WINDOW};
+use common::{Client, MINER, WINDOW, request, seal, text};
 use frames::encode_sector_list;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// The header of a first scan, for `count` empty mount points whose paths have 100 characters.
 fn scan_unmounted(count: usize) -> Value {

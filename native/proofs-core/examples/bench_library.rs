@@ -8,9 +8,9 @@ use std::path::Path;
 use std::time::Instant;
 
 use filecoin_proofs::types::PrivateReplicaInfo;
-use filecoin_proofs::{generate_single_vanilla_proof, SectorShapeSub8};
+use filecoin_proofs::{SectorShapeSub8, generate_single_vanilla_proof};
 use filecoin_proofs_api::RegisteredPoStProof::StackedDrgWindow32GiBV1_2;
-use frames::{challenges, from_hex, ProofType, Randomness};
+use frames::{ProofType, Randomness, challenges, from_hex};
 use rayon::prelude::*;
 
 fn main() -> anyhow::Result<()> {

@@ -23,20 +23,20 @@ mod tree_reader;
 mod vanilla;
 mod verify;
 
-pub use device::{bellperson_kernels, gpus, Gpu, HAS_GPU_CODE};
+pub use device::{Gpu, HAS_GPU_CODE, bellperson_kernels, gpus};
 pub use error::CoreError;
-pub use library::{guarded, CRATES};
+pub use library::{CRATES, guarded};
 pub use parameters::{
-    generate_parameters, parameter_stem, parameters_len, verifying_key_len, MappedParameters,
+    MappedParameters, generate_parameters, parameter_stem, parameters_len, verifying_key_len,
 };
-pub use poseidon::{check_merkle, comm_r, warm_up, MerkleError};
-pub use prove::{PartitionCircuit, PROOF_BYTES};
-pub use published::{published_digest, published_name, Digest, Digester};
+pub use poseidon::{MerkleError, check_merkle, comm_r, warm_up};
+pub use prove::{PROOF_BYTES, PartitionCircuit};
+pub use published::{Digest, Digester, published_digest, published_name};
 pub use read_plan::{PlannedRead, SectorFile};
 pub use sample::sample_vanilla;
-pub use seal::{seal_sector, update_sector, SealRequest, UpdateRequest};
-pub use sector_files::{discarded_rows, rows_of_length, tree_files, VanillaRequest};
-pub use settings::{apply_settings, set_variable, start_prover_threads, start_threads, Settings};
+pub use seal::{SealRequest, UpdateRequest, seal_sector, update_sector};
+pub use sector_files::{VanillaRequest, discarded_rows, rows_of_length, tree_files};
+pub use settings::{Settings, apply_settings, set_variable, start_prover_threads, start_threads};
 pub use tree_reader::{Nodes, TreeReader};
-pub use vanilla::{generate_vanilla, CORRUPT};
-pub use verify::{verify_proof, VerifyingKey};
+pub use vanilla::{CORRUPT, generate_vanilla};
+pub use verify::{VerifyingKey, verify_proof};

@@ -1,7 +1,7 @@
 //! Versions of the proving libraries, and panic handling for calls into them.
 
 use std::any::Any;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::CoreError;
 

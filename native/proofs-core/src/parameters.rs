@@ -7,8 +7,8 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
-use anyhow::{ensure, Context};
-use bellperson::groth16::{generate_random_parameters, MappedParameters as Mapped, Parameters};
+use anyhow::{Context, ensure};
+use bellperson::groth16::{MappedParameters as Mapped, Parameters, generate_random_parameters};
 use blstrs::Bls12;
 use filecoin_proofs::MerkleTreeTrait;
 use frames::{PostKind, ProofType};
@@ -19,7 +19,7 @@ use storage_proofs_core::parameter_cache::VERSION;
 use storage_proofs_post::fallback::FallbackPoStCompound;
 
 use crate::tree::{post_config, public_params, with_tree};
-use crate::{guarded, CoreError};
+use crate::{CoreError, guarded};
 
 /// The published file name without its extension: `v28-proof-of-spacetime-fallback-…`.
 pub fn parameter_stem(proof_type: ProofType) -> Result<String, CoreError> {

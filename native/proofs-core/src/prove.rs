@@ -4,12 +4,12 @@
 //! Unlike them, it keeps the parameters mapped, exposes separate phases and skips the Merkle check that `check` mode
 //! has already done.
 
-use anyhow::{ensure, Context};
+use anyhow::{Context, ensure};
 use bellperson::groth16::create_proof_batch_in_priority;
 use blstrs::{Bls12, Scalar};
 use ff::{Field, PrimeField};
-use filecoin_hashers::poseidon::PoseidonDomain;
 use filecoin_hashers::Domain;
+use filecoin_hashers::poseidon::PoseidonDomain;
 use filecoin_proofs::{
     FallbackPoStSectorProof, MerkleTreeTrait, SectorShapeBase, SectorShapeSub8, SectorShapeTop2,
 };
@@ -21,7 +21,7 @@ use storage_proofs_post::fallback::{
 };
 
 use crate::tree::{prover_id, public_params};
-use crate::{guarded, CoreError, MappedParameters};
+use crate::{CoreError, MappedParameters, guarded};
 
 /// Bytes of the proof of one partition.
 pub const PROOF_BYTES: usize = 192;

@@ -1,7 +1,7 @@
 //! Digests of the published parameter files, from `parameters.json` in rust-fil-proofs.
 
 use frames::to_hex;
-use storage_proofs_core::parameter_cache::{get_parameter_data_from_id, PARAMETERS};
+use storage_proofs_core::parameter_cache::{PARAMETERS, get_parameter_data_from_id};
 
 /// First 16 bytes of BLAKE2b-512 in hexadecimal: the form of `parameters.json`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use frames::limits::{READ_BYTES_MAX, READ_GAP_BYTES_MAX};
 use frames::Shape;
+use frames::limits::{READ_BYTES_MAX, READ_GAP_BYTES_MAX};
 
 /// One run of leaves spans at most this many levels (128 KiB), however many rows were discarded.
 pub(crate) const RUN_LEVELS_MAX: usize = 4;
@@ -103,7 +103,7 @@ fn runs(shape: Shape, discarded: usize, challenges: &[u64]) -> BTreeSet<Run> {
 
 #[cfg(test)]
 mod tests {
-    use frames::{challenges, ProofType, Randomness};
+    use frames::{ProofType, Randomness, challenges};
 
     use super::*;
 

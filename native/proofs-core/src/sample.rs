@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
-use frames::{challenges, ProofType, Randomness, Sector, Word};
+use frames::{ProofType, Randomness, Sector, Word, challenges};
 use neptune::Poseidon;
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
@@ -122,7 +122,7 @@ fn put(bytes: &mut Vec<u8>, number: u64) {
 mod tests {
     use super::*;
     use crate::check_merkle;
-    use frames::{parse_vanilla, Expected};
+    use frames::{Expected, parse_vanilla};
 
     #[test]
     fn a_sample_passes_the_check_of_every_type() {

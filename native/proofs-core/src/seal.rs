@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use anyhow::{bail, Context};
+use anyhow::{Context, bail};
 use filecoin_proofs::{
-    add_piece, encode_into, seal_pre_commit_phase1, seal_pre_commit_phase2, PoRepConfig,
-    SectorShapeBase, SectorUpdateConfig, UnpaddedBytesAmount,
+    PoRepConfig, SectorShapeBase, SectorUpdateConfig, UnpaddedBytesAmount, add_piece, encode_into,
+    seal_pre_commit_phase1, seal_pre_commit_phase2,
 };
 use frames::{SectorSize, Word};
 use storage_proofs_core::api_version::ApiVersion;
 
 use crate::tree::prover_id;
-use crate::{guarded, CoreError};
+use crate::{CoreError, guarded};
 
 /// A committed-capacity sector to seal.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,7 @@ use std::path::Path;
 use ec_gpu_gen::threadpool::THREAD_POOL;
 use rayon::ThreadPoolBuilder;
 
-use crate::{guarded, CoreError};
+use crate::{CoreError, guarded};
 
 /// Must be applied before the first library call.
 #[derive(Clone, Copy, Debug)]

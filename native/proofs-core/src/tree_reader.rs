@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use frames::{parse_vanilla, Expected, ProofType, Sector, Word};
+use frames::{Expected, ProofType, Sector, Word, parse_vanilla};
 
 use crate::poseidon::{check_merkle, hash_nodes};
-use crate::read_plan::{plan_reads, PlannedRead, RUN_LEVELS_MAX};
+use crate::read_plan::{PlannedRead, RUN_LEVELS_MAX, plan_reads};
 use crate::sample::encode_vanilla;
 
 /// Nodes of the tree, as level, index and value.

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use anyhow::Context;
 
-use crate::sector_files::{discarded_rows, tree_files, VanillaRequest};
-use crate::{guarded, CoreError, SectorFile, TreeReader};
+use crate::sector_files::{VanillaRequest, discarded_rows, tree_files};
+use crate::{CoreError, SectorFile, TreeReader, guarded};
 
 /// Why a complete sector has no valid proof.
 pub const CORRUPT: &str = "the replica or its tree is corrupt";

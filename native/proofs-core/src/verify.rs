@@ -4,8 +4,8 @@ use anyhow::ensure;
 use bellperson::groth16::{self, Proof};
 use blstrs::{Bls12, G1Projective, G2Prepared, Gt, Scalar};
 use ff::Field;
-use filecoin_hashers::poseidon::PoseidonDomain;
 use filecoin_hashers::Domain;
+use filecoin_hashers::poseidon::PoseidonDomain;
 use filecoin_proofs::MerkleTreeTrait;
 use frames::{PostKind, ProofType, Randomness, Sector};
 use group::Curve;
@@ -14,7 +14,7 @@ use storage_proofs_core::compound_proof::{self, CompoundProof};
 use storage_proofs_post::fallback::{FallbackPoStCompound, PublicInputs, PublicSector};
 
 use crate::tree::{prover_id, setup_params, with_tree};
-use crate::{guarded, CoreError};
+use crate::{CoreError, guarded};
 
 /// A parsed and prepared verifying key.
 ///
@@ -145,8 +145,8 @@ mod tests {
         create_random_proof, generate_random_parameters, prepare_verifying_key,
     };
     use bellperson::{Circuit, ConstraintSystem, SynthesisError};
-    use rand::rngs::StdRng;
     use rand::SeedableRng;
+    use rand::rngs::StdRng;
 
     use super::*;
 

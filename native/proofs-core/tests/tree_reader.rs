@@ -12,18 +12,18 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use blstrs::Scalar;
-use common::{mutate, Random};
+use common::{Random, mutate};
 use ff::{Field, PrimeField};
 use filecoin_proofs::types::PrivateReplicaInfo;
-use filecoin_proofs::{generate_single_vanilla_proof, MerkleTreeTrait};
+use filecoin_proofs::{MerkleTreeTrait, generate_single_vanilla_proof};
 use filecoin_proofs::{SectorShapeBase, SectorShapeSub8, SectorShapeTop2};
 use filecoin_proofs_api::RegisteredPoStProof::{self, *};
 use frames::{
-    challenges, parse_vanilla, Expected, PostKind, ProofType, Randomness, Sector, SectorSize,
+    Expected, PostKind, ProofType, Randomness, Sector, SectorSize, challenges, parse_vanilla,
 };
 use post_prover::hash_children;
-use proofs_core::{check_merkle, comm_r, generate_vanilla, tree_files, VanillaRequest, CORRUPT};
-use proofs_core::{seal_sector, update_sector, SealRequest, UpdateRequest};
+use proofs_core::{CORRUPT, VanillaRequest, check_merkle, comm_r, generate_vanilla, tree_files};
+use proofs_core::{SealRequest, UpdateRequest, seal_sector, update_sector};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 

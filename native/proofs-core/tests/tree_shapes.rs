@@ -2,12 +2,12 @@
 
 use filecoin_hashers::poseidon::PoseidonHasher;
 use filecoin_hashers::{Domain, HashFunction, Hasher};
-use frames::{parse_vanilla, Expected, Layout, Sector, Shape, VanillaError};
+use frames::{Expected, Layout, Sector, Shape, VanillaError, parse_vanilla};
 use generic_array::typenum::{U0, U2, U8};
 use proofs_core::check_merkle;
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
-use storage_proofs_core::merkle::{generate_tree, DiskTree, MerkleProofTrait, MerkleTreeTrait};
+use storage_proofs_core::merkle::{DiskTree, MerkleProofTrait, MerkleTreeTrait, generate_tree};
 
 type Single = DiskTree<PoseidonHasher, U8, U0, U0>;
 type Sub = DiskTree<PoseidonHasher, U8, U8, U0>;

@@ -3,11 +3,11 @@
 #[path = "../../frames/tests/common/mod.rs"]
 mod common;
 
-use common::{mutate, vectors, Random, Recorded};
+use common::{Random, Recorded, mutate, vectors};
 use filecoin_proofs_api::post::generate_fallback_sector_challenges;
 use filecoin_proofs_api::{RegisteredPoStProof, SectorId};
-use frames::{challenges, parse_vanilla, ProofType, Randomness};
-use proofs_core::{check_merkle, generate_vanilla, CoreError, MerkleError, VanillaRequest};
+use frames::{ProofType, Randomness, challenges, parse_vanilla};
+use proofs_core::{CoreError, MerkleError, VanillaRequest, check_merkle, generate_vanilla};
 
 const ROUNDS: usize = 6_000;
 

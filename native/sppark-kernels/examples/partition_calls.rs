@@ -3,7 +3,7 @@
 //! sppark's launches and allocations depend only on the sizes. `test/gpu/full-partition.test.ts` checks them on an emulated
 //! card that executes nothing, so the data is never touched and takes no memory.
 
-use std::alloc::{alloc_zeroed, Layout};
+use std::alloc::{Layout, alloc_zeroed};
 use std::env;
 
 use blstrs::{G1Affine, G2Affine, Scalar};

@@ -1,7 +1,7 @@
 //! Asks NVIDIA's driver for its version, and why it offers no device. rust-gpu-tools only logs that error, and turns every
 //! code above 801 into "unknown error". That includes a version mismatch.
 
-use std::ffi::{c_char, c_int, c_uint, c_void, CStr};
+use std::ffi::{CStr, c_char, c_int, c_uint, c_void};
 use std::ptr;
 
 // The worker links libcuda through bellperson.

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use blstrs::Scalar;
 use ff::Field;
-use post_prover::{FixedBase, SetupPoint, G1};
+use post_prover::{FixedBase, G1, SetupPoint};
 
 use crate::matrices::Matrices;
 

@@ -17,14 +17,14 @@ use std::sync::Mutex;
 
 use blstrs::Scalar;
 use ff::Field;
-use post_prover::{Circuit, FixedBase, SetupPoint, G1, G2};
+use post_prover::{Circuit, FixedBase, G1, G2, SetupPoint};
 use rayon::prelude::*;
 
 use a_query::AQuery;
 use lagrange::Lagrange;
 use matrices::{Column, Matrices};
 pub use secrets::Secrets;
-use secrets::{inverse, TAU_ORDER};
+use secrets::{TAU_ORDER, inverse};
 
 /// Point sizes of the queries h, l, a, b_g1 and b_g2, in file order.
 const POINT_BYTES: [usize; 5] = [96, 96, 96, 96, 192];

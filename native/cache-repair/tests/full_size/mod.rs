@@ -6,7 +6,7 @@ use std::iter::successors;
 use std::time::Duration;
 
 use blstrs::Scalar;
-use cache_repair::{repair, Bounded, Event, PAux, Request, SectorId, Trees};
+use cache_repair::{Bounded, Event, PAux, Request, SectorId, Trees, repair};
 use ff::{Field, PrimeField};
 use frames::SectorSize;
 use post_prover::hash_children;

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use frames::{challenges, from_hex, Expected, ProofType, Randomness, Sector};
+use frames::{Expected, ProofType, Randomness, Sector, challenges, from_hex};
 
 /// SplitMix64, for reproducible tests.
 pub struct Random(pub u64);

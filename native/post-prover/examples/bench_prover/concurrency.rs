@@ -6,12 +6,12 @@
 //! `serialPercent` is an upper bound: all CPU time of the calling thread, plus all that is spent while one thread is runnable.
 //! `speedUp` is the CPU time divided by the time that the proof would take with a core for each thread.
 
-use std::fs::{read_dir, DirEntry, File};
+use std::fs::{DirEntry, File, read_dir};
 use std::io::Read;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::stopwatch::{cpu_ms, rounded, thread_cpu_ms};
 

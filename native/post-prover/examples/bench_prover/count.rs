@@ -4,11 +4,11 @@
 use blst::{blst_p1, blst_p2};
 use blstrs::{G1Affine, G2Affine, Scalar};
 use post_prover::{
-    Assignment, Circuit, Exponent, Fft, Kernels, Memory, Options, Padding, Prover, Windows, G1, G2,
+    Assignment, Circuit, Exponent, Fft, G1, G2, Kernels, Memory, Options, Padding, Prover, Windows,
 };
 use serde_json::json;
 
-use crate::common::{comparable, Sample};
+use crate::common::{Sample, comparable};
 use crate::stopwatch::rounded;
 
 const WINDOW_POST_32_GIB: u64 = 13;

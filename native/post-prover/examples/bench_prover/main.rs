@@ -36,9 +36,9 @@ mod stopwatch;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use common::{comparable, mapped, shape, Sample};
+use common::{Sample, comparable, mapped, shape};
 use post_prover::{Arithmetic, Circuit, Memory, Padding, Phase, Prover};
-use stopwatch::{cores, cpu_ms, median, rounded as round, Cost, Stopwatch};
+use stopwatch::{Cost, Stopwatch, cores, cpu_ms, median, rounded as round};
 
 fn main() {
     let mut options = Options::parse();

@@ -6,11 +6,11 @@ use std::sync::Mutex;
 use std::thread;
 
 use post_prover::Arithmetic;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use crate::common::{comparable, mapped, Sample};
-use crate::stopwatch::{cores, median, rounded, Cost, Stopwatch};
-use crate::{concurrency, evict, open, own_proof, peak_mb, run_child, warm, Options, PHASES};
+use crate::common::{Sample, comparable, mapped};
+use crate::stopwatch::{Cost, Stopwatch, cores, median, rounded};
+use crate::{Options, PHASES, concurrency, evict, open, own_proof, peak_mb, run_child, warm};
 
 /// Prints a JSON line for each proof, and then the summary. Returns whether all proofs are equal and verify.
 pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Option<f64>) -> bool {

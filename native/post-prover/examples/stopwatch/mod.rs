@@ -4,7 +4,7 @@
 
 use std::time::Instant;
 
-use rustix::time::{clock_gettime, ClockId};
+use rustix::time::{ClockId, clock_gettime};
 
 #[derive(Clone, Copy, Default)]
 pub struct Cost {

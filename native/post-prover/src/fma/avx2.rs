@@ -36,7 +36,7 @@ mod points;
 #[path = "scalars.rs"]
 mod scalars;
 
-use field::{product_into, reduce_into, Elements};
+use field::{Elements, product_into, reduce_into};
 pub(crate) use {points::FmaG1 as G1, points::FmaG2 as G2, scalars::FmaScalars as Scalars};
 
 const WIDTH: usize = 4;

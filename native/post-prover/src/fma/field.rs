@@ -8,9 +8,9 @@
 
 use std::arch::asm;
 use std::array::from_fn;
-use std::mem::{transmute, MaybeUninit};
+use std::mem::{MaybeUninit, transmute};
 
-use super::{self as v, Doubles, Words, WIDTH};
+use super::{self as v, Doubles, WIDTH, Words};
 use crate::lanes::unroll;
 
 /// The number of elements in [`Elements`].

@@ -2,9 +2,9 @@
 
 use std::arch::x86_64::_mm_setr_epi8;
 
-use super::field::{biased, difference, normalize, splat, Elements, INTEGER};
+use super::field::{Elements, INTEGER, biased, difference, normalize, splat};
 use super::{self as v, WIDTH};
-use crate::lanes::{sources, targets, unroll, Addition};
+use crate::lanes::{Addition, sources, targets, unroll};
 
 /// Loads the element with this index from the point of each lane. The limbs range from 0 to 2^48 - 1.
 #[inline(always)]

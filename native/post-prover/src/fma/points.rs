@@ -7,14 +7,14 @@ use std::mem::MaybeUninit;
 use blst::blst_fp;
 
 use super::field::{
-    balance, difference, multiply, product, product_into, reduce, reduce_into, signed_difference,
-    square, sum, Elements, LANES,
+    Elements, LANES, balance, difference, multiply, product, product_into, reduce, reduce_into,
+    signed_difference, square, sum,
 };
 use super::packing::{load, load_difference, store};
 use super::{add, sub};
 use crate::base_field::reduce_fully as export;
 use crate::group::{G1, G2};
-use crate::lanes::{negative_lanes, sources, targets, vector_lanes, Addition};
+use crate::lanes::{Addition, negative_lanes, sources, targets, vector_lanes};
 
 vector_lanes!(
     /// Coordinates of G1.

@@ -8,10 +8,10 @@ use std::mem::MaybeUninit;
 
 use blstrs::Scalar;
 
-use super::field::{biased, difference, multiply, normalize, splat, sum, Elements, INTEGER, LANES};
-use super::{self as v, Words, WIDTH};
-use crate::lanes::{unroll, ScalarLanes};
-use crate::scalar::{subtract, MODULUS};
+use super::field::{Elements, INTEGER, LANES, biased, difference, multiply, normalize, splat, sum};
+use super::{self as v, WIDTH, Words};
+use crate::lanes::{ScalarLanes, unroll};
+use crate::scalar::{MODULUS, subtract};
 
 const LIMBS: usize = 6;
 const BITS: usize = 44;

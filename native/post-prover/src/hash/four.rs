@@ -17,7 +17,7 @@ use filecoin_hashers::POSEIDON_CONSTANTS_8;
 use frames::Word;
 
 use super::DENOMINATOR;
-use crate::scalar::{subtract, MODULUS};
+use crate::scalar::{MODULUS, subtract};
 
 const WIDTH: usize = 9;
 const LIMBS: usize = 9;

@@ -1,6 +1,6 @@
 //! Moves field elements between their words in memory and limbs.
 
-use super::field::{Elements, Field, BITS, MASK, WIDTH};
+use super::field::{BITS, Elements, Field, MASK, WIDTH};
 use super::intrinsics::*;
 use crate::lanes::unroll;
 

@@ -5,14 +5,14 @@
 use blst::blst_fp;
 
 use super::field::{
-    carry, difference, normalize, product, reduce_once, reduced_product, square, sum, with_signs,
-    Elements, LANES,
+    Elements, LANES, carry, difference, normalize, product, reduce_once, reduced_product, square,
+    sum, with_signs,
 };
 use super::packing::{load, store};
 use crate::base_field::ONE;
 use crate::group::{G1, G2};
 use crate::ifma::{export, import};
-use crate::lanes::{negative_lanes, sources, targets, unroll, vector_lanes, Addition};
+use crate::lanes::{Addition, negative_lanes, sources, targets, unroll, vector_lanes};
 
 vector_lanes!(
     /// Coordinates of G1.

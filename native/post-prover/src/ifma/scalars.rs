@@ -6,7 +6,7 @@
 use blstrs::Scalar;
 
 use super::field::{
-    carry, difference, normalize, product, reduce_once, reduced_product, sum, Elements, BITS, LANES,
+    BITS, Elements, LANES, carry, difference, normalize, product, reduce_once, reduced_product, sum,
 };
 use super::packing::{load, store};
 use crate::lanes::ScalarLanes;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use bellperson::groth16::{
-    create_proof_batch, prepare_verifying_key, verify_proof, MappedParameters,
-    Parameters as StockParameters, VerifyingKey,
+    MappedParameters, Parameters as StockParameters, VerifyingKey, create_proof_batch,
+    prepare_verifying_key, verify_proof,
 };
 use blstrs::{Bls12, Scalar};
 use ff::{Field, PrimeField};
@@ -18,7 +18,7 @@ use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use filecoin_proofs::{
     FallbackPoStSectorProof, MerkleTreeTrait, SectorShapeBase, SectorShapeSub8, SectorShapeTop2,
 };
-use frames::{parse_vanilla, Expected, Layout, Sector, Shape, Vanilla, Word};
+use frames::{Expected, Layout, Sector, Shape, Vanilla, Word, parse_vanilla};
 use neptune::Poseidon;
 use post_prover::{Block, Circuit, Padding, ProveError, Prover, Randomisers};
 use rand::{Rng, SeedableRng};

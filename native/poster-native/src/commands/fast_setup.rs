@@ -9,7 +9,7 @@ use frames::ProofType;
 use post_prover::Circuit;
 use proofs_core::parameter_stem;
 use serde_json::json;
-use test_setup::{file_bytes, memory_bytes, Setup};
+use test_setup::{Setup, file_bytes, memory_bytes};
 
 use super::params_output::{print_event, write_file};
 use super::print;
@@ -124,7 +124,9 @@ fn check_resources(
             let [needed, available] = [needed, available].map(|bytes| bytes as f64 / 1e9);
             return Err(Failure {
                 code,
-                reason: format!("the setup needs {needed:.2} GB of {resource}, but only {available:.2} GB is available"),
+                reason: format!(
+                    "the setup needs {needed:.2} GB of {resource}, but only {available:.2} GB is available"
+                ),
                 advice: "free the missing amount, choose a smaller --size, or use --vk-only",
             });
         }
@@ -147,8 +149,8 @@ fn available_memory() -> Option<u64> {
 
 /// Allocates the file's space, so that other writers cannot use it up during a long run. Not every file system supports this.
 fn reserve(file: &File, bytes: u64) -> io::Result<()> {
-    use rustix::fs::{fallocate, FallocateFlags};
-    use rustix::io::{retry_on_intr, Errno};
+    use rustix::fs::{FallocateFlags, fallocate};
+    use rustix::io::{Errno, retry_on_intr};
     match retry_on_intr(|| fallocate(file, FallocateFlags::empty(), 0, bytes)) {
         Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => Ok(()),
         result => Ok(result?),

@@ -12,7 +12,7 @@ pub mod version;
 
 use std::process::ExitCode;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::system::die_with_parent;

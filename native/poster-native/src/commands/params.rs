@@ -7,8 +7,8 @@ use std::time::Instant;
 
 use frames::{PostKind, ProofType, SectorSize};
 use proofs_core::{
-    apply_settings, generate_parameters, parameter_stem, published_digest, Digest, Digester,
-    Settings,
+    Digest, Digester, Settings, apply_settings, generate_parameters, parameter_stem,
+    published_digest,
 };
 use serde_json::json;
 
@@ -17,7 +17,7 @@ use super::params_output::{print_event, write_file};
 use super::print;
 use crate::arguments::Arguments;
 use crate::error::Failure;
-use crate::key_folder::{proof_types, KeyFolder};
+use crate::key_folder::{KeyFolder, proof_types};
 
 /// `generate-test …` or `verify …`.
 pub fn run(words: &[String]) -> Result<(), Failure> {

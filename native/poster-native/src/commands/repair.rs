@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cache_repair::{
-    find_p_aux, list_replicas, lower_priority, repair, Bounded, Event, PAux, RepairError, Request,
-    SectorId, Trees,
+    Bounded, Event, PAux, RepairError, Request, SectorId, Trees, find_p_aux, list_replicas,
+    lower_priority, repair,
 };
-use frames::{from_hex, to_hex, ProofType};
-use proofs_core::{apply_settings, start_threads, warm_up, Settings};
-use serde_json::{json, Value};
+use frames::{ProofType, from_hex, to_hex};
+use proofs_core::{Settings, apply_settings, start_threads, warm_up};
+use serde_json::{Value, json};
 
 use super::print;
 use crate::arguments::Arguments;

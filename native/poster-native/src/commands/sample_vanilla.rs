@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use frames::{to_hex, ProofType, Randomness};
+use frames::{ProofType, Randomness, to_hex};
 use proofs_core::sample_vanilla;
 use rayon::prelude::*;
 use serde_json::json;

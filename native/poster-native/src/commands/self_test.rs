@@ -6,21 +6,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use frames::{ProofType, Randomness};
-use post_prover::{Circuit, Memory, Padding, Randomisers, PROOF_BYTES};
-use proofs_core::{sample_vanilla, PartitionCircuit};
+use post_prover::{Circuit, Memory, PROOF_BYTES, Padding, Randomisers};
+use proofs_core::{PartitionCircuit, sample_vanilla};
 use rayon::prelude::*;
 use serde_json::json;
 
 use super::print;
 use crate::error::Failure;
-use crate::gpu_lock::{take_over_locking, GpuLock};
+use crate::gpu_lock::{GpuLock, take_over_locking};
 use crate::job_error::{Code, JobError};
-use crate::kernel_engine::{assign, KernelSet};
+use crate::kernel_engine::{KernelSet, assign};
 use crate::key_folder::KeyFolder;
-use crate::logger::{on_library_line, LibraryLine};
+use crate::logger::{LibraryLine, on_library_line};
 use crate::modes::prove::device::{Devices, Seen};
-use crate::own_engine::{arithmetic, Engine, OpenProver, OwnEngine};
-use crate::partition::{with_blocks, Partition};
+use crate::own_engine::{Engine, OpenProver, OwnEngine, arithmetic};
+use crate::partition::{Partition, with_blocks};
 use crate::resident::prepare;
 
 const RANDOMNESS: [u8; 32] = [0x35; 32];

@@ -1,7 +1,7 @@
 //! `version`: prints the versions of this program and of the proving libraries.
 
 use proofs_core::{CRATES, HAS_GPU_CODE};
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::print;
 use crate::arguments::Arguments;

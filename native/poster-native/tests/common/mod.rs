@@ -10,12 +10,12 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{channel, Receiver, RecvTimeoutError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use frames::{encode_sector_list, from_hex, read_frame, write_frame, Frame, ProofType, Sector};
-use serde_json::{json, Value};
+use frames::{Frame, ProofType, Sector, encode_sector_list, from_hex, read_frame, write_frame};
+use serde_json::{Value, json};
 
 /// No answer of a 2 KiB job takes longer, even on a busy machine.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use frames::{encode_sector_list, Sector};
-use serde_json::{json, Value};
+use frames::{Sector, encode_sector_list};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{open_all, params, request, seal, spool, text, with, Client, WINDOW};
+use super::{Client, WINDOW, open_all, params, request, seal, spool, text, with};
 
 pub struct Setup {
     pub folder: TempDir,

@@ -1,15 +1,15 @@
 //! Runs a script on one deadline of the miner actor's state. The published crate has the state transitions but not the
 //! methods around them, so the script has no callers, epochs or proofs.
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use fil_actor_miner_state::v18 as miner;
-use fil_actors_shared::v18::{runtime::Policy, ActorDowncast, Array};
-use fvm_ipld_bitfield::{json::BitFieldJson, json::BitFieldJsonRef, BitField};
+use fil_actors_shared::v18::{ActorDowncast, Array, runtime::Policy};
+use fvm_ipld_bitfield::{BitField, json::BitFieldJson, json::BitFieldJsonRef};
 use fvm_ipld_blockstore::MemoryBlockstore;
 use fvm_ipld_encoding::{from_slice, to_vec};
 use fvm_shared::{error::ExitCode, sector::SectorSize};
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::params::{Declaration, Posted};
 

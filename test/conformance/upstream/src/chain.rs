@@ -1,13 +1,13 @@
 //! Commitments, randomness, deadline arithmetic, challenges and the network's constants.
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use fil_actor_miner_state::v18 as miner;
 use fil_actors_shared::v18::runtime::{DomainSeparationTag, Policy};
-use filecoin_proofs_api::{post::generate_fallback_sector_challenges, SectorId};
+use filecoin_proofs_api::{SectorId, post::generate_fallback_sector_challenges};
 use fvm_shared::{address::Address, commcid, sector::RegisteredPoStProof};
 use multihash_codetable::{Code, MultihashDigest};
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::json::Hex;
 

@@ -7,11 +7,11 @@ mod json;
 mod message;
 mod params;
 
-use std::io::{stdin, BufRead};
+use std::io::{BufRead, stdin};
 
 use anyhow::Result;
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 #[derive(Deserialize)]
 #[serde(tag = "op", content = "input", rename_all = "kebab-case")]

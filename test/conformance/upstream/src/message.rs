@@ -1,16 +1,16 @@
 //! Addresses, amounts, messages, their CIDs and their signatures.
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use bls_signatures::Serialize as _;
 use cid::Cid;
-use fvm_ipld_encoding::{from_slice, to_vec, DAG_CBOR};
+use fvm_ipld_encoding::{DAG_CBOR, from_slice, to_vec};
 use fvm_shared::address::{Address, Network};
 use fvm_shared::bigint::BigInt;
 use fvm_shared::crypto::signature::{Signature, SignatureType};
 use fvm_shared::{econ::TokenAmount, message::Message};
 use multihash_codetable::{Code, MultihashDigest};
 use serde::{Deserialize, Serialize};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::json::{Base64, Hex};
 use crate::params;

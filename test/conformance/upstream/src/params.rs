@@ -1,12 +1,12 @@
 //! Bitfields and the parameters of the miner actor's methods. Sets travel as Lotus's run lengths, zeros first.
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use fil_actor_miner_state::v18 as miner;
-use fvm_ipld_bitfield::{iter::Ranges, json::BitFieldJson, BitField};
-use fvm_ipld_encoding::{from_slice, to_vec, BytesSer};
+use fvm_ipld_bitfield::{BitField, iter::Ranges, json::BitFieldJson};
+use fvm_ipld_encoding::{BytesSer, from_slice, to_vec};
 use fvm_shared::{randomness::Randomness, sector::PoStProof};
 use serde::{Deserialize, Serialize};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::json::Hex;
 

@@ -11,7 +11,7 @@
 
 use std::arch::asm;
 
-use super::field::{balance_group, splat, Column, Elements, Field};
+use super::field::{Column, Elements, Field, balance_group, splat};
 use super::{self as v, Doubles};
 use crate::lanes::unroll;
 

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use frames::{PostKind, ProofType, SectorSize};
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use crate::error::Failure;
 

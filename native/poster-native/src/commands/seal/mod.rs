@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process;
 
 use frames::limits::OPEN_SECTORS_MAX;
-use frames::{to_hex, SectorSize, Word};
+use frames::{SectorSize, Word, to_hex};
 use proofs_core::{
-    apply_settings, seal_sector, update_sector, SealRequest, Settings, UpdateRequest,
+    SealRequest, Settings, UpdateRequest, apply_settings, seal_sector, update_sector,
 };
 use serde_json::json;
 use sha2::{Digest, Sha256};

@@ -3,14 +3,14 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
-use frames::{challenges, parse_vanilla, to_hex, Expected, ProofType, Randomness, Sector};
+use frames::{Expected, ProofType, Randomness, Sector, challenges, parse_vanilla, to_hex};
 use proofs_core::{check_merkle, comm_r, guarded};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
+use super::Jobs;
 use super::spool::Spool;
 use super::worker::Workers;
-use super::Jobs;
-use crate::output::{shorten, Output};
+use crate::output::{Output, shorten};
 use crate::system::spawn_essential;
 
 /// The challenge and the sectors that the proofs must match.

@@ -11,13 +11,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use frames::limits::OPEN_JOBS_MAX;
 use proofs_core::warm_up;
 use serde::Deserialize;
-use serde_json::{json, Map};
+use serde_json::{Map, json};
 
 use crate::error::Failure;
 use crate::job_error::{Code, JobError};
 use crate::output::Output;
 use crate::request::{self, Request};
-use crate::resident::{prepare, Mode, Refusal, Started};
+use crate::resident::{Mode, Refusal, Started, prepare};
 use job::{Blob, CheckJob, Plan};
 use spool::Spool;
 use worker::Workers;

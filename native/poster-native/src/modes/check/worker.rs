@@ -1,6 +1,6 @@
 //! The checking threads and the short queue in front of them.
 
-use std::sync::mpsc::{sync_channel, Receiver, SyncSender};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 
 use frames::limits::CHECK_QUEUE_PER_THREAD;

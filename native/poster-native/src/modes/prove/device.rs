@@ -4,7 +4,7 @@
 use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use proofs_core::{gpus, Gpu};
+use proofs_core::{Gpu, gpus};
 use serde_json::Value;
 
 use crate::job_error::{Code, JobError};

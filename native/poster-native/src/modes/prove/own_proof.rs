@@ -7,7 +7,7 @@ use crate::gpu_lock::GpuLock;
 use crate::job_error::JobError;
 use crate::kernel_engine::KernelSet;
 use crate::own_engine::OpenProver;
-use crate::partition::{with_blocks, Partition};
+use crate::partition::{Partition, with_blocks};
 
 pub fn on_cpu(open: &OpenProver, job: &Job, vanilla: &[Vec<u8>]) -> Result<Proof, JobError> {
     job.phases.start("circuit");

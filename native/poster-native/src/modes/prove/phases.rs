@@ -1,11 +1,11 @@
 //! Reports the phases and progress of one proof. Every report follows real work.
 
-use std::sync::mpsc::{channel, RecvTimeoutError};
+use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::pause::Pause;
 use crate::output::Output;

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use frames::ProofType;
 use post_prover::{Arithmetic, Assignment, Memory, Proof};
-use proofs_core::{verify_proof, MappedParameters, PartitionCircuit, HAS_GPU_CODE, PROOF_BYTES};
+use proofs_core::{HAS_GPU_CODE, MappedParameters, PROOF_BYTES, PartitionCircuit, verify_proof};
 use serde_json::json;
 
 use super::device::{Devices, Watch};
@@ -23,9 +23,9 @@ use super::queue::{Job, Queue};
 use super::spool::read_vanilla;
 use crate::gpu_lock::GpuLock;
 use crate::job_error::{Code, JobError};
-use crate::kernel_engine::{assign, KernelSet};
+use crate::kernel_engine::{KernelSet, assign};
 use crate::key_folder::KeyFolder;
-use crate::logger::{on_library_line, LibraryLine};
+use crate::logger::{LibraryLine, on_library_line};
 use crate::output::Output;
 use crate::own_engine::{Engine, OpenProver, OwnEngine};
 use crate::system::{lock, peak_rss_mib, spawn_essential};
@@ -83,19 +83,23 @@ impl Prover {
     pub fn start(self, queue: &Arc<Queue>) {
         let (first, queue) = (Arc::new(self), Arc::clone(queue));
         if !first.has_devices() {
-            spawn_essential(move || loop {
-                if let Some(prepared) = first.prepare_next(&queue) {
-                    first.prove_prepared(&queue, prepared);
+            spawn_essential(move || {
+                loop {
+                    if let Some(prepared) = first.prepare_next(&queue) {
+                        first.prove_prepared(&queue, prepared);
+                    }
                 }
             });
             return;
         }
         let (hand_over, taken) = sync_channel(0);
         let (second, second_queue) = (Arc::clone(&first), Arc::clone(&queue));
-        spawn_essential(move || loop {
-            let prepared = first.prepare_next(&queue);
-            if prepared.is_some_and(|prepared| hand_over.send(prepared).is_err()) {
-                return;
+        spawn_essential(move || {
+            loop {
+                let prepared = first.prepare_next(&queue);
+                if prepared.is_some_and(|prepared| hand_over.send(prepared).is_err()) {
+                    return;
+                }
             }
         });
         spawn_essential(move || {

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-use frames::{challenges, parse_vanilla, Expected};
+use frames::{Expected, challenges, parse_vanilla};
 
 use super::queue::Job;
 use crate::job_error::{Code, JobError};

@@ -7,7 +7,7 @@ use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::locate::{sector_names, DIRECTORIES};
+use super::locate::{DIRECTORIES, sector_names};
 
 /// A copy that has written nothing for this long has stopped. It allows for NFS caches and a file server's clock.
 const QUIET: Duration = Duration::from_secs(300);

@@ -21,7 +21,7 @@ const LOCAL: [u32; 6] = [
 pub fn fresh_metadata(path: &Path) -> io::Result<Metadata> {
     #[cfg(target_os = "linux")]
     {
-        use rustix::fs::{statx, AtFlags, StatxFlags, CWD};
+        use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
         use rustix::io::Errno;
         match statx(CWD, path, AtFlags::STATX_FORCE_SYNC, StatxFlags::MTIME) {
             Ok(_) | Err(Errno::NOSYS) => (),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::sector_set::{bits, SectorSet};
+use super::sector_set::{SectorSet, bits};
 use super::storage::Held;
 
 /// Sector numbers per page, so that an offset fits a u16.

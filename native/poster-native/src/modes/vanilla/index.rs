@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use frames::limits::READ_PATIENCE;
 use serde::de::DeserializeOwned;
 
-use super::directory::{stamp_of, Directory, Entries};
-use super::locate::{looks_unmounted, DIRECTORIES, UNMOUNTED};
+use super::directory::{Directory, Entries, stamp_of};
+use super::locate::{DIRECTORIES, UNMOUNTED, looks_unmounted};
 use super::reader::Reader;
 use super::storage::Contents;
 

@@ -275,8 +275,8 @@ fn is_within(at: Option<Instant>, time: Duration) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::mpsc::channel;
     use std::sync::RwLock;
+    use std::sync::mpsc::channel;
 
     use frames::limits::DEPTH_MIN;
 

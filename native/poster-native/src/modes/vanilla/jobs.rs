@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::open::{Outcome, Wanted};
 use crate::job_error::{Code, JobError};
-use crate::output::{shorten, Output};
+use crate::output::{Output, shorten};
 use crate::system::lock;
 
 /// The numbers of the open jobs, and whether each is cancelled. The thread that reads stdin checks them.

@@ -21,14 +21,14 @@ mod sector_set;
 mod speed;
 mod storage;
 
-use std::sync::mpsc::{channel, sync_channel, Sender, SyncSender, TrySendError};
 use std::sync::Arc;
+use std::sync::mpsc::{Sender, SyncSender, TrySendError, channel, sync_channel};
 
-use frames::limits::OPEN_SECTORS_MAX;
 use frames::PostKind;
-use proofs_core::{warm_up, CoreError};
+use frames::limits::OPEN_SECTORS_MAX;
+use proofs_core::{CoreError, warm_up};
 use rayon::ThreadPoolBuilder;
-use rustix::process::{getrlimit, setrlimit, Resource};
+use rustix::process::{Resource, getrlimit, setrlimit};
 use serde::Deserialize;
 use serde_json::Map;
 
@@ -36,7 +36,7 @@ use crate::error::Failure;
 use crate::job_error::{Code, JobError};
 use crate::output::Output;
 use crate::request::{self, Request};
-use crate::resident::{prepare, Mode, Refusal, Started};
+use crate::resident::{Mode, Refusal, Started, prepare};
 use crate::system::spawn_essential;
 use event::Event;
 use jobs::{JobNumbers, Jobs};

@@ -7,17 +7,17 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{channel, Receiver, Sender};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use frames::limits::SECTOR_BYTES_MAX;
-use frames::{challenges, to_hex, PostKind, ProofType, Randomness, Sector, Word};
+use frames::{PostKind, ProofType, Randomness, Sector, Word, challenges, to_hex};
 use proofs_core::{
-    comm_r, rows_of_length, tree_files, Nodes, PlannedRead, SectorFile, TreeReader, CORRUPT,
+    CORRUPT, Nodes, PlannedRead, SectorFile, TreeReader, comm_r, rows_of_length, tree_files,
 };
-use rayon::prelude::*;
 use rayon::ThreadPool;
+use rayon::prelude::*;
 
 use super::failure::{OpenCode, OpenFailure};
 use super::io_queue::{Call, Ticket};

@@ -1,7 +1,7 @@
 //! The storage paths and their problems, as `holdings` frames report them. They are the same for all miners.
 
 use frames::limits::HEADER_BYTES_MAX;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::storage::{Problem, ProblemKind, Storage};
 

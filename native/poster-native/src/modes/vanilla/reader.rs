@@ -1,8 +1,8 @@
 //! The scans' file system calls, with timeouts for disks and mounts that may hang.
 
 use std::path::Path;
-use std::sync::mpsc::{channel, RecvTimeoutError, Sender};
 use std::sync::Arc;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use super::storage::Storage;

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use frames::limits::LOOK_PATIENCE;
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::holdings::{self, Pages};
 use super::index::PathIndex;
-use super::locate::{looks_unmounted, UNMOUNTED};
+use super::locate::{UNMOUNTED, looks_unmounted};
 use super::path_table::PathTable;
-use super::reader::{run_all, Reader};
+use super::reader::{Reader, run_all};
 use super::storage::{Problem, ProblemKind, Storage};
 use crate::system::lock;
 

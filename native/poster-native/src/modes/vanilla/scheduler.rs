@@ -5,15 +5,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
-use std::sync::mpsc::Receiver;
 use std::sync::Arc;
+use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
+use frames::Sector;
 use frames::limits::{
     ANSWER_PATIENCE, LATE_PROOFS_MAX, PATH_THREADS_MIN, READ_PATIENCE, SECTORS_AT_ONCE, STALL,
     STUCK_READS_MAX,
 };
-use frames::Sector;
 
 use super::event::{Event, StepResult};
 use super::failure::OpenFailure;

@@ -16,7 +16,7 @@ use super::arrival::{self, Arrival};
 use super::event::{Event, StepResult};
 use super::failure::{OpenCode, OpenFailure};
 use super::io_queue::{Call, IoQueue, Ticket};
-use super::locate::{entries, looks_unmounted, KINDS, UNMOUNTED};
+use super::locate::{KINDS, UNMOUNTED, entries, looks_unmounted};
 use super::open::{Attempt, Wanted};
 use super::storage::{Source, Storage};
 use crate::system::{lock, spawn_essential};

@@ -11,7 +11,7 @@ use proofs_core::VerifyingKey;
 use serde_json::Value;
 
 use crate::job_error::{Code, JobError};
-use crate::key_folder::{proof_types, KeyFolder};
+use crate::key_folder::{KeyFolder, proof_types};
 
 /// How long the verifier waits for the folder if it has an earlier answer.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -4,25 +4,25 @@ mod keys;
 mod signature;
 
 use std::path::Path;
-use std::sync::mpsc::{sync_channel, SyncSender};
 use std::sync::Arc;
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Instant;
 
 use frames::limits::{PROOF_BYTES_MAX, VERIFY_QUEUE_MAX};
 use frames::{ProofType, Randomness, Sector};
-use proofs_core::{verify_proof, PROOF_BYTES};
+use proofs_core::{PROOF_BYTES, verify_proof};
 use serde::Deserialize;
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use crate::error::Failure;
 use crate::job_error::{Code, JobError};
 use crate::key_folder::KeyFolder;
-use crate::output::{shorten, Output};
+use crate::output::{Output, shorten};
 use crate::request::{self, Request};
-use crate::resident::{prepare, Mode, Refusal, Started};
+use crate::resident::{Mode, Refusal, Started, prepare};
 use crate::system::spawn_essential;
 use keys::Keys;
-use signature::{verify_signature, SignedBytes};
+use signature::{SignedBytes, verify_signature};
 
 struct Verify {
     queue: SyncSender<(u32, Task)>,

@@ -1,8 +1,8 @@
 //! Signatures of chain messages: secp256k1 and BLS, as Filecoin defines them.
 
 use blake2b_simd::Params;
-use blst::min_pk::{PublicKey, Signature as BlsSignature};
 use blst::BLST_ERROR;
+use blst::min_pk::{PublicKey, Signature as BlsSignature};
 use frames::limits::SIGNED_BYTES_MAX;
 use k256::ecdsa::{RecoveryId, Signature as EcdsaSignature, VerifyingKey};
 
@@ -156,8 +156,7 @@ mod tests {
     fn secp256k1() -> SignedBytes {
         let key = SigningKey::from_slice(&[7; 32]).unwrap();
         let message = b"a message".to_vec();
-        let (parsed, recovery) = key
-            .sign_prehash_recoverable(&blake2b(32, &message));
+        let (parsed, recovery) = key.sign_prehash_recoverable(&blake2b(32, &message));
         let mut signature = [0; 65];
         signature[..64].copy_from_slice(&parsed.to_bytes());
         signature[64] = recovery.to_byte();

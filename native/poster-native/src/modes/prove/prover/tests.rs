@@ -4,7 +4,7 @@ use std::env;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use frames::{read_frame, Frame, Randomness, Sector};
+use frames::{Frame, Randomness, Sector, read_frame};
 use proofs_core::sample_vanilla;
 
 use super::super::phases::Phases;
