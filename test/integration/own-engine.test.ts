@@ -28,12 +28,11 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	const shared = await ensureParams();
 	for (const name of [`${STEM}.params`, `${STEM}.vk`]) await copyFile(join(shared, name), join(folder, name));
 	const keys = ['--params', folder, '--test-params'];
-	const decoded = join(folder, 'decoded');
 	const job = await makeSample([native], folder, WINDOW_2KIB, never, 2);
 	assert.equal(new Set(job.statement.sectors.map(({ commR }) => commR)).size, 2);
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', shared, '--test-params'));
 	t.after(() => verifier.close());
-	const child = await nativeChild('prove', ...keys, '--engine', 'auto', '--own-dir', decoded);
+	const child = await nativeChild('prove', ...keys, '--engine', 'auto');
 	const worker = new NativeProverSlot('cpu-0', child, systemClock);
 	t.after(() => worker.close());
 	await worker.gpus();

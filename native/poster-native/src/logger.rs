@@ -108,10 +108,10 @@ impl Log for Logger {
     }
 
     fn log(&self, record: &Record<'_>) {
-        if record.target().starts_with("bellperson::") {
-            if let Some(line) = recognise(record.target(), &record.args().to_string()) {
-                notify(line);
-            }
+        if record.target().starts_with("bellperson::")
+            && let Some(line) = recognise(record.target(), &record.args().to_string())
+        {
+            notify(line);
         }
         if record.level() <= self.level {
             eprintln!("{} {}: {}", record.level(), record.target(), record.args());

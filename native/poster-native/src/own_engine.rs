@@ -123,7 +123,9 @@ impl OwnEngine {
             },
         };
         let open = self.provers.get(&proof_type.number());
-        if let Some(open) = open.filter(|open| open.prover.options() == options) {
+        if let Some(open) = open
+            && open.prover.options() == options
+        {
             return Ok(Arc::clone(open));
         }
         let path = keys.parameters_path(proof_type)?;

@@ -106,11 +106,10 @@ fn auto_is_ours_from_the_first_proof_and_a_failure_costs_one_job() {
 }
 
 #[test]
-fn the_self_test_gets_equal_proofs_and_stores_nothing() {
+fn the_self_test_gets_equal_proofs() {
     let setup = Setup::new();
     let (code, report) = setup.self_test(&[], &[]);
     assert_eq!((code, &report["bitEqual"]), (0, &json!(true)), "{report}");
-    assert!(!setup.own_dir().exists());
 }
 
 #[test]
@@ -124,20 +123,14 @@ fn low_memory_never_runs_the_stock_engine() {
     swap_last_points(&params);
     assert_eq!(run(&setup, &mut prover, &fields).0["engine"], "own");
     prover.finish();
-    assert!(!setup.own_dir().exists());
 }
 
 #[test]
-fn progress_frames_are_sent_only_on_request() {
+fn a_proof_reports_its_progress() {
     let setup = Setup::new();
     let mut prover = setup.prover(&["--engine", "own"], &[]);
-    for fields in [&[][..], &[("progress", json!(true))]] {
-        let (_, phases) = run(&setup, &mut prover, fields);
-        assert_eq!(
-            phases.iter().any(|frame| frame["state"] == "progress"),
-            !fields.is_empty()
-        );
-    }
+    let (_, phases) = run(&setup, &mut prover, &[]);
+    assert!(phases.iter().any(|frame| frame["state"] == "progress"));
     prover.finish();
 }
 

@@ -85,7 +85,7 @@ fn a_window_is_proven_and_only_it_verifies() {
         let answers = prover.until("proof");
         let phases: Vec<String> = answers
             .iter()
-            .filter(|(header, _)| header["type"] == "phase")
+            .filter(|(header, _)| header["type"] == "phase" && header["state"] != "progress")
             .map(|(header, _)| format!("{}-{}", header["phase"], header["state"]).replace('"', ""))
             .collect();
         let expected: Vec<String> = ["read", "params", "circuit", "synthesis", "prove"]
@@ -200,6 +200,13 @@ fn requests_that_cannot_be_proven_fail_alone() {
     prover.finish();
 }
 
+/// The next frame that is no progress report.
+fn next_answer(prover: &mut Client) -> Value {
+    std::iter::repeat_with(|| prover.next())
+        .find(|frame| frame["state"] != "progress")
+        .unwrap()
+}
+
 /// Starts a proof and waits until it is in its longest phase.
 fn start_proving(setup: &Setup) -> Client {
     let mut prover = setup.prover();
@@ -228,15 +235,15 @@ fn cancelling_a_queued_proof_drops_it_a_running_one_ends_the_child() {
         let (header, list) = setup.prove(job, WINDOW, &[0, 1]);
         prover.send(header, &list);
     }
-    assert_eq!(prover.next()["code"], "queue-full");
+    assert_eq!(next_answer(&mut prover)["code"], "queue-full");
     prover.send(json!({"type": "cancel", "job": 3}), &[]);
     assert_eq!(
-        prover.next(),
+        next_answer(&mut prover),
         json!({"type": "cancelled", "job": 3, "exits": false})
     );
     prover.send(json!({"type": "cancel", "job": 1}), &[]);
     assert_eq!(
-        prover.next(),
+        next_answer(&mut prover),
         json!({"type": "cancelled", "job": 1, "exits": true})
     );
     assert_eq!(prover.wait(Duration::from_secs(1)).code(), Some(0));

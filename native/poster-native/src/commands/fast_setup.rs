@@ -120,7 +120,9 @@ fn check_resources(
             memory,
         ),
     ] {
-        if let Some(available) = available.filter(|available| *available < needed) {
+        if let Some(available) = available
+            && available < needed
+        {
             let [needed, available] = [needed, available].map(|bytes| bytes as f64 / 1e9);
             return Err(Failure {
                 code,

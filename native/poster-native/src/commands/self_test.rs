@@ -29,12 +29,12 @@ const MINER: u64 = 1000;
 type Proof = [u8; PROOF_BYTES];
 
 /// `--params DIR [--test-params] --proof-type N [--threads N] [--arithmetic NAME] [--gpu]`.
-/// With `--gpu`, both proofs must run on a GPU. `--own-dir` is ignored.
+/// With `--gpu`, both proofs must run on a GPU.
 pub fn run(words: &[String]) -> Result<(), Failure> {
     take_over_locking()?;
     let (arguments, threads) = prepare(
         words,
-        &["params", "own-dir", "proof-type", "arithmetic"],
+        &["params", "proof-type", "arithmetic"],
         &["test-params", "gpu"],
     )?;
     let required = |name| arguments.required(name).map_err(Failure::arguments);

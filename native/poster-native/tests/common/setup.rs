@@ -1,6 +1,5 @@
 //! A sealed 2 KiB partition with spooled vanilla proofs and test parameters.
 
-use std::path::PathBuf;
 use std::process::Command;
 
 use frames::{Sector, encode_sector_list};
@@ -28,16 +27,9 @@ impl Setup {
         }
     }
 
-    /// Folder of our prover.
-    pub fn own_dir(&self) -> PathBuf {
-        self.folder.path().join("own")
-    }
-
     /// A worker in mode `prove`.
     pub fn prover(&self, more: &[&str], environment: &[(&str, &str)]) -> Client {
         let mut words = vec!["prove", "--params", &self.params, "--test-params"];
-        let own_dir = self.own_dir();
-        words.extend(["--own-dir", text(&own_dir)]);
         words.extend(more);
         Client::start_with(&words, environment)
     }
@@ -73,7 +65,7 @@ impl Setup {
     pub fn self_test(&self, more: &[&str], environment: &[(&str, &str)]) -> (i32, Value) {
         let output = Command::new(env!("CARGO_BIN_EXE_poster-native"))
             .args(["self-test", "--params", &self.params, "--test-params"])
-            .args(["--proof-type", "10", "--own-dir", text(&self.own_dir())])
+            .args(["--proof-type", "10"])
             .args(more)
             .envs(environment.iter().copied())
             .output()

@@ -272,10 +272,10 @@ impl CheckJob {
     /// Zeroes a slot unless a valid proof has arrived for it meanwhile.
     fn clear(&self, slot: usize) {
         let state = self.lock();
-        if state.slots[slot] == Slot::Empty {
-            if let Err(error) = self.spool.clear(slot) {
-                log::warn!("job {}: slot {slot} cannot be cleared: {error}", self.id);
-            }
+        if state.slots[slot] == Slot::Empty
+            && let Err(error) = self.spool.clear(slot)
+        {
+            log::warn!("job {}: slot {slot} cannot be cleared: {error}", self.id);
         }
     }
 

@@ -53,8 +53,6 @@ struct ProveFields {
     #[serde(default)]
     memory: Memory,
     #[serde(default)]
-    progress: bool,
-    #[serde(default)]
     merge_padding: bool,
     kernels: Option<KernelSet>,
     #[serde(default)]
@@ -63,12 +61,12 @@ struct ProveFields {
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic NAME]
-/// [--gpu]`. `--own-dir` is ignored. A running node of 0.15 passes it when it restarts a replaced worker.
+/// [--gpu]`.
 pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure> {
     take_over_locking()?;
     let (arguments, threads) = prepare(
         words,
-        &["params", "engine", "own-dir", "arithmetic"],
+        &["params", "engine", "arithmetic"],
         &["test-params", "gpu"],
     )?;
     start_prover_threads().map_err(|error| Failure::threads(&error))?;
@@ -139,7 +137,7 @@ fn job(request: &Request, phases: Phases) -> Result<Job, JobError> {
     }
     Ok(Job {
         id: request.job,
-        phases: Arc::new(phases.with_progress(fields.progress)),
+        phases: Arc::new(phases),
         proof_type,
         miner: request::integer("minerId", fields.miner_id)?,
         randomness: request::randomness(&fields.randomness)?,

@@ -20,8 +20,6 @@ pub struct Phases {
     job: u32,
     output: Arc<Output>,
     pause: Arc<Pause>,
-    /// Whether the request asked for progress frames. Release 0.1 nodes reject them.
-    sends_progress: bool,
     state: Mutex<State>,
 }
 
@@ -43,16 +41,7 @@ impl Phases {
             job,
             output,
             pause,
-            sends_progress: false,
             state: Mutex::default(),
-        }
-    }
-
-    /// Turns progress frames on or off.
-    pub fn with_progress(self, sends_progress: bool) -> Self {
-        Self {
-            sends_progress,
-            ..self
         }
     }
 
@@ -103,7 +92,7 @@ impl Phases {
         let is_due = state
             .progress_sent
             .is_none_or(|sent| sent.elapsed() >= PROGRESS_INTERVAL);
-        if self.sends_progress && is_due && !state.silent {
+        if is_due && !state.silent {
             state.progress_sent = Some(Instant::now());
             self.output.send(
                 json!({"type": "phase", "job": self.job, "phase": phase, "state": "progress", "permille": permille}),

@@ -115,7 +115,9 @@ impl Directory {
     /// Halves the memory, because replicas and caches usually have the same names.
     pub fn share_names(&mut self, other: &Self) {
         for (miner, entries) in &mut self.miners {
-            if let Some(same) = (other.miners.get(miner)).filter(|o| o.names == entries.names) {
+            if let Some(same) = other.miners.get(miner)
+                && same.names == entries.names
+            {
                 entries.names = same.names.clone();
             }
         }

@@ -144,7 +144,9 @@ impl PathIndex {
 
 fn read<T: DeserializeOwned>(file: &Path) -> Option<T> {
     let read = fs::read(file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-    if let Some(error) = (read.as_ref().err()).filter(|e| e.kind() != ErrorKind::NotFound) {
+    if let Err(error) = &read
+        && error.kind() != ErrorKind::NotFound
+    {
         log::warn!("rebuilding the sector index {}: {error}", file.display());
     }
     read.ok()

@@ -255,7 +255,7 @@ impl State {
         if took > CACHED {
             self.answered_at = Some(Instant::now());
             self.read_at = self.answered_at.filter(|_| is_read).or(self.read_at);
-            if let Some(round) = call.round.filter(|_| is_read) {
+            if is_read && let Some(round) = call.round {
                 self.depth.record(round, took);
             }
         }
@@ -263,7 +263,9 @@ impl State {
 
     fn meter_busy_time(&mut self) {
         let since = self.metered_at.replace(Instant::now());
-        if let Some(since) = since.filter(|_| !self.running.is_empty()) {
+        if let Some(since) = since
+            && !self.running.is_empty()
+        {
             self.meter.record_busy(since.elapsed());
         }
     }

@@ -210,7 +210,9 @@ impl PathScan {
         if error.is_none() {
             storage.set_modified(position, index.modified());
         }
-        if let Some(error) = error.as_ref().filter(|_| lock(&self.problem).is_none()) {
+        if let Some(error) = &error
+            && lock(&self.problem).is_none()
+        {
             log::warn!("{error}");
         }
         let last = lock(&self.problem).as_ref().map(|problem| problem.kind);
