@@ -4,6 +4,7 @@ import { execSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { defaultCacheDir } from '../../src/io/native/build/build.ts';
+import { hostCompiler } from '../../src/io/native/build/cuda-flags.ts';
 import { UNOPTIMIZED } from '../support/unoptimized.ts';
 
 const EMULATION = join(import.meta.dirname, 'emulation');
@@ -19,11 +20,14 @@ function run(command: string, args: readonly string[], env: NodeJS.ProcessEnv = 
 	assert.equal(status, 0, `${command} failed`);
 }
 
+const COMPILER = await hostCompiler(process.env);
+
 export function buildEmulation(): void {
 	mkdirSync(LIBRARIES, { recursive: true });
 	run('make', ['--silent', '-C', LIBRARIES, '-f', join(EMULATION, 'Makefile')]);
 	const targets = ['-p', 'poster-native', '--bins', '-p', 'sppark-kernels', '--examples'];
 	run('cargo', ['build', '--release', '--locked', ...targets, '--features', 'cuda,opencl', ...UNOPTIMIZED], {
+		...COMPILER,
 		PATH: `${EMULATION}:${process.env['PATH']}`,
 		REAL_NVCC: execSync('command -v nvcc', { encoding: 'utf8' }).trim(),
 		CUDA_LIBRARY_PATH: BUILD,

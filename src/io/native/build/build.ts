@@ -13,14 +13,14 @@ import { parseJson } from '../../../codec/json-read.ts';
 import { hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { keepingNohup } from '../nohup.ts';
 import { BuildEstimate, type BuildProgress, type CargoMessage } from './build-progress.ts';
-import { isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
+import { hostCompiler, isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
 
 export type GpuBackend = 'cuda' | 'opencl';
 
 const BUILD_NEEDS = {
-	cpu: 'Rust 1.89 or newer and a C compiler; nothing else',
-	cuda: 'Rust 1.89 or newer, C and C++ compilers, the CUDA toolkit 11.8 or newer (nvcc in PATH) and libcuda of the driver or of its stubs',
-	opencl: 'Rust 1.89 or newer, a C compiler and libOpenCL.so (ocl-icd-opencl-dev on Debian and Ubuntu)',
+	cpu: 'Rust 1.100 or newer and a C compiler; nothing else',
+	cuda: 'Rust 1.100 or newer, the CUDA toolkit 11.8 or newer (nvcc in PATH), a g++ that nvcc accepts (such as g++-12 for CUDA 12) and libcuda of the driver or of its stubs',
+	opencl: 'Rust 1.100 or newer, a C compiler and libOpenCL.so (ocl-icd-opencl-dev on Debian and Ubuntu)',
 };
 
 /** The environment variable that names a ready binary. */
@@ -163,15 +163,16 @@ async function sourceHash(sources: string): Promise<string> {
 
 async function cargoBuild(target: string, flags: string | undefined, options: NativeBuildOptions): Promise<void> {
 	const { sources, gpu, onProgress, signal } = options;
-	signal?.throwIfAborted();
 	const lock = await readFile(join(sources, 'Cargo.lock'), 'utf8');
 	const total = lock.split('[[package]]').length - 1;
 	const features = gpu === undefined ? [] : ['--features', gpu];
 	const args = ['build', '--release', '--locked', '-p', 'poster-native', ...features];
 	args.push('--message-format', 'json-render-diagnostics');
+	const compiler = gpu === 'cuda' ? await hostCompiler(process.env) : {};
+	signal?.throwIfAborted();
 	const cargo = spawn(...keepingNohup('cargo', args), {
 		cwd: sources,
-		env: { ...process.env, CARGO_TARGET_DIR: target, [NVCC_FLAGS]: flags },
+		env: { ...process.env, ...compiler, CARGO_TARGET_DIR: target, [NVCC_FLAGS]: flags },
 		stdio: ['ignore', 'pipe', 'pipe'],
 		// A process group lets the signal kill the compilers too. Without a signal, cargo receives the terminal's Ctrl-C.
 		detached: signal !== undefined,
@@ -201,7 +202,7 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 		.catch((cause: unknown) => {
 			throw new PosterError('native-no-cargo', 'cargo could not be started', {
 				cause,
-				advice: 'Install Rust 1.89 or newer and a C compiler, or set POSTER_NATIVE to a ready poster-native binary.',
+				advice: 'Install Rust 1.100 or newer and a C compiler, or set POSTER_NATIVE to a ready poster-native binary.',
 			});
 		})
 		.finally(() => {

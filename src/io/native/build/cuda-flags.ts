@@ -1,4 +1,7 @@
-/** Fits the architectures in native/.cargo/config.toml to the installed nvcc. CUDA 13 refuses to compile for Volta. */
+/**
+ * Fits the CUDA build to the installed nvcc: the architectures in native/.cargo/config.toml, because CUDA 13 refuses to
+ * compile for Volta, and the C++ compiler.
+ */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,6 +29,22 @@ export async function nvccFlags(sources: string, env: NodeJS.ProcessEnv): Promis
 		return code === undefined || known.includes(code);
 	};
 	return [...flags.split(' '), BLACKWELL].filter(isKnown).join(' ');
+}
+
+/** nvcc refuses a GCC that is newer than itself. CUDA 12.6 takes GCC 13 at most, and CUDA 11.8 takes GCC 11. */
+const HOST_COMPILERS = ['g++', 'g++-15', 'g++-14', 'g++-13', 'g++-12', 'g++-11'];
+
+/**
+ * The variables that name the first compiler which nvcc accepts. sppark reads one, and bellperson's nvcc the other.
+ * Empty if the environment names a compiler, or if none works: the build then shows nvcc's error.
+ */
+export async function hostCompiler(env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
+	for (const compiler of env['NVCC_CCBIN'] ? [] : HOST_COMPILERS) {
+		const args = ['-ccbin', compiler, '-E', '-x', 'cu', '/dev/null', '-o', '/dev/null'];
+		const accepted = await promisify(execFile)('nvcc', args, { env }).catch(() => undefined);
+		if (accepted) return { CXX: compiler, NVCC_CCBIN: compiler };
+	}
+	return {};
 }
 
 /** The flags need `sm_90`, which came with CUDA 11.8. */

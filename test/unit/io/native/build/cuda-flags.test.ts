@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { nvccFlags } from '../../../../../src/io/native/build/cuda-flags.ts';
+import { hostCompiler, nvccFlags } from '../../../../../src/io/native/build/cuda-flags.ts';
 import { page } from '../../../../support/pages.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -27,6 +27,13 @@ test('the build compiles exactly the architectures that the docs promise for eac
 	assert.deepEqual(await compiled(t, CUDA_12_9), codes(rows));
 	assert.deepEqual(await compiled(t, CUDA_13), codes(rows.filter(([, , toolkit]) => toolkit.endsWith('or newer'))));
 	assert.ok(codes(rows).includes('sm_70') && codes(rows).includes('sm_120'));
+});
+
+test('the build names the newest compiler that nvcc accepts, unless the environment names one', async (t) => {
+	const PATH = temporaryFolder('poster-nvcc-', t);
+	await writeFile(join(PATH, 'nvcc'), '#!/bin/sh\n[ "$2" = g++-12 ] || [ "$2" = g++-11 ]\n', { mode: 0o755 });
+	assert.deepEqual(await hostCompiler({ PATH }), { CXX: 'g++-12', NVCC_CCBIN: 'g++-12' });
+	assert.deepEqual(await hostCompiler({ PATH, NVCC_CCBIN: 'clang++' }), {});
 });
 
 test('flags in the environment are used as they are', async () => {
