@@ -1,14 +1,14 @@
 # The node and its native worker in one image. Build from the top of the repository:
 #   docker build -f bootstrap/Dockerfile -t poster-node .
-FROM rust:1-bookworm AS native
+FROM rust:1.100-bookworm AS native
 WORKDIR /src
 COPY native native
 RUN cargo build --release --locked --manifest-path native/Cargo.toml --target-dir /target
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 WORKDIR /app
 COPY package.json package-lock.json ./
-RUN npm ci --omit=dev --omit=optional --ignore-scripts
+RUN npm ci --omit=dev --ignore-scripts
 COPY src src
 COPY --from=native /target/release/poster-native /usr/local/bin/poster-native
 ENV POSTER_NATIVE=/usr/local/bin/poster-native

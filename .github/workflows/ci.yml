@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests of hanging storage mount FUSE file systems.
       options: --init --device /dev/fuse --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     steps:

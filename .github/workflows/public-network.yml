@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v7

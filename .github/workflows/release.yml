@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: .ci/install-tools
       # No Rust build is restored here, so the published workers come from the tag's sources alone.
       - run: .ci/release "$GITHUB_REF_NAME"

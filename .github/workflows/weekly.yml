@@ -14,7 +14,7 @@ jobs:
       matrix:
         stage: [simulations, processes, long, core, whole, native, gpu, interop, service, properties, mutants, bench]
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The harnesses create namespaces, boot systemd in them, and mount FUSE file systems.
       options: --init --privileged
     steps:

@@ -15,7 +15,7 @@ after(() => rm(root, { recursive: true }));
 const run = async (command, args, options = {}) =>
 	(await promisify(execFile)(command, args, { cwd: root, ...options })).stdout.trim().split('\n').at(-1);
 
-// An installation must not need the system's Node, npm or cargo. Only the launcher's tools are in PATH.
+// An installation must not need npm or cargo, nor the archive the system's Node. Only the launcher's tools are in PATH.
 const env = { ...process.env, PATH: join(root, 'tools') };
 await mkdir(env.PATH);
 for (const tool of ['dirname', 'readlink']) await symlink(`/usr/bin/${tool}`, join(env.PATH, tool));
@@ -41,6 +41,6 @@ for (const [name, args, bin] of [
 ] as const) {
 	test(`a ${name} installation runs the demo`, async () => {
 		await run('npm', ['install', '--prefer-offline', '--prefix', join(root, name), ...args]);
-		await assertWorks(join(root, name, bin, 'poster-node'));
+		await assertWorks(join(root, name, bin, 'poster-node'), { POSTER_NODEJS: process.execPath });
 	});
 }

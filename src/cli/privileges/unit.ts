@@ -28,7 +28,7 @@ import {
 	unitType,
 	writeUnit,
 } from '../service/install.ts';
-import { findUnit, installCommand, PROGRAM, UNIT_FOLDER } from '../service/installed.ts';
+import { findUnit, installCommand, NODE_VARIABLE, PROGRAM, UNIT_FOLDER } from '../service/installed.ts';
 import { flagNotes, folderNotes, type NodeState, startCommands, workerNotes } from '../service/notes.ts';
 import { createServiceUser, handOver } from '../service/own-user.ts';
 import { needsOf } from '../service/plan.ts';
@@ -121,7 +121,7 @@ export async function setUpUnit(grant: Grant, facts: HomeFacts): Promise<Service
 	const needs = needsOf(config, home, owner);
 	const view = await planView(node, needs.writable, installed?.mounted());
 	const plan = { name, user: owner.name, program: [PROGRAM], home, config: configFlag, ...needs, view };
-	const unit = HEADER + unitText({ ...plan, type: await unitType() });
+	const unit = HEADER + unitText({ ...plan, nodeVariable: NODE_VARIABLE, type: await unitType() });
 	const file = join(UNIT_FOLDER, `${name}.service`);
 	const isChanged = install && unit !== (await readText(file));
 

@@ -38,10 +38,12 @@ export function requireFreeName(name: string, installedName: string | undefined)
 }
 
 export async function requireRunnable(user: Account): Promise<void> {
-	if (await succeedsAs(user, ['test', '-x', PROGRAM])) return;
-	throw new PosterError('service-program', `${user.name} cannot run ${PROGRAM}`, {
-		advice: 'Install the Debian package, or the release archive in /opt, and repeat the command with that program.',
-	});
+	for (const program of [PROGRAM, process.execPath]) {
+		if (await succeedsAs(user, ['test', '-x', program])) continue;
+		throw new PosterError('service-program', `${user.name} cannot run ${program}`, {
+			advice: 'Install the Debian package, or the release archive in /opt, and repeat the command with that program.',
+		});
+	}
 }
 
 /** Creates the missing directories that the node writes to. The config names them, so only its own user may do so. */

@@ -20,6 +20,14 @@ export const PROGRAM = isWithin(INSTALLATION, PACKAGED_VERSIONS)
 	? PACKAGED_PROGRAM
 	: join(INSTALLATION, 'bin/poster-node');
 
+/** The launcher's variable for a Node that is not part of the installation. See bin/find-node.sh. */
+export const NODE_VARIABLE = isWithin(process.execPath, INSTALLATION) ? undefined : `POSTER_NODEJS=${process.execPath}`;
+/** The words after `sudo` that start this program. sudo's PATH lacks a Node that a version manager has installed. */
+export const SUDO_PROGRAM =
+	NODE_VARIABLE === undefined || /^\/usr(\/local)?\/bin\//.test(process.execPath)
+		? [PROGRAM]
+		: [NODE_VARIABLE, PROGRAM];
+
 /** A unit file together with its drop-ins. */
 export class InstalledUnit {
 	readonly name: string;
@@ -91,7 +99,7 @@ export async function findUnit(home: string, folder = UNIT_FOLDER): Promise<Inst
 /** sudo has a PATH of its own, and drops the variables that it is not told to keep. */
 export function installCommand(home: string, variables: readonly string[] = [], flags: readonly string[] = []): string {
 	const keep = variables.length === 0 ? [] : [`--preserve-env=${variables.join()}`];
-	return shellCommand(['sudo', ...keep, PROGRAM, 'service', '--install', '--home', home, ...flags]);
+	return shellCommand(['sudo', ...keep, ...SUDO_PROGRAM, 'service', '--install', '--home', home, ...flags]);
 }
 
 export function reinstallAdvice(home: string, { name }: InstalledUnit): string {

@@ -4,7 +4,7 @@ import { homeFlag } from '../../node/entry/home.ts';
 import { shellCommand } from '../../text/shell.ts';
 import type { ServedNode } from './access.ts';
 import type { createFolders } from './install.ts';
-import { type InstalledUnit, PROGRAM } from './installed.ts';
+import { type InstalledUnit, SUDO_PROGRAM } from './installed.ts';
 import type { UnitPlan } from './unit.ts';
 
 /** Whether the node runs, and who started it. */
@@ -14,7 +14,7 @@ export function startCommands({ name, home }: UnitPlan, state: NodeState, before
 	if (state === 'service') {
 		return [...(before?.isEnabled ? [] : [`sudo systemctl enable ${name}`]), `sudo systemctl restart ${name}`];
 	}
-	const stop = shellCommand(['sudo', PROGRAM, 'stop', '--drain', '--home', home]);
+	const stop = shellCommand(['sudo', ...SUDO_PROGRAM, 'stop', '--drain', '--home', home]);
 	return [...(state === 'terminal' ? [stop] : []), `sudo systemctl enable --now ${name}`];
 }
 

@@ -9,7 +9,7 @@ import { isWithin, SERVICE_HOME, SERVICE_USER } from '../../node/entry/home.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { type AccessProblem, reposOf, type ServedNode } from './access.ts';
 import { type Account, findAccount } from './account.ts';
-import { INSTALLATION, PROGRAM } from './installed.ts';
+import { INSTALLATION, SUDO_PROGRAM } from './installed.ts';
 
 const run = promisify(execFile);
 
@@ -57,7 +57,7 @@ export async function handOver(
 	const unreadable = problems.find(({ path }) => !isWithin(path, home));
 	if (unreadable !== undefined) throw refusal(`that user cannot read ${unreadable.path}`, unreadable.fix);
 	if (present.isRunning) {
-		const stop = shellCommand(['sudo', PROGRAM, 'stop', '--drain', '--home', home]);
+		const stop = shellCommand(['sudo', ...SUDO_PROGRAM, 'stop', '--drain', '--home', home]);
 		throw new PosterError('home-in-use', `the running node would lose access to ${home}`, {
 			advice: `Nothing else is in the way. Run \`${stop}\`, and repeat the command.`,
 		});

@@ -13,6 +13,8 @@ export interface UnitPlan {
 	readonly name: string;
 	readonly user: string;
 	readonly program: readonly string[];
+	/** Tells the program where Node.js is. PATH would also reach the commands that run as root. */
+	readonly nodeVariable?: string | undefined;
 	readonly home: string;
 	/** A config outside the home. */
 	readonly config?: string | undefined;
@@ -52,7 +54,7 @@ export function ownFolders({ writable }: UnitPlan): readonly string[] {
 }
 
 export function unitText(plan: UnitPlan): string {
-	const { name, user, program, home, config, gpu, type = 'notify' } = plan;
+	const { name, user, program, nodeVariable, home, config, gpu, type = 'notify' } = plan;
 	return `[Unit]
 Description=poster-node, a node of a WindowPoSt proving mesh
 After=network-online.target
@@ -66,6 +68,7 @@ StartLimitIntervalSec=0
 User=${checkedValue(user)}
 # Variables, such as API tokens, go into this file.
 EnvironmentFile=-${checkedValue(environmentFile(name))}
+${nodeVariable === undefined ? '' : `Environment=${word(nodeVariable)}\n`}\
 ${lines(volatileLines(plan))}\
 ${gpu ? nvidiaLines(home) : ''}\
 ExecStart=${command([...program, 'start', '--home', home, ...(config === undefined ? [] : ['--config', config])])}

@@ -165,7 +165,7 @@ test('a directory that the unit keeps read-only ends the restarts, but one that 
 	assert.equal(exitCodeOf(error), EXIT.home);
 	assert.match(
 		error.advice,
-		/sudo \S+poster-node service --install --home \/srv\/node`, then `sudo systemctl restart node`/,
+		/sudo (POSTER_NODEJS=\S+ )?\S+poster-node service --install --home \/srv\/node`, then `sudo systemctl restart node`/,
 	);
 	for (const other of [failure('/mnt/fast'), failure('/srv/node/store'), failure('/srv/params', 'ENOSPC')]) {
 		assert.equal(blockedByUnit(other, '/srv/node', unit), undefined);
@@ -181,9 +181,10 @@ test('`service` prints a unit without the token, and the command that installs i
 	assert.equal(code, 0, stderr);
 	assert.deepEqual(read(stdout).words('ExecStart'), [PROGRAM, 'start', '--home', home]);
 	assert.deepEqual(read(stdout).words('User'), [OWNER.name]);
+	assert.equal(read(stdout).variables().POSTER_NODEJS, process.execPath);
 	assert.match(
 		stderr,
-		/sudo --preserve-env=FULLNODE_API_INFO\S* \S+poster-node service --install --home \S+ --name second/,
+		/sudo --preserve-env=FULLNODE_API_INFO\S* (POSTER_NODEJS=\S+ )?\S+poster-node service --install --home \S+ --name second/,
 	);
 	assert.doesNotMatch(stdout + stderr, /bbbb/);
 });
