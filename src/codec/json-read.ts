@@ -1,5 +1,4 @@
 /** Readers for parsed JSON. An unexpected value throws `bad-json` with its path. */
-import { base64pad } from 'multiformats/bases/base64';
 import { PosterError } from '../domain/errors.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -48,18 +47,23 @@ export function readBigInt(value: unknown, path: string): bigint {
 	return BigInt(value);
 }
 
-/** Padded base64. `null` means empty. */
+/** Base64, with any padding or none. `null` means empty. */
 export function readBytes(value: unknown, path: string): Uint8Array {
 	if (value === null) return new Uint8Array();
 	try {
-		return base64pad.baseDecode(readString(value, path));
+		const text = readString(value, path);
+		const [digits = ''] = text.split('=', 1);
+		const bytes = Uint8Array.fromBase64(digits);
+		// The decoder ignores white space and surplus bits, so compare with the encoding of its result.
+		if (bytes.toBase64({ omitPadding: true }).padEnd(text.length, '=') === text) return bytes;
+		throw new SyntaxError('not the encoding of its bytes');
 	} catch (cause) {
 		throw badJson(path, 'base64', value, cause);
 	}
 }
 
 export function writeBytes(bytes: Uint8Array): string {
-	return base64pad.baseEncode(bytes);
+	return bytes.toBase64();
 }
 
 export function badJson(path: string, expected: string, value: unknown, cause?: unknown): PosterError {

@@ -213,9 +213,7 @@ function assignDeadlines(policy: Policy, { sectors }: GenesisMiner, partitionSec
 		);
 		for (let i = 0; i < count; i++, position++) {
 			const index = deadline ?? Math.floor(position / partitionSectors) % policy.periodDeadlines;
-			const assigned = numbers.get(index) ?? [];
-			assigned.push(number + i);
-			numbers.set(index, assigned);
+			numbers.getOrInsert(index, []).push(number + i);
 		}
 	}
 	const faults = numbersOf(sectors.filter(({ faulty }) => faulty));

@@ -41,6 +41,6 @@ export function signMessage(key: Key, message: Message): SignedMessage {
 
 /** Encodes a key as `lotus wallet export` does: KeyInfo JSON in hex. */
 export function exportedKey({ type, privateKey }: Key): string {
-	const info = { Type: type, PrivateKey: Buffer.from(privateKey).toString('base64') };
+	const info = { Type: type, PrivateKey: privateKey.toBase64() };
 	return Buffer.from(JSON.stringify(info)).toString('hex');
 }

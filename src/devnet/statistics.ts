@@ -62,9 +62,7 @@ function countPartitions(events: readonly ChainEvent[]): readonly PartitionStati
 	const countersOf = ({ miner, periodStart, deadline }: PostEvent | MissedPartition, partition: number): Counters => {
 		const key = `${miner}/${periodStart}/${deadline}/${partition}`;
 		const place = { miner: `f0${miner}`, periodStart, deadline, partition };
-		const counters = byPartition.get(key) ?? { ...place, messages: 0, accepted: 0, missed: false };
-		byPartition.set(key, counters);
-		return counters;
+		return byPartition.getOrInsert(key, { ...place, messages: 0, accepted: 0, missed: false });
 	};
 	for (const event of events) {
 		if (event.kind === 'missed') countersOf(event, event.partition).missed = true;

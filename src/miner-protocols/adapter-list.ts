@@ -49,9 +49,7 @@ export class AdapterList {
 	/** Returns the adapter of that name, which it adds if it is new. */
 	add(caller: ProgramKind, name: string, kinds: readonly ('window' | 'winning')[]): Adapter {
 		const offers = { window: kinds.includes('window'), winning: kinds.includes('winning') };
-		const adapter = this.#adapters.get(name) ?? { caller, name, miners: null, ...offers, lastRequestWallMs: null };
-		this.#adapters.set(name, adapter);
-		return adapter;
+		return this.#adapters.getOrInsert(name, { caller, name, miners: null, ...offers, lastRequestWallMs: null });
 	}
 
 	/** The time is coarse, because each change sends the node's profile to every member. */

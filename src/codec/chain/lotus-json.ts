@@ -5,7 +5,6 @@
 import type { TipSetKey } from '../../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../../domain/ids.ts';
 import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
-import { toHex } from '../hex.ts';
 import {
 	badJson,
 	type JsonObject,
@@ -54,7 +53,7 @@ export function tokensFromJson(value: unknown, path: string): AttoFil {
 export function hex32FromJson(value: unknown, path: string): Hex32 {
 	const bytes = readBytes(value, path);
 	if (bytes.length !== 32) throw badJson(path, '32 bytes in base64', value);
-	return hex32(toHex(bytes));
+	return hex32(bytes.toHex());
 }
 
 /** Rejects the empty key, which Lotus reads as the current head. Queries always name their tipset. */

@@ -18,7 +18,6 @@ import { limits } from '../../domain/limits.ts';
 import type { MinerCall, PostParams, SectorDeclaration } from '../../domain/message.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
-import { toHex } from '../hex.ts';
 import { decodeBitfield, decodeEitherBitfield, encodeBitfield } from './rle-plus.ts';
 
 /** Size of one proof entry in SubmitWindowedPoSt. The chain accepts at most 192 bytes for each of 3 partitions. */
@@ -111,7 +110,7 @@ export function decodeSubmitWindowedPoSt(bytes: Uint8Array, readBitfield = decod
 			};
 		}),
 		commitEpoch: epoch(cborInteger(commitEpoch, -U53, U53, 'commit epoch')),
-		commitRandomness: toHex(cborBytes(randomness, 0, limits.messageBytes, 'commit randomness')),
+		commitRandomness: cborBytes(randomness, 0, limits.messageBytes, 'commit randomness').toHex(),
 	};
 }
 

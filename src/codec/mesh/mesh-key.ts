@@ -1,6 +1,5 @@
 /** The secret that the members of a mesh share, and its public id. */
 import type { Hex32 } from '../../domain/ids.ts';
-import { toHex } from '../hex.ts';
 import { textHash } from './work-id.ts';
 
 export const MESH_KEY_BYTES = 32;
@@ -13,7 +12,7 @@ export interface MeshKey {
 
 /** The id does not reveal the key. It covers the generation, so a roster that names the id fixes both. */
 export function meshKeyId({ meshKey, keyGeneration = 0 }: MeshKey): Hex32 {
-	return textHash(`poster-node/mesh-key/1\0${keyGeneration}\0${toHex(meshKey)}`);
+	return textHash(`poster-node/mesh-key/1\0${keyGeneration}\0${meshKey.toHex()}`);
 }
 
 /** Copies only the key from a home or an invitation. The result has no undefined field, so CBOR can encode it. */

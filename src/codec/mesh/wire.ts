@@ -14,7 +14,6 @@ import { isWindowProofType } from '../../domain/proof.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { badCbor, cborBytes, cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
 import { type BitfieldBounds, decodeMeshBitfield, encodeMeshBitfield } from '../chain/rle-plus.ts';
-import { toHex } from '../hex.ts';
 
 export const U32_MAX = 0xffff_ffff;
 export const U53_MAX = Number.MAX_SAFE_INTEGER;
@@ -212,7 +211,7 @@ export function bytes(minLength: number, maxLength: number = minLength): Format<
 
 /** `length` bytes, which are hex digits in memory. */
 export function hex<T extends string = string>(length: number): Format<NoInfer<T>> {
-	return { read: (item, what) => toHex(cborBytes(item, length, length, what)) as T, write: hexBytes };
+	return { read: (item, what) => cborBytes(item, length, length, what).toHex() as T, write: hexBytes };
 }
 
 /** An enum that is encoded as an index into `names`. */

@@ -36,8 +36,7 @@ const rankingCache = new WeakMap<Roster, Map<string, readonly Ranking[]>>();
 /** All members with the role for the miner, in rendezvous order for the key. */
 export function ranking(state: Uses<'roster'>, key: string, role: Role, miner: ActorId): readonly NodeId[] {
 	const { roster, byId } = state.roster;
-	const rankings = rankingCache.get(roster) ?? new Map<string, readonly Ranking[]>();
-	rankingCache.set(roster, rankings);
+	const rankings = rankingCache.getOrInsert(roster, new Map());
 	const known = rankings.get(key) ?? [];
 	for (const kept of known) if (kept.role === role && kept.miner === miner) return kept.order;
 	// Rankings are cheap to recompute, so clear the cache instead of tracking recent use.

@@ -1,6 +1,5 @@
 /** Decodes a packer's output. The input is untrusted, so memory use is bounded by its length. */
 
-import { toHex } from '../../codec/hex.ts';
 import { decodeEnvelope } from '../../codec/mesh/envelope.ts';
 import { Bitfield, type Run } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -48,7 +47,7 @@ export class Unpacker {
 			case TAG.text:
 				return this.#shared(this.#utf8());
 			case TAG.hex:
-				return this.#shared(toHex(this.#slice(HASH_CHARS / 2)));
+				return this.#shared(this.#slice(HASH_CHARS / 2).toHex());
 			case TAG.knownText:
 				return lookUp(this.#texts, this.#varint());
 			case TAG.bytes:

@@ -103,9 +103,7 @@ function listedByAny(state: Uses<'roster' | 'extensions'>, type: ArrivalType, su
 function listedBy(state: Uses<'extensions'>, author: NodeId, type: ArrivalType, subject: ArrivalSubject): Bitfield {
 	const statement = statementOf(state, author, type, subject);
 	if (statement === undefined) return Bitfield.empty;
-	const sectors = decoded.get(statement) ?? decodeArrivals(statement);
-	decoded.set(statement, sectors);
-	return sectors;
+	return decoded.getOrInsertComputed(statement, () => decodeArrivals(statement));
 }
 
 function statementOf(

@@ -123,7 +123,7 @@ export const pagesByMiner = derived((statements: readonly StatementOf<'ext'>[]):
 		const match = PAGE_KEY.exec(envelope.body.key);
 		if (match === null) continue;
 		const miner = Number(match[1]);
-		miners.set(miner, (miners.get(miner) ?? new Map()).set(Number(match[2]), envelope));
+		miners.getOrInsert(miner, new Map()).set(Number(match[2]), envelope);
 	}
 	return miners;
 });
@@ -151,11 +151,7 @@ export function pagedHoldings(
 function cachedLookup(pages: Pages): SectorSet['intersect'] {
 	const results = new WeakMap<Bitfield, Bitfield>();
 	const data = new Map([...pages].map(([index, { body }]) => [index, body.data]));
-	return (sectors) => {
-		const listed = results.get(sectors) ?? intersectPages(data, sectors);
-		results.set(sectors, listed);
-		return listed;
-	};
+	return (sectors) => results.getOrInsertComputed(sectors, () => intersectPages(data, sectors));
 }
 
 /** Applies a HOLD statement. Returns true if its author gained sectors. The roster bounds the number of statements. */

@@ -125,9 +125,7 @@ const encodedLengths = new WeakMap<Bitfield, number>();
 
 /** Cached like `pagesOf`. */
 function encodedBytes(sectors: Bitfield): number {
-	const length = encodedLengths.get(sectors) ?? encodeMeshBitfield(sectors).length;
-	encodedLengths.set(sectors, length);
-	return length;
+	return encodedLengths.getOrInsertComputed(sectors, () => encodeMeshBitfield(sectors).length);
 }
 
 const encodedPages = new WeakMap<Bitfield, ReadonlyMap<number, Uint8Array> | null>();

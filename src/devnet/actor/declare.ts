@@ -38,9 +38,8 @@ function groupByDeadline({ policy }: CallContext, declared: readonly SectorDecla
 		within(`failed to process deadline ${deadline}, partition ${partition}`, () =>
 			ensure(deadline < policy.periodDeadlines, exitCode.illegalArgument, `invalid deadline ${deadline}`),
 		);
-		const partitions = byDeadline.get(deadline) ?? new Map<number, Bitfield>();
+		const partitions = byDeadline.getOrInsert(deadline, new Map());
 		partitions.set(partition, (partitions.get(partition) ?? Bitfield.empty).union(sectors));
-		byDeadline.set(deadline, partitions);
 	}
 	const addressed = [...byDeadline.values()].flatMap((partitions) => [...partitions.values()]);
 	requireAtMost('partitions', addressed.length, policy.declarationsMax);

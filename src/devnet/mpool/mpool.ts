@@ -111,9 +111,8 @@ export class MessagePool {
 	reverted(node: TipSetNode): void {
 		for (const { signed, cid } of node.executed) {
 			const { key } = resolve(node.after, signed.message.from) as Account;
-			const messages = this.#bySender.get(key) ?? new Map<number, PendingMessage>();
+			const messages = this.#bySender.getOrInsert(key, new Map());
 			if (!messages.has(signed.message.nonce)) messages.set(signed.message.nonce, { signed, cid });
-			this.#bySender.set(key, messages);
 		}
 	}
 

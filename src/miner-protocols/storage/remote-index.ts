@@ -93,7 +93,7 @@ export class RemoteIndex {
 				const complete = entries
 					.entries()
 					.filter(([, entry]) => hasFiles(entry, SEALED_FILES) || hasFiles(entry, UPDATE_FILES));
-				getOrCreate(holdings, miner).set(page, Bitfield.of(complete.map(([sector]) => sector)));
+				holdings.getOrInsert(miner, new Map()).set(page, Bitfield.of(complete.map(([sector]) => sector)));
 				await yieldToEventLoop();
 			}
 		}
@@ -137,7 +137,7 @@ async function parseEntries(
 		if ((files & PROVING_FILES) === 0) continue;
 		if (trackedMiners.includes(miner)) stores.at(-1)?.sectors.push(sector);
 		if (isIgnored) continue;
-		const entries = getOrCreate(getOrCreate(miners, miner), Math.floor(sector / PAGE_SECTORS));
+		const entries = miners.getOrInsert(miner, new Map()).getOrInsert(Math.floor(sector / PAGE_SECTORS), new Map());
 		const entry = entries.get(sector) ?? stores.length << FILE_BITS;
 		entries.set(sector, entry | (files & PROVING_FILES));
 	}
@@ -146,10 +146,4 @@ async function parseEntries(
 
 function hasFiles(entry: number, files: number): boolean {
 	return (entry & files) === files;
-}
-
-function getOrCreate<T>(maps: Map<number, Map<number, T>>, key: number): Map<number, T> {
-	const map = maps.get(key) ?? new Map<number, T>();
-	maps.set(key, map);
-	return map;
 }

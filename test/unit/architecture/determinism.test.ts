@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { sources } from './sources.ts';
 
 const TIME =
-	/\b(setTimeout|setInterval|setImmediate)\(|node:timers|AbortSignal\.timeout|Date\.now|new Date\(\)|performance\.|hrtime/;
+	/\b(setTimeout|setInterval|setImmediate)\(|node:timers|AbortSignal\.timeout|Date\.now|Temporal\.Now|new Date\(\)|performance\.|hrtime/;
 const NETWORK = /(?<![.#\w]|async )fetch\(|from '(node:(https?|http2|dgram)|ws|undici)'|miner-protocols\/listener\.ts/;
 const CHANCE = /Math\.random|\brandom(Bytes|Int|UUID|Fill)|getRandomValues/;
 

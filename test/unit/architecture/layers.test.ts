@@ -91,7 +91,7 @@ test('the checks detect upward, sideways, impure and cyclic imports', () => {
 
 test('the pure layers use no clock, randomness, promises or floating point functions', () => {
 	const banned =
-		/\b(Date\.now|new Date|performance\.|Math\.random|random(Bytes|Int|UUID|Fill)|getRandomValues|setTimeout|setInterval|async |await |Promise\b|parseFloat|Math\.(log|exp|pow|sqrt))/;
+		/\b(Date\.now|Temporal\.Now|new Date|performance\.|Math\.random|random(Bytes|Int|UUID|Fill)|getRandomValues|setTimeout|setInterval|async |await |Promise\b|parseFloat|Math\.(log|exp|pow|sqrt))/;
 	for (const [file, code] of sources) if (locate(file).folder in PURE) assert.doesNotMatch(code, banned, file);
 });
 

@@ -154,14 +154,14 @@ test('mentioned npm script options exist', () => {
 		for (const [, name = '', words = ''] of read(page).matchAll(/npm run ([\w:-]+) -- ([^`\n#]*)/g)) {
 			const harness = name === 'gate' ? HARNESSES[words.split(' ')[0] ?? ''] : undefined;
 			const script = harness?.command ?? scripts[name] ?? '';
-			const command = /^node src\/cli\/main\.ts ?(.*)$/.exec(script)?.[1];
+			const command = /^bin\/poster-node ?(.*)$/.exec(script)?.[1];
 			const options = words.match(/(?<![\w-])--[a-z][\w-]*/g) ?? [];
 			if (command !== undefined) {
 				const why = complaint(program(), `${command} ${words}`.trim().split(/\s+/));
 				if (why !== undefined) wrong.push(`${page}: npm run ${name}: ${why}`);
 				continue;
 			}
-			const folder = dirname(/\bnode (?:--\S+ )*([\w./-]+\.ts)/.exec(script)?.[1] ?? '');
+			const folder = dirname(/\bnode"? (?:--\S+ )*([\w./-]+\.ts)/.exec(script)?.[1] ?? '');
 			// These benchmarks pass their options on to a Rust program.
 			const isProver = name === 'bench' && /^(prover|gpu-host)/.test(words);
 			const files = isProver ? 'native/post-prover/examples/**/*.rs' : `${folder}/*.ts`;

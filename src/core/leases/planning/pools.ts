@@ -76,9 +76,7 @@ export function allPools(state: LeasesContext, partitions: readonly Partition[])
 /** The time for a number of proofs like that of `partition`, if all the pool's slots were free. */
 export function poolMs(state: LeasesContext, pool: SlotPool, partition: Partition, proofs: number): number {
 	const key = `${partition.item.proofType}/${proofs}`;
-	const ms = pool.times.get(key) ?? provingMs(state, pool.slots, partition, proofs);
-	pool.times.set(key, ms);
-	return ms;
+	return pool.times.getOrInsertComputed(key, () => provingMs(state, pool.slots, partition, proofs));
 }
 
 export function closingBy({ partitions }: SlotPool, close: number): readonly Partition[] {

@@ -135,7 +135,7 @@ export class PeerExchange {
 
 	/** Returns a signature from another live process with the requester's identity, or null. */
 	async #proofOfClone(connection: Connection, instance: Uint8Array, signal: AbortSignal): Promise<Uint8Array | null> {
-		const requesterId = Buffer.from(instance).toString('hex');
+		const requesterId = instance.toHex();
 		this.#instances.set(connection, requesterId);
 		const suspects = this.#components.node.getConnections(connection.remotePeer).filter((other) => {
 			const otherId = this.#instances.get(other);

@@ -39,9 +39,7 @@ export class Keepers {
 	}
 
 	of(key: CID): readonly RunningPeer[] {
-		const chosen = this.#chosen.get(key) ?? this.#closestTo(positionOf(key.multihash.bytes));
-		this.#chosen.set(key, chosen);
-		return chosen;
+		return this.#chosen.getOrInsertComputed(key, () => this.#closestTo(positionOf(key.multihash.bytes)));
 	}
 
 	#closestTo(target: bigint): readonly RunningPeer[] {

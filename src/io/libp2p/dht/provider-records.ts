@@ -77,9 +77,8 @@ export class ProviderRecords {
 			this.#refuse('full');
 			return;
 		}
-		const providers = this.#records.get(prefix) ?? new Map<string, StoredRecord>();
+		const providers = this.#records.getOrInsert(prefix, new Map());
 		providers.set(provider, { key, value, expires: this.#clock.now() + limits.directoryValidMs });
-		this.#records.set(prefix, providers);
 		if (known) return;
 		this.#counts.set(provider, count + 1);
 		this.#size += 1;

@@ -210,7 +210,7 @@ export async function readKey(path: string): Promise<Ed25519Identity> {
 }
 
 export function keyText(key: Ed25519Identity): string {
-	return `${Buffer.from(key.toProtobuf()).toString('base64')}\n`;
+	return `${key.toProtobuf().toBase64()}\n`;
 }
 
 function required(path: string, bytes: Buffer | undefined): Buffer {

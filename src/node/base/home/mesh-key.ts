@@ -19,7 +19,7 @@ const SECRET = 0o600;
 
 export function encodeMeshKey({ meshKey, keyGeneration }: MeshKey): string {
 	const generation = keyGeneration === undefined ? '' : `\n/generation/${keyGeneration}`;
-	return `${HEAD}${Buffer.from(meshKey).toString('hex')}${generation}`;
+	return `${HEAD}${meshKey.toHex()}${generation}`;
 }
 
 /** Throws `key-bad`, which names the file but never its content. */

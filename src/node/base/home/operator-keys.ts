@@ -3,7 +3,6 @@
  * addition and removal, so any node can derive the current keys from that file and the roster alone.
  */
 
-import { toHex } from '../../../codec/hex.ts';
 import { keyChangeSigningBytes } from '../../../codec/mesh/roster.ts';
 import { hexBytes } from '../../../codec/mesh/wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -116,7 +115,7 @@ function withKeyChange(
 ): Roster {
 	const { keyChanges = [] } = roster;
 	const unsigned = { ...change, signer: signer.id };
-	const signature = toHex(signer.sign(keyChangeSigningBytes(keyChanges.at(-1)?.signature ?? firstKey, unsigned)));
+	const signature = signer.sign(keyChangeSigningBytes(keyChanges.at(-1)?.signature ?? firstKey, unsigned)).toHex();
 	return { ...roster, version: roster.version + 1, keyChanges: [...keyChanges, { ...unsigned, signature }] };
 }
 

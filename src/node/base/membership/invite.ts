@@ -47,7 +47,7 @@ export async function inviteText(home: Home, roster: SignedRoster, addresses: re
 		format: FORMAT,
 		meshKey: encodeMeshKey(await readCurrentKey(home, roster.roster)),
 		operator: home.operatorId,
-		roster: Buffer.from(roster.bytes).toString('base64'),
+		roster: roster.bytes.toBase64(),
 		addresses: addresses.slice(0, limits.inviteAddresses),
 	};
 	return `${JSON.stringify(content, null, '\t')}\n`;

@@ -141,7 +141,7 @@ function describeLoss(
 function differences(a: SignedRoster, b: SignedRoster): ReadonlyMap<string, readonly string[]> {
 	const left = entriesOf(a);
 	const right = entriesOf(b);
-	const pairs = [...new Set([...left.keys(), ...right.keys()])].map((entry) => {
+	const pairs = [...new Set(Iterator.concat(left.keys(), right.keys()))].map((entry) => {
 		const one = left.get(entry)?.fields ?? {};
 		const other = right.get(entry)?.fields ?? {};
 		return [entry, Object.keys({ ...one, ...other }).filter((field) => one[field] !== other[field])] as const;

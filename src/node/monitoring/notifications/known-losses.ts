@@ -114,7 +114,7 @@ export class KnownLosses {
 		const faultyByMiner = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
 		const lagging = this.#readings.update(faultyByMiner, this.#byMiner, delays, nowWallMs);
 		this.#lowerSinceMs = new Map();
-		for (const miner of new Set([...faultyByMiner.keys(), ...this.#byMiner.keys()])) {
+		for (const miner of new Set(Iterator.concat(faultyByMiner.keys(), this.#byMiner.keys()))) {
 			const faulty = faultyByMiner.get(miner);
 			const sectors = faulty === undefined ? 0 : unrecoveredIn(faulty);
 			const old = this.#byMiner.get(miner) ?? knownLoss(miner, 0);

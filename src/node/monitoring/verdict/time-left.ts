@@ -83,8 +83,7 @@ function forecastAt({ situation }: MinerPath, epoch: number): Forecast {
 		const due = windowsOf(moved).filter(({ partitions }) => partitions > 0);
 		return new Forecast(moved, NO_ABSENCE, due);
 	};
-	const byEpoch = FORECASTS.get(situation) ?? memoize(create);
-	FORECASTS.set(situation, byEpoch);
+	const byEpoch = FORECASTS.getOrInsertComputed(situation, () => memoize(create));
 	return byEpoch(epoch);
 }
 

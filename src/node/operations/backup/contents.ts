@@ -19,7 +19,7 @@ const STORE_PREFIXES = ['history/', 'operator/', 'damage/'];
 
 export async function* storeItems(store: Store): AsyncGenerator<Item> {
 	for (const prefix of STORE_PREFIXES) {
-		for await (const [key, value] of store.entries(prefix)) yield { key, data: Buffer.from(value).toString('base64') };
+		for await (const [key, value] of store.entries(prefix)) yield { key, data: value.toBase64() };
 	}
 }
 

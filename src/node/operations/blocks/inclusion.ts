@@ -43,8 +43,7 @@ export class InclusionCheck {
 		if (Math.min(...arrivals) >= confirmed || clockEpoch === confirmed) return undefined;
 		const nearby = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset));
 		const candidates = nearby.filter((height) => height > 0);
-		const excluded = this.#excluded.get(row) ?? new Set();
-		this.#excluded.set(row, excluded);
+		const excluded = this.#excluded.getOrInsert(row, new Set());
 		for (const height of candidates) {
 			if (excluded.has(height) || height > confirmed) continue;
 			if ((await this.#chain.winningRandomness(miner, epoch(height), head.key)) !== row.randomness) {

@@ -48,9 +48,8 @@ export class PAuxKeeper {
 
 	/** A vanilla proof ends with the content of `p_aux`, which the worker has checked against CommR. */
 	proven(miner: ActorId, sector: number, proof: Uint8Array): void {
-		const pending = this.#unsavedFromProofs.get(miner) ?? new Map<number, Uint8Array>();
+		const pending = this.#unsavedFromProofs.getOrInsert(miner, new Map());
 		if (pending.size < P_AUX_PENDING) pending.set(sector, new Uint8Array(proof.subarray(-P_AUX_BYTES)));
-		this.#unsavedFromProofs.set(miner, pending);
 	}
 
 	async saveProven(): Promise<void> {

@@ -116,9 +116,9 @@ export class VanishedSectors {
 			// Each vanished sector is filed under the first path on which the previous scan saw it, or else under no path.
 			const runsByPath = new Map<number, Run[]>();
 			forEachRun(before.copies?.get(page), (first, last, pathIndex) => {
-				const runs = runsByPath.get(pathIndex) ?? [];
-				runs.push({ start: page * PAGE_SECTORS + first, end: page * PAGE_SECTORS + last + 1 });
-				runsByPath.set(pathIndex, runs);
+				runsByPath
+					.getOrInsert(pathIndex, [])
+					.push({ start: page * PAGE_SECTORS + first, end: page * PAGE_SECTORS + last + 1 });
 			});
 			for (const [pathIndex, runs] of runsByPath) {
 				const goneFromPath = gone.intersect(Bitfield.ofRuns(runs.sort((a, b) => a.start - b.start)));

@@ -44,7 +44,7 @@ export async function minerProcesses(
 	const isWanted = (name: string | undefined): boolean =>
 		names.some((start) => name?.startsWith(start)) || (withDaemons && name === 'lotus');
 	const found: MinerProcess[] = [];
-	for (const pid of new Set([...namesByPid.keys(), ...pids])) {
+	for (const pid of new Set(Iterator.concat(namesByPid.keys(), pids))) {
 		const folder = join(proc, String(pid));
 		const read = (name: string): Promise<string | undefined> =>
 			readFile(join(folder, name), 'utf8').catch(() => undefined);

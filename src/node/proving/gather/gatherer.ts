@@ -66,9 +66,8 @@ export class Gatherer {
 			});
 			this.#gathers.set(work.id, gather);
 		}
-		const howFound = this.#howFound.get(work.id) ?? new Map<NodeId, HowFound | null>();
+		const howFound = this.#howFound.getOrInsert(work.id, new Map());
 		for (const { peer, found } of shares) if (howFound.get(peer) !== null) howFound.set(peer, found);
-		this.#howFound.set(work.id, howFound);
 		gather.add(shares);
 	}
 

@@ -46,8 +46,7 @@ export function startHolderLookups(node: Parts, directory: Pick<Directory, 'find
 		const miners = servedMinerIds(roster(), core.self);
 		for (const miner of lookups.keys()) if (!miners.includes(miner)) lookups.delete(miner);
 		for (const miner of miners) {
-			const lookup = lookups.get(miner) ?? { peers: [], atMs: -Infinity, retryMs: 0, awaited: new Set() };
-			lookups.set(miner, lookup);
+			const lookup = lookups.getOrInsert(miner, { peers: [], atMs: -Infinity, retryMs: 0, awaited: new Set() });
 			const atMs = dueAtMs(node, miner, lookup);
 			nextAtMs = Math.min(nextAtMs, atMs);
 			if (atMs > clock.now()) continue;

@@ -1,6 +1,5 @@
 /** Checks an outside request and brings it into canonical form, so that equal requests get one id. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { toHex } from '../../../codec/hex.ts';
 import type { Manifest, ManifestSector } from '../../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -47,14 +46,14 @@ export function parseRequest(
 	seed.writeUInt8(seed.readUInt8(31) & 0x3f, 31);
 	const vanilla =
 		supplied.length > 0 ? new Map(supplied.map(({ sector, proof }) => [sector.number, proof])) : undefined;
-	return { proofType, miner, randomness: hex32(toHex(seed)), sectors, vanilla };
+	return { proofType, miner, randomness: hex32(seed.toHex()), sectors, vanilla };
 }
 
 /** A vanilla proof starts with the sector number as u64 LE, followed by comm_r. */
 function sectorOf(proof: Uint8Array, length: number): ManifestSector {
 	if (proof.length !== length) throw invalidRequest(`a vanilla proof has ${proof.length} bytes instead of ${length}`);
 	const number = new DataView(proof.buffer, proof.byteOffset).getBigUint64(0, true);
-	return { number: sectorNumber(Number(number)), commR: hex32(toHex(proof.subarray(8, 40))), updated: false };
+	return { number: sectorNumber(Number(number)), commR: hex32(proof.subarray(8, 40).toHex()), updated: false };
 }
 
 function distinct(sectors: readonly ManifestSector[]): Manifest {

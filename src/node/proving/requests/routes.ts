@@ -47,7 +47,7 @@ export function requestRoutes(control: ControlServer, service: RequestService, h
 				const { proof, skipped } = await proveBatch(service, batch, signal).catch((error: unknown) => {
 					throw signal.aborted ? badRequest('the client disconnected') : error;
 				});
-				return { proof: proof && Buffer.from(proof).toString('base64'), skipped };
+				return { proof: proof?.toBase64() ?? null, skipped };
 			},
 			limits.adapterMessageBytes,
 		),
@@ -64,7 +64,7 @@ export function requestRoutes(control: ControlServer, service: RequestService, h
 				if (!isPosterError(error)) throw error;
 				throw new PosterError(WINNING_CODES[error.code] ?? error.code, error.message, { advice: error.advice });
 			});
-			return { proof: Buffer.from(proof).toString('base64'), prover, ms };
+			return { proof: proof.toBase64(), prover, ms };
 		}),
 	});
 }

@@ -13,8 +13,7 @@ export class SharedCalls<T> {
 	async join(key: string, task: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
 		signal.throwIfAborted();
 		const abort = new AbortController();
-		const call = this.#calls.get(key) ?? { result: task(abort.signal), abort, callers: 0 };
-		this.#calls.set(key, call);
+		const call = this.#calls.getOrInsertComputed(key, () => ({ result: task(abort.signal), abort, callers: 0 }));
 		call.callers++;
 		try {
 			return await raceSignal(call.result, signal);

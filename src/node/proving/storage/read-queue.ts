@@ -138,9 +138,7 @@ export class ReadQueue {
 
 	#queueOf(folder: Folder, priority: Priority): Set<Task> {
 		const queues = this.#waiting.get(priority) as Map<Folder, Set<Task>>;
-		const queue = queues.get(folder) ?? new Set();
-		queues.set(folder, queue);
-		return queue;
+		return queues.getOrInsert(folder, new Set());
 	}
 
 	/** Deferred, so that a request that was just served can queue more reads before prefetches take the capacity. */

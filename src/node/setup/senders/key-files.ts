@@ -14,7 +14,7 @@ export async function addressIn(file: string): Promise<string | undefined> {
 
 /** Returns the address of the key in the file. An existing file stays, also if two commands race. */
 export async function createKeyFile(file: string): Promise<string> {
-	const info = { Type: 'secp256k1', PrivateKey: Buffer.from(newSecpKey()).toString('base64') };
+	const info = { Type: 'secp256k1', PrivateKey: newSecpKey().toBase64() };
 	const temporary = await writeTempFile(file, `${Buffer.from(JSON.stringify(info)).toString('hex')}\n`, 0o600);
 	try {
 		// Unlike a rename, a link never replaces a file.

@@ -3,7 +3,6 @@
 import { encodeCbor } from '../../../codec/cbor.ts';
 import { addressBytes, minerAddress, normalizeAddress, parseAddress } from '../../../codec/chain/address.ts';
 import { actorFromJson, minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
-import { toHex } from '../../../codec/hex.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Tool } from '../../../domain/program-kinds.ts';
@@ -74,7 +73,7 @@ export async function ownerSteps(
 	if (key !== undefined && software !== undefined)
 		return { owner, fund, control: software.controlCommand(address, control.join(' ')), warning };
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
-	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
+	const params = encodeCbor([bytes(worker), control.map(bytes)]).toHex();
 	// The miner software is unknown, so call the miner actor directly.
 	if (key !== undefined) {
 		// Forest has no such command. Lotus's works on it only without the checks, because it lacks MpoolCheckMessages.

@@ -49,8 +49,10 @@ export function keyFileSteps({ settings, core, clock, wallet }: KeyFileParts): S
 		target: path,
 		miners: [],
 		async run(attempt) {
-			const disk = checks.get(path) ?? new DiskCheck(clock, () => problemOf(path).finally(() => checks.delete(path)));
-			checks.set(path, disk);
+			const disk = checks.getOrInsertComputed(
+				path,
+				() => new DiskCheck(clock, () => problemOf(path).finally(() => checks.delete(path))),
+			);
 			const found = await disk.run(attempt);
 			if (found === undefined) return [];
 			const { reason, advice } = found === 'hung' ? hungFacts(path) : found;

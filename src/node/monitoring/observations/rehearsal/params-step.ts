@@ -41,11 +41,8 @@ export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of
 	const slots = config.prover?.slots ?? [];
 	const builtIn = slots.flatMap((slot, index) => (slot.worker ? [] : typesOfSlot(slotName(slot, index))));
 	const typesWithParameters = [...builtIn, ...(config.winning?.worker ? [] : (winningTypes?.provable ?? []))];
-	const of = (type: PoStProofType): ParamsStep => {
-		const step = stepsByType.get(type) ?? new ParamsStep(parts, type, typesWithParameters.includes(type));
-		stepsByType.set(type, step);
-		return step;
-	};
+	const of = (type: PoStProofType): ParamsStep =>
+		stepsByType.getOrInsertComputed(type, () => new ParamsStep(parts, type, typesWithParameters.includes(type)));
 	return { of, steps: () => [...verifiedTypes(parts)].flatMap((type) => of(type).steps()) };
 }
 

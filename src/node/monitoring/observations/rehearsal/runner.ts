@@ -147,9 +147,8 @@ export class RehearsalRunner {
 			this.#steps.delete(key);
 		}
 		for (const [key, step] of listed) {
-			const progress = this.#steps.get(key) ?? untested(step, this.#ports.clock.now());
+			const progress = this.#steps.getOrInsertComputed(key, () => untested(step, this.#ports.clock.now()));
 			progress.step = step;
-			this.#steps.set(key, progress);
 			// Real work, such as a proof that has verified, counts as a pass if it is newer than what we know.
 			const { passedMs } = step;
 			const isUntested = progress.passed === null && progress.failures === undefined;

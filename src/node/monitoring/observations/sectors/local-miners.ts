@@ -198,9 +198,7 @@ export class LocalMiners {
 		if (!this.follows(miner)) throw notFollowed(miner);
 		const otherLiveSectors = (): number =>
 			[...this.#watches].reduce((sum, [id, { report }]) => sum + (id === miner ? 0 : (report?.summary.live ?? 0)), 0);
-		const watch = this.#watches.get(miner) ?? new MinerWatch(this.#ports, miner, otherLiveSectors);
-		this.#watches.set(miner, watch);
-		return watch;
+		return this.#watches.getOrInsertComputed(miner, () => new MinerWatch(this.#ports, miner, otherLiveSectors));
 	}
 }
 

@@ -1,5 +1,4 @@
 /** Answers the `Prove` calls of Curio, which sends ready vanilla proofs (lib/ffi/cuzk_funcs.go). */
-import { toHex } from '../../../../codec/hex.ts';
 import { assert, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { actorId, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -70,7 +69,7 @@ async function prove(
 		});
 	}
 	// One extra byte is enough for the service to refuse a longer value.
-	const seed = hex32(toHex(randomness.subarray(0, RANDOMNESS_BYTES + 1)));
+	const seed = hex32(randomness.subarray(0, RANDOMNESS_BYTES + 1).toHex());
 	const wanted = { source: 'curio', proofType, miner: actorId(minerId), randomness: seed, vanilla };
 	if (kind === 'WINNING_POST') return service.proveWinning(wanted, signal);
 	// Curio gives up a partition after five errors, so a call that finds no room waits instead of failing. But each

@@ -152,7 +152,7 @@ export class DamoclesWorker {
 			this.#jobs.set(job, partitions);
 			this.#ports.log.info({ job, miner: batch.miner, partitions }, 'took a Damocles job');
 			const { proof, skipped } = await proveBatch(this.#ports.service, batch, signal);
-			return [{ proofs: proof === null ? [] : [Buffer.from(proof).toString('base64')], faults: skipped }, ''];
+			return [{ proofs: proof === null ? [] : [proof.toBase64()], faults: skipped }, ''];
 		} catch (error) {
 			signal.throwIfAborted();
 			setBounded(this.#failed, job, true, DAMOCLES_FAILED_JOBS);

@@ -225,5 +225,5 @@ function checkRequest(
 }
 
 function encodeProof(proofType: number, proof: Uint8Array): object {
-	return { PoStProof: proofType, ProofBytes: Buffer.from(proof).toString('base64') };
+	return { PoStProof: proofType, ProofBytes: proof.toBase64() };
 }

@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { parse } from 'smol-toml';
 import { renderSenders } from '../../../../../src/cli/render/senders.ts';
 import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/chain/address.ts';
-import { toHex } from '../../../../../src/codec/hex.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';
 import { createKeyFile } from '../../../../../src/node/setup/senders/key-files.ts';
@@ -64,7 +63,7 @@ test("each owner's command keeps the control addresses", async () => {
 		const { control } = await ownerSteps(fullNode(['f0102', 'f0103']), entry, tool);
 		assert.equal(control, `${start} --really-do-it f0102 f0103 ${SENDER}`);
 	}
-	const params = `824200658242006655${toHex(addressBytes(parseAddress(SENDER)))}`;
+	const params = `824200658242006655${addressBytes(parseAddress(SENDER)).toHex()}`;
 	const { control } = await ownerSteps(fullNode(['f0102'], true), entry, 'sptool');
 	assert.equal(control, `lotus msig propose f0100 f01000 0 3 ${params}`);
 	const unknown = await ownerSteps(fullNode(['f0102']), entry, undefined);

@@ -95,8 +95,10 @@ export class LateProofs {
 		const { health, history } = this.#sources;
 		const state = health.state(miner);
 		if (state === undefined) return [];
-		const read = this.#landings.get(miner) ?? { epoch, list: recentLandings(history, state, open) };
-		this.#landings.set(miner, read);
+		const read = this.#landings.getOrInsertComputed(miner, () => ({
+			epoch,
+			list: recentLandings(history, state, open),
+		}));
 		return read.list;
 	}
 

@@ -83,8 +83,7 @@ export class StandbyWatch {
 		const hasFailedProbe = outageOf(this.#node.values, view.miner) !== undefined;
 		const isAlwaysFirst = isSetToSendFirst(beforeCloseEpochs);
 		this.#followProbes(view.miner, hasFailedProbe, isAlwaysFirst);
-		const seen = this.#seen.get(view.miner) ?? { standbyEpoch: view.epoch };
-		this.#seen.set(view.miner, seen);
+		const seen = this.#seen.getOrInsert(view.miner, { standbyEpoch: view.epoch });
 		if (view.epoch - seen.standbyEpoch < MODE_CHANGE_EPOCHS) return;
 		const open = view.challenges.find(({ due, posted }) => due.length > 0 && posted !== null);
 		if (open === undefined) return;

@@ -62,8 +62,7 @@ export async function probeProgram(
 	};
 	const askFullNode = async (target: RpcTarget): Promise<Server> => {
 		const { host } = new URL(target.label);
-		const call = heads.get(target.href) ?? askHeight(target, http, signal).catch(expected);
-		heads.set(target.href, call);
+		const call = heads.getOrInsertComputed(target.href, () => askHeight(target, http, signal).catch(expected));
 		const head = await call;
 		if (!isPosterError(head)) return { host, height: head };
 		const advice = `Start or repair the full node on ${host}.`;

@@ -59,8 +59,7 @@ export class SkipWatch {
 	async check(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const state = this.#sources.health.state(miner);
 		if (state === undefined) return;
-		const seen = this.#seen.get(miner) ?? new Map<number, LandedProofs>();
-		this.#seen.set(miner, seen);
+		const seen = this.#seen.getOrInsert(miner, new Map());
 		const changes: MinerSkip[] = [];
 		try {
 			for (const deadline of recentDeadlines(state))

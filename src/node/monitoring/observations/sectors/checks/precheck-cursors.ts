@@ -66,8 +66,7 @@ export class PrecheckCursors {
 
 	/** The newest cursors of all chain nodes, by deadline. */
 	of(miner: ActorId): ReadonlyMap<number, Cursor> {
-		const byDeadline = this.#cursors.get(miner) ?? new Map<number, Cursor>();
-		this.#cursors.set(miner, byDeadline);
+		const byDeadline = this.#cursors.getOrInsert(miner, new Map());
 		for (const { subject, value } of this.#values.list(CURSORS)) {
 			for (const cursor of subject === String(miner) ? value : []) {
 				if (cursor.pass.at > (byDeadline.get(cursor.deadline)?.pass.at ?? -1)) byDeadline.set(cursor.deadline, cursor);
@@ -77,7 +76,7 @@ export class PrecheckCursors {
 	}
 
 	set(miner: ActorId, cursor: Cursor): void {
-		this.#cursors.set(miner, (this.#cursors.get(miner) ?? new Map<number, Cursor>()).set(cursor.deadline, cursor));
+		this.#cursors.getOrInsert(miner, new Map()).set(cursor.deadline, cursor);
 		this.#unpublished.add(miner);
 	}
 

@@ -85,18 +85,15 @@ class RiskGroups {
 		const dependsOnNode =
 			lastPlace !== null && (last === LAST_COPY.intact || last === LAST_COPY.viewed || lastPlace.path === null);
 		const place = dependsOnNode ? (this.#downNodes.get(lastPlace.node) ?? lastPlace) : lastPlace;
-		const risk: Risk = this.risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
+		const risk = this.risks.getOrInsertComputed(place, () => ({ place, count: 0, first: [], deadlines: new Set() }));
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
-		this.risks.set(place, risk);
 		if (last === LAST_COPY.viewed) {
 			risk.viewed ??= [];
 			if (risk.viewed.length < SAMPLE_SECTORS) risk.viewed.push(sector);
 		}
 		if (lastPlace === null || last !== LAST_COPY.lost) return;
-		const lost = this.#lost.get(lastPlace) ?? [];
-		lost.push(sector);
-		this.#lost.set(lastPlace, lost);
+		this.#lost.getOrInsert(lastPlace, []).push(sector);
 	}
 
 	/** A large loss takes several entries. The places take turns, because the record may be cut at its end. */

@@ -38,7 +38,5 @@ export function restoreKnown(
 }
 
 function digestOf(list: readonly object[]): string {
-	const digest = DIGESTS.get(list) ?? textHash(JSON.stringify(list));
-	DIGESTS.set(list, digest);
-	return digest;
+	return DIGESTS.getOrInsertComputed(list, () => textHash(JSON.stringify(list)));
 }
