@@ -1,49 +1,17 @@
 /** The dashboard in a real browser, served by a simulated mesh that loses a disk and a prover. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
-import { ProcessClock } from '../sim/whole/fakes/time.ts';
-import type { Machine } from '../sim/whole/machine.ts';
+import { test } from 'node:test';
 import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/whole/steps/deadline-steps.ts';
 import { inject } from '../sim/whole/steps/monitored.ts';
 import { World } from '../sim/whole/world.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
+import { tunnel } from '../support/dashboard-tunnel.ts';
 
 const MINER = 1100;
 const MARKUP = '<img src=`x` onerror=alert(1)>';
 const LONG_NAME = `prover-${'n'.repeat(56)}`;
-
-/** Serves a machine's dashboard on a real port. Virtual time stands still between the changes of `act`. */
-async function tunnel(t: TestContext, world: World, machine: Machine) {
-	const target = new URL((await machine.get('/dashboard')).url);
-	const from = { host: machine.host, clock: new ProcessClock(world.time) };
-	let queue: Promise<unknown> = Promise.resolve();
-	const inTurn = <T>(step: () => Promise<T>): Promise<T> => {
-		const result = queue.then(step);
-		queue = result.catch(() => undefined);
-		return result;
-	};
-	const server = createServer(({ method, url, headers }, response) => {
-		const request = { method, headers: headers as never, body: Buffer.alloc(0) };
-		inTurn(() => world.time.during(world.web.send(from, new URL(url, target), request))).then(
-			({ status, headers: sent, body }) => response.writeHead(status, sent).end(body),
-			() => response.destroy(),
-		);
-	});
-	await once(server.listen(0, '127.0.0.1'), 'listening');
-	t.after(() => server.close().closeAllConnections());
-	// The last epoch lets the node's cached snapshot expire.
-	const act = <T>(change: () => Promise<T>) =>
-		inTurn(async () => {
-			const result = await change();
-			await world.epochs(1);
-			return result;
-		});
-	return { url: `http://127.0.0.1:${server.address().port}/${target.hash}`, act };
-}
 
 test('the dashboard follows a mesh', needsBrowser, async (t) => {
 	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4, 6, 7] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };

@@ -283,8 +283,8 @@ async function busySite(t, browser) {
 	assert.equal(await partitions.getByText('proving 40%').count(), 588);
 	await section('Miners').getByRole('button', { name: 'Show all 40' }).click();
 	for (const [miner, mode] of [
-		['f01001', 'standbysends if needed'],
-		['f01002', 'shadowsends nothing'],
+		['f01001', 'standby. The mesh sends what'],
+		['f01002', 'shadow. The mesh sends nothing'],
 	]) {
 		await section('Miners').getByRole('button', { name: miner }).click();
 		await section(miner).getByText(mode).waitFor();

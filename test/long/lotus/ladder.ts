@@ -328,7 +328,7 @@ async function takeOver(site: Site, notes: Notes): Promise<Deadline> {
 	await miner.start();
 	await untilSafe(site);
 	await landedBy(site, deadline, notes.sender);
-	await untilTakeOver(site, /: finished/);
+	await untilTakeOver(site, /take-over is finished/);
 	return deadline;
 }
 

@@ -1,10 +1,7 @@
 /** Serves `status`, the metrics and the other reports about this node itself. */
 
-import { actorIdOfAddress, minerAddress } from '../../../codec/chain/address.ts';
-import type { CoreReader } from '../../../core/reader.ts';
-import type { ActorId } from '../../../domain/ids.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { limits } from '../../../domain/limits.ts';
-import { TOOLS } from '../../../domain/program-kinds.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { monitorLoop } from '../../../io/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../io/observe/metrics.ts';
@@ -15,17 +12,13 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
-import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
-import { skipsConcerning } from '../../monitoring/observations/miner-software/skips/skipped-stores.ts';
-import { modeRows } from '../../monitoring/standby/explain.ts';
 import type { Monitors } from '../../monitoring/start.ts';
-import { setupsIn } from '../../programs/common/setup.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
-import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts, StatusReport } from './api.ts';
 import { connectionsOf } from './connections.ts';
 import { exportFunds, exportMargins, latestFunds } from './miner-metrics.ts';
+import { detailedModeRows } from './modes.ts';
 import { ScrapedAlerts } from './scraped-alerts.ts';
 import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { isWorking, noItems, statusReport } from './views.ts';
@@ -61,7 +54,7 @@ type StatusNode = Needs<
 >;
 
 export async function startStatus(node: StatusNode, parts: StatusParts) {
-	const { members, health, history, alerts, notifiable, modes } = parts;
+	const { members, health, history, alerts, notifiable } = parts;
 	const { metrics, monitorLoop, loop, proofTimes, follower, foreign } = parts;
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { publicRoutes } = node.control;
@@ -117,7 +110,7 @@ export async function startStatus(node: StatusNode, parts: StatusParts) {
 			return {
 				...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 				foreignBootstrap: foreign?.(),
-				modes: modeRows({ ...node, members, health, modes }),
+				modes: detailedModeRows(node, parts),
 				verdicts,
 				meshAlarms: incidents,
 				...connectionsOf(members.list(), incidents),
@@ -127,41 +120,4 @@ export async function startStatus(node: StatusNode, parts: StatusParts) {
 		'GET /peers': () => ({ peers: core.view(noItems).peers }),
 		'GET /times': () => ({ times: node.times.all() }),
 	});
-}
-
-/**
- * Each miner's mode, with the facts that the operator needs before changing it. `ModeRow` explains them.
- */
-function detailedModeRows(node: StatusNode, { members, health, alerts, modes }: StatusParts): ModeRow[] {
-	const all = members.list();
-	const setups = setupsIn(node.values);
-	const { verdicts } = alerts.report();
-	return modeRows({ ...node, members, health, modes }).map((row): ModeRow => {
-		const id = actorIdOfAddress(row.miner);
-		const { senderRefused, rescue } = verdicts.find(({ miner }) => miner === row.miner) ?? {};
-		const software = findSoftware(all, setups, id);
-		const off = provingOff(software);
-		const sendsBatches = software.program.partitionsPerMessage > 1;
-		return {
-			...row,
-			...(senderRefused && { senderRefused }),
-			...(rescue && { needsRescue: true }),
-			...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
-			...(sendsBatches && isPartlySent(node.core, health, id) && { isPartlySent: true }),
-			...(software.kind && { tool: TOOLS[software.kind] }),
-			...(off && { provingOff: `${off.reason} ${off.advice}` }),
-		};
-	});
-}
-
-/**
- * True if the mesh has signed a proof for the open deadline, and some partitions are not on chain yet. Miner software
- * that sends several partitions in one message may then have that whole message refused.
- */
-function isPartlySent(core: CoreReader, health: StatusParts['health'], miner: ActorId): boolean {
-	const summary = health.summaries().find(({ minerId }) => minerId === miner);
-	const open = summary?.deadlines[summary.currentDeadline];
-	if (open === undefined || open.provenPartitions >= open.duePartitions) return false;
-	const partitions = core.partitions().filter(({ item }) => item.miner === miner && item.close === open.close);
-	return partitions.some((partition) => core.outcomeOf(partition).message?.signer);
 }

@@ -18,6 +18,7 @@ import type { Verdict } from '../../monitoring/verdict/api.ts';
 import { windowsOf } from '../../monitoring/verdict/planning/windows.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
+import { type ModeText, modeText } from '../../proving/modes/mode-text.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
 import { type Connections, connectionsOf } from '../control/connections.ts';
 import type { MinerFunds } from '../control/miner-metrics.ts';
@@ -77,12 +78,13 @@ export interface Snapshot
 	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
 		Connections,
 		Pick<AlertsReport, 'notifiers'>,
-		Pick<Reports, 'funds' | 'nodes' | 'modes'> {
+		Pick<Reports, 'funds' | 'nodes'> {
 	readonly wallMs: number;
 	/** Set if no new epoch has arrived for a while. All that comes from the chain is then this old. */
 	readonly chainAgeMs: number | null;
 	readonly verdict: Banner;
 	readonly verdicts: readonly (Omit<Verdict, 'causes' | 'warnings'> & { readonly alarms: number })[];
+	readonly modes: readonly (ModeText & Pick<ModeRow, 'miner' | 'sender'>)[];
 	readonly incidents: readonly Fault[];
 	/** Says which alarms exceed the limits. */
 	readonly omitted: readonly string[];
@@ -138,7 +140,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		pathCount: paths.length,
 		brokenPaths: paths.filter(isBroken).length,
 		nodes,
-		modes,
+		modes: modes.map((row) => ({ miner: row.miner, sender: row.sender, ...modeText(row) })),
 		...connectionsOf(members, incidents),
 		programNames: Object.fromEntries(Object.entries(PROGRAMS).map(([kind, { name }]) => [kind, name])),
 		partitions: claims.claims.map((row) => barOf(row, reports)),

@@ -16,6 +16,7 @@ import type { Monitors } from '../../monitoring/start.ts';
 import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import { latestFunds } from '../control/miner-metrics.ts';
+import { detailedModeRows } from '../control/modes.ts';
 import { type Dashboard, type DashboardOptions, serveDashboard } from './server.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
@@ -27,7 +28,7 @@ export async function startDashboard(
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
-	const { members, health, history, alerts, modes } = monitors;
+	const { members, health, history, alerts } = monitors;
 	// After a takeover, only the new lease names the prover that it replaced. The page still shows that name when the
 	// lease has ended, so it is kept here.
 	const takeovers = new Map<WorkId, string>();
@@ -49,7 +50,7 @@ export async function startDashboard(
 			claims: claims(false),
 			nodes: members.report().nodes,
 			members: members.list(),
-			modes: modes.rows(node.roster()),
+			modes: detailedModeRows(node, monitors),
 			alerts: alerts.report(),
 			miners: health.summaries(),
 			funds: latestFunds(node.values),

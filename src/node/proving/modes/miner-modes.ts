@@ -46,6 +46,8 @@ export interface ModeRow extends Pick<MinerMode, 'borrowed' | 'ownSender' | 'res
 	readonly sender: string | null;
 	/** False while the node is learning the modes. It sends nothing meanwhile. */
 	readonly known: boolean;
+	/** Set by `GET /modes` if the roster has no chain node for the miner. */
+	readonly lacksChainNode?: true;
 	/** Set by `GET /modes` if the miner software has its WindowPoSt switched off. It names the setting and the fix. */
 	readonly provingOff?: string;
 	/** Set by `GET /modes` if any member knows the miner software. It is that software's tool for control addresses. */

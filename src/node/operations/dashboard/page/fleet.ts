@@ -6,7 +6,7 @@ import type { FleetPath, Snapshot } from '../api.ts';
 import { LEGEND, timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';
 import { copies, pathTable } from './machines.ts';
-import { daysText, minerFacts, modeName, type ShownVerdict, stateText, verdictTag } from './miners.ts';
+import { daysText, minerFacts, modeTitle, type ShownVerdict, stateText, verdictTag } from './miners.ts';
 import { card, cell, pollNote, tag, tally, useFirst, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
 import { legend } from './strip.ts';
@@ -14,7 +14,7 @@ import { legend } from './strip.ts';
 interface Row {
 	readonly verdict: ShownVerdict;
 	readonly summary: Snapshot['miners'][number] | undefined;
-	readonly mode: string | undefined;
+	readonly mode: Snapshot['modes'][number] | undefined;
 	readonly daysLeft: number | undefined;
 }
 
@@ -51,7 +51,10 @@ const COLUMNS = {
 		(ms) => (ms === 0 ? 'none' : duration(ms)),
 	),
 	Alarms: problemColumn('warning', ({ verdict }) => verdict.alarms),
-	Mode: { value: ({ mode }) => mode, cell: ({ mode }) => mode },
+	Mode: {
+		value: ({ mode }) => mode?.name,
+		cell: ({ mode }) => mode && html`<span class="note">${modeTitle(mode)}</span>`,
+	},
 	'Raw power': {
 		...numberColumn(({ summary }) => summary && summary.active * summary.sectorSize, size),
 		isDescending: true,
@@ -81,7 +84,7 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	const [shown, more] = useFolded(
 		sorted,
 		({ verdict }) => needsAttention(verdict) || verdict.miner === openMiner,
-		({ verdict }) => verdict.alarms > 0,
+		({ verdict, mode }) => verdict.alarms > 0 || mode?.note !== undefined,
 	);
 	if (sorted.length < 2) return null;
 	const columns = Object.entries(COLUMNS) as [Title, Column][];
@@ -116,12 +119,10 @@ function needsAttention({ state, cause, despite }: ShownVerdict): boolean {
 function rowsOf({ verdicts, miners, modes, funds }: Snapshot): Row[] {
 	return verdicts.map((verdict) => {
 		const isThisMiner = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
-		const summary = miners.find(isThisMiner);
-		const mode = modes.find(isThisMiner);
 		return {
 			verdict,
-			summary,
-			mode: verdict.requestsOnly ? 'on request' : mode?.known ? modeName(mode) : undefined,
+			summary: miners.find(isThisMiner),
+			mode: modes.find(isThisMiner),
 			daysLeft: funds.find(isThisMiner)?.daysLeft ?? undefined,
 		};
 	});

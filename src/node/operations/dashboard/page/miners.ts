@@ -9,12 +9,6 @@ import { card, tag, withCode } from './parts.ts';
 export type ShownVerdict = Snapshot['verdicts'][number] & { readonly isOld?: true };
 
 const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
-const MODE_NOTES = {
-	watch: 'proves on request',
-	shadow: 'sends nothing',
-	standby: 'sends if needed',
-	active: 'sends every proof',
-};
 const YEAR_DAYS = 365;
 
 /** With several miners, the fleet table replaces this card. */
@@ -41,8 +35,6 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 	const stakes: string[] = [];
 	if (powerBytes !== null) stakes.push(`${size(powerBytes)} at stake`);
 	if (leftMs !== null) stakes.push(leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left to repair it`);
-	const modeText = mode?.known ? modeName(mode) : null;
-	const modeNote = mode?.known && (mode.onlyWatched ? 'no prover yet' : MODE_NOTES[mode.mode]);
 	const rawPower = summary && `${size(summary.active * summary.sectorSize)} raw`;
 	const balance = sender && `${number(Number(sender.balanceFil))} FIL`;
 	const adjusted = summary?.qualityAdjustedBytes;
@@ -53,10 +45,10 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
 			${verdict.despite && html`<p>${verdict.despite}. This does not threaten the next deadline.</p>`}
 			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
+			${mode && html`<p><b>Mode:</b> ${modeTitle(mode)}. ${withCode(mode.text)}</p>`}
 			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(evidenceAgeMs)}.</p>`}
 		</div>
 		<dl>
-			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', modeText, modeNote)}
 			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), rawPower)}
 			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), balance)}
 		</dl>
@@ -72,6 +64,6 @@ function figure(label: string, value: string | null, note: ComponentChildren): V
 	return html`<div><dt>${label}</dt><dd><b>${value ?? '–'}</b>${note}</dd></div>`;
 }
 
-export function modeName({ mode, onlyWatched }: Snapshot['modes'][number]): string {
-	return onlyWatched ? 'watch' : mode;
+export function modeTitle({ name, note, needsAction }: Snapshot['modes'][number]): VNode {
+	return html`<span class=${needsAction ? 'warning needs-action' : ''}>${name}${note && `, ${note}`}</span>`;
 }

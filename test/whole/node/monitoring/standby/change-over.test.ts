@@ -55,7 +55,7 @@ async function faultsAfterDeadline(world: World): Promise<number[]> {
 /** What `status` says about the take-over, once the node has asked the program again. */
 async function takeOverOf(world: World): Promise<string> {
 	await world.time.run(40_000);
-	return /Take-over +f01000: (.*)/.exec(await run(world.machine('main'), 'status'))?.[1];
+	return /^Mode +f01000: .*?the take-over is (.*)/im.exec(await run(world.machine('main'), 'status'))?.[1];
 }
 
 for (const caller of sweep(1, ['lotus', 'curio'] as const)) {
@@ -127,7 +127,7 @@ test('a Curio that is cordoned or refuses our token may still send', async () =>
 	const [curio] = world.callers;
 	const post = curio.part('post');
 	const stateOf = async () => (await json(world.machine('main'), 'mode')).miners[0].oldWindowPost.state;
-	assert.match(await run(world.machine('main'), 'mode'), /The take-over is not finished.*EnableWindowPost = false/);
+	assert.match(await run(world.machine('main'), 'mode'), /the take-over is not finished.*EnableWindowPost = false/);
 	post.isCordoned = true;
 	assert.match(await takeOverOf(world), /^not finished.*post\.invalid/);
 	post.isCordoned = false;
