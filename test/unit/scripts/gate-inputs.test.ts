@@ -24,7 +24,7 @@ test('the hash follows every file but those that the stage ignores and neither i
 		command: 'node test/main.ts',
 		files: ['test/own.test.ts'],
 		ignores: ['*/**'],
-		reads: ['docs/read.md'],
+		reads: ['notes/read.md'],
 	};
 	const changes = (edit) => {
 		const before = hashInputs(stage, root);
@@ -37,8 +37,8 @@ test('the hash follows every file but those that the stage ignores and neither i
 	assert.equal(hashInputs(stage, root), undefined);
 	execFileSync('git', ['init', '--quiet'], { cwd: root });
 
-	const inputs = ['test/main.ts', 'test/own.test.ts', 'src/indirect.ts', 'docs/read.md', '.new'];
-	const others = ['test/other.test.ts', 'src/unused.ts', 'docs/other.md', 'built'];
+	const inputs = ['test/main.ts', 'test/own.test.ts', 'src/indirect.ts', 'notes/read.md', '.new'];
+	const others = ['test/other.test.ts', 'src/unused.ts', 'notes/other.md', 'built'];
 	assert.deepEqual(
 		[...inputs, ...others].filter((file) => changes(() => append(file))),
 		inputs,

@@ -13,8 +13,8 @@ import { stagesFor } from '../../../scripts/test-paths.ts';
 test('a path runs in its own stage with the given options, and only real processes wait for the worker', () => {
 	const options = ['--test-name-pattern', 'two words'];
 	const firstStages = (path) => stagesFor(STAGES, choicesFor(path).next().value, options);
-	const { unit } = firstStages('src/codec/hex.ts');
-	assert.deepEqual([unit.options, unit.files], [options, ['test/unit/codec/hex.test.ts']]);
+	const { unit } = firstStages('src/codec/cbor.ts');
+	assert.deepEqual([unit.options, unit.files], [options, ['test/unit/codec/cbor.test.ts']]);
 	for (const [path, stages] of [
 		['src/node/monitoring', ['unit', 'sim']],
 		['docs/alarms.md', ['unit']],
