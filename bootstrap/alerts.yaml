@@ -44,7 +44,7 @@ groups:
           summary: "No node can confirm that the power of {{ $labels.miner }} is safe"
           action: "Run `poster-node status` to see which evidence is missing"
       - alert: PosterDeadlineNear
-        expr: (((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds or on (instance) poster_unproven_left_seconds) <= on (instance) group_left () (20 * poster_epoch_seconds)) and on (instance) (poster_chain_following == 1)) unless on (job, mesh) (poster_incidents_known == 1)
+        expr: (((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds) <= on (instance) group_left () (20 * poster_epoch_seconds)) and on (instance) (poster_chain_following == 1)) unless on (job, mesh) (poster_incidents_known == 1)
         for: 30s
         labels: { severity: critical }
         annotations:

@@ -90,8 +90,8 @@ const FALLBACKS: readonly Rule[] = [
 	},
 	{
 		alert: 'PosterDeadlineNear',
-		// A node without the first metric falls back to the others.
-		expr: `((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds or on (instance) poster_unproven_left_seconds) <= on (instance) group_left () (${limits.atRiskEpochs} * poster_epoch_seconds)) and on (instance) (poster_chain_following == 1)`,
+		// The first metric is absent until a partition has been due.
+		expr: `((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds) <= on (instance) group_left () (${limits.atRiskEpochs} * poster_epoch_seconds)) and on (instance) (poster_chain_following == 1)`,
 		for: '30s',
 		severity: 'critical',
 		summary: "A deadline closes in {{ $value | humanizeDuration }} and a partition's proof is not on chain",

@@ -363,7 +363,6 @@ function onStatement(state: State, event: EventOf<'statement'>): void {
 				() => extensions.onExtension(state, { envelope, raw }) && sectors.onHoldingsPage(state, envelope),
 			);
 			submission.onRecoveryStatement(state, { envelope, raw });
-			submission.onSubmission(state, { envelope, raw });
 			return;
 		case 'hold':
 			leases.updateHoldings(state, envelope.from, () => sectors.onHoldings(state, { envelope, raw }));

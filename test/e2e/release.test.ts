@@ -1,8 +1,8 @@
-/** Checks the routes, the gauges and the `--json` output against those that 0.15 has promised. */
+/** Checks the routes, the gauges and the `--json` output against those that 0.16 has promised. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +13,7 @@ import { openHome } from '../../src/node/base/home/home.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
+import { freePort } from '../support/free-port.ts';
 import {
 	assertKept,
 	assertReleasedJson,
@@ -25,6 +26,7 @@ import {
 	RELEASE_0_12,
 	RELEASE_0_13,
 	RELEASE_0_14,
+	RELEASE_0_16,
 } from '../support/release.ts';
 import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
 
@@ -169,6 +171,29 @@ test('the promised interfaces, on the homes of earlier releases', async (t) => {
 		await onHome('mode MINERS', miner, 'standby');
 		const restored = (await onHome('mode')).miners.find((row) => row.miner === miner);
 		assert.partialDeepStrictEqual(restored, { mode: 'standby', beforeCloseEpochs: epochs });
+		moreOutputs.push(outputs);
+	});
+
+	await t.test('the stored home of 0.16 keeps its finished take-overs, its ended miss and its dashboard', async (t) => {
+		const { stored, node, start, outputs, onHome } = await unpackHome(t, RELEASE_0_16);
+		const { hash: token, port } = new URL(stored.dashboardUrl);
+		// The recorded port may be in use.
+		const [portFile, free] = [join(node.home.paths.root, 'dashboard.port'), String(await freePort())];
+		await writeFile(portFile, (await readFile(portFile, 'utf8')).replace(port, free));
+		await start();
+		assert.partialDeepStrictEqual(await onHome('status'), { id: stored.id, sectors: stored.sectors });
+		assert.equal((await onHome('roster show')).hash, stored.rosterHash);
+		assert.equal((await onHome('dashboard')).url, `http://127.0.0.1:${free}/${token}`);
+		await eventually('every miner has a verdict', async () => (await node.status()).verdicts.length === 4);
+		const finished = (await onHome('mode')).miners.filter(({ oldWindowPost }) => oldWindowPost?.state === 'off');
+		assert.deepEqual(
+			finished.map(({ miner }) => miner),
+			stored.takenOver,
+		);
+		await onHome('mode --miner', stored.takenOver.join());
+		await onHome('mode', stored.takenOver[0]);
+		assert.partialDeepStrictEqual((await onHome('history')).rows, [{ work: stored.endedMiss, outcome: 'missed' }]);
+		assert.doesNotMatch(JSON.stringify((await onHome('status')).meshAlarms), /deadline-missed/);
 		moreOutputs.push(outputs);
 	});
 

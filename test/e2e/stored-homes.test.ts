@@ -21,6 +21,7 @@ import {
 	RELEASE_0_12,
 	RELEASE_0_13,
 	RELEASE_0_14,
+	RELEASE_0_16,
 	RELEASES,
 } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
@@ -32,9 +33,9 @@ const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
 /** Together, these homes have nearly every kind of data that the test checks. Only the gate starts the others. */
 const SAMPLE = [RELEASE_0_12, RELEASE_0_11, RELEASE_0_8, RELEASE_0_2];
-/** The homes of 0.13 and 0.14 have only the records that those releases added. release.test.ts starts them. */
+/** The homes of 0.13, 0.14 and 0.16 have only the records that those releases added. release.test.ts starts them. */
 const HOMES = [...new Set([...SAMPLE, ...RELEASES])].filter(
-	(release) => ![RELEASE_0_13, RELEASE_0_14].includes(release),
+	(release) => ![RELEASE_0_13, RELEASE_0_14, RELEASE_0_16].includes(release),
 );
 const BACKUPS = RELEASES.filter((release) => 'backup' in release.read('home')).reverse();
 const STORED = [

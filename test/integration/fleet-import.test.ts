@@ -155,10 +155,3 @@ test('a submitter with key files can borrow, and its own key replaces the borrow
 	await until('the verdict accepts the sender', async () => (await row()).senderRefused === undefined);
 	assert.deepEqual(await row(), { ...before, mode: 'active' });
 });
-
-test('a member that has joined and not started counts with the release that it joined with', async () => {
-	await succeeds('roster', 'invite', '--name', 'new', '--roles', 'bootstrap', '--out', at('invite'), '--home', home);
-	await succeeds('init', '--join', at('invite'), '--home', at('new'));
-	await succeeds('mode', 'f01039', 'watch', '--home', home);
-	await succeeds('roster', 'operator', 'add', 'spare', '--out', at('spare.key'), '--home', home);
-});

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 const ROOT = resolve(import.meta.dirname, '../..');
 
 /** The mixed mesh and the playbook's upgrade use the last. Two benchmarks compare with the others. */
-const COMMITS = { '0.2': 'ed569994', '0.8': '4c7d66c1', '0.15': '4b4d37bc' };
+const COMMITS = { '0.2': 'ed569994', '0.8': '4c7d66c1', '0.16': '45066a8e' };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
 	version,

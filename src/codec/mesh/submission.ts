@@ -48,7 +48,7 @@ export function isMisencoded({ signed, call }: Submission): boolean {
 }
 
 /**
- * Release 0.15 sends a proof's message as an extension if the two forms of its skipped sectors differ (rle-plus.ts).
+ * Up to release 0.15, a store holds a proof's message as an extension if the two forms of its skips differ (rle-plus.ts).
  * Returns null for malformed data and for other extension types.
  */
 export function readSubmissionExtension({ key, data }: Extension): Submission | null {

@@ -17,7 +17,7 @@
  */
 
 import { minerAddress } from '../../codec/chain/address.ts';
-import { isMisencoded, readSubmissionExtension, type Submission } from '../../codec/mesh/submission.ts';
+import { isMisencoded, type Submission } from '../../codec/mesh/submission.ts';
 import { resultHash, shortHash } from '../../codec/mesh/work-id.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -26,14 +26,9 @@ import { isReplicated } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, clearAlarmsOf, del, grouped, keys, type Runtime, SortedMap } from '../runtime/index.ts';
-import { type Message, type MessageStatement, senderAt, type Target, type Uses } from './state.ts';
+import { type Message, senderAt, type Target, type Uses } from './state.ts';
 import { isDead, type MessageStatus, PENDING } from './status.ts';
 import { carriesProof, isRecovery } from './targets.ts';
-
-/** The message in a SUB or in the extension that replaces one. Null for other extensions. */
-export function submissionIn({ envelope }: MessageStatement): Submission | null {
-	return envelope.kind === 'sub' ? envelope.body : readSubmissionExtension(envelope.body);
-}
 
 /** Adds an unvalidated message, or returns the identical known one. The caller enforces quotas. */
 export function addMessage(

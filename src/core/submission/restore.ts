@@ -8,11 +8,12 @@
  * have left the node, so it is withheld (withheld.ts).
  */
 
+import { readSubmissionExtension } from '../../codec/mesh/submission.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { partitionReader } from '../deadlines/index.ts';
 import { type StoreReader, storedStatements } from '../runtime/index.ts';
 import { onRecoveryStatement } from './content/recoveries.ts';
-import { addMessage, noteStored, submissionIn } from './messages.ts';
+import { addMessage, noteStored } from './messages.ts';
 import { type MessageStatement, progressOf, type SubmissionContext } from './state.ts';
 
 export function submissionReaders(state: SubmissionContext): readonly StoreReader[] {
@@ -31,7 +32,7 @@ export function submissionReaders(state: SubmissionContext): readonly StoreReade
 
 function restoreMessage(state: SubmissionContext, statement: MessageStatement): void {
 	const { envelope, raw } = statement;
-	const submission = submissionIn(statement);
+	const submission = envelope.kind === 'sub' ? envelope.body : readSubmissionExtension(envelope.body);
 	const partition = submission === null ? undefined : state.partitions.get(submission.work);
 	if (submission === null || partition === undefined) return;
 	// No head is known yet, so date the message by its envelope.

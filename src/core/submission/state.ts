@@ -72,7 +72,7 @@ export interface Message {
 	/** The epoch of the last search that was answered. */
 	lookedUpEpoch: number;
 	/** Peers' statements that attribute it to other partitions (peer-messages.ts). */
-	readonly alternatives: SortedMap<NodeId, MessageStatement>;
+	readonly alternatives: SortedMap<NodeId, StatementOf<'sub'>>;
 	/** The partitions for which its proof has failed verification. */
 	readonly refuted: SortedMap<WorkId, true>;
 }

@@ -5,7 +5,7 @@
  *
  *     npm run gate -- service [--json] [--only PART] [--archive FILE] [--keep]
  *
- * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.15 while deadlines land, then in
+ * The package is upgraded during a deadline. The playbook upgrades three hosts from 0.16 while deadlines land, then in
  * shadow mode, and then until a new alarm stops it. With `--json`, the last line is {"ok","landed"}.
  */
 import assert from 'node:assert/strict';
@@ -261,10 +261,10 @@ async function testPackage() {
 }
 
 async function rollOut() {
-	const source = join(folder, '0.15');
+	const source = join(folder, '0.16');
 	// Its script builds a Debian package too, and the extracted source has no commit that names a maintainer.
 	Object.assign(process.env, { DEBFULLNAME: 'poster-node tests', DEBEMAIL: 'tests@example.invalid' });
-	const old = await build(releasedSource('0.15').extractReleaseScript(source), source);
+	const old = await build(releasedSource('0.16').extractReleaseScript(source), source);
 	runWithHosts('fleet.ts', old, archive);
 }
 

@@ -123,7 +123,7 @@ export class SimProver {
 	#watchForHang(attempt: Attempt): void {
 		const { slot, usualMs, attempts, spareMs } = attempt.effect;
 		const reports = ++attempt.reports;
-		if (usualMs == null) return;
+		if (usualMs === null) return;
 		this.#node.later(Math.max(hungAfterMs(usualMs, attempts), TIMEOUTS.hungLeastMs), () => {
 			const isSilent = this.#running.get(slot) === attempt && attempt.reports === reports;
 			if (isSilent && this.#node.world.heap.now - attempt.startedAt < spareMs) this.fail(HUNG, [slot]);
@@ -133,8 +133,7 @@ export class SimProver {
 	#judge(slot: string, evidence: Evidence): void {
 		const health = nextHealth(this.#health.get(slot) ?? UNTESTED, evidence);
 		this.#health.set(slot, health);
-		if (this.#node.state?.slots?.states)
-			this.#node.give({ type: 'slot-state', slot, state: health.state, failures: health.failures });
+		this.#node.give({ type: 'slot-state', slot, state: health.state, failures: health.failures });
 	}
 
 	/** True if the proof is running and not hung. */

@@ -18,20 +18,18 @@ import { limits } from '../../../domain/limits.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
 import { type Partition, raisePartitionAlarm } from '../../deadlines/index.ts';
 import { hasRole, senderOf } from '../../membership/index.ts';
-import { ignore, logDecision } from '../../runtime/index.ts';
-import { addMessage, awaitsValidation, submissionIn } from '../messages.ts';
+import { ignore, logDecision, type StatementOf } from '../../runtime/index.ts';
+import { addMessage, awaitsValidation } from '../messages.ts';
 import { noteOtherSender } from '../schedule/sender-change.ts';
-import type { Message, MessageStatement, SubmissionContext, Uses } from '../state.ts';
+import type { Message, SubmissionContext, Uses } from '../state.ts';
 import { unacceptedMessages } from './validate.ts';
 
 /** The method number, from go-state-types `builtin/methods.go`. */
 const SUBMIT_WINDOWED_POST = 5;
 
-/** Handles a proof's message published by a peer, and ignores other extension types. */
-export function onSubmission(state: SubmissionContext, statement: MessageStatement): void {
-	const { from } = statement.envelope;
-	const body = submissionIn(statement);
-	if (body === null) return;
+/** Handles a proof's message published by a peer. */
+export function onSubmission(state: SubmissionContext, statement: StatementOf<'sub'>): void {
+	const { from, body } = statement.envelope;
 	const partition = state.partitions.get(body.work);
 	if (partition === undefined) {
 		ignore(state, 'submission-of-unknown-work');
@@ -108,7 +106,7 @@ function onConflictingSubmission(
 	message: Message,
 	partition: Partition,
 	body: Submission,
-	statement: MessageStatement,
+	statement: StatementOf<'sub'>,
 ): void {
 	const isDecided = message.proofCheck === 'passed' || message.refuted.has(body.work);
 	if (isDecided || findMismatch(state, partition, body) !== null) {

@@ -19,15 +19,7 @@ import { extensionsOf, publishExtension } from '../../extensions/index.ts';
 import { acknowledge, publish, selfHasRole } from '../../membership/index.ts';
 import { bestResult } from '../../proofs/index.ts';
 import { emit, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../../runtime/index.ts';
-import {
-	awaitsValidation,
-	isAccepted,
-	markDead,
-	messagesOf,
-	noteStored,
-	submissionIn,
-	viewEpoch,
-} from '../messages.ts';
+import { awaitsValidation, isAccepted, markDead, messagesOf, noteStored, viewEpoch } from '../messages.ts';
 import { ranksBeforeSelf } from '../schedule/turns.ts';
 import { type Message, type SubmissionContext, senderAt, type Uses } from '../state.ts';
 import { PENDING } from '../status.ts';
@@ -211,9 +203,9 @@ function reattribute(state: SubmissionContext, message: Message): Message {
 	const current = state.partitions.get(message.submission.work);
 	if (!isRefuted(message) && current !== undefined && manifestOf(state, current) !== null) return message;
 	for (const [author, statement] of message.alternatives) {
-		const body = submissionIn(statement);
-		const partition = body === null ? undefined : state.partitions.get(body.work);
-		if (body === null || partition === undefined || message.refuted.has(body.work)) {
+		const { body } = statement.envelope;
+		const partition = state.partitions.get(body.work);
+		if (partition === undefined || message.refuted.has(body.work)) {
 			message.alternatives.delete(author);
 			continue;
 		}
@@ -221,7 +213,8 @@ function reattribute(state: SubmissionContext, message: Message): Message {
 		// The two attributions change places, because the current one may only lack its manifest.
 		message.alternatives.delete(author);
 		const { statement: before } = message;
-		if (before !== null) message.alternatives.set(before.envelope.from, before);
+		if (before?.envelope.kind === 'sub')
+			message.alternatives.set(before.envelope.from, { ...before, envelope: before.envelope });
 		const proofCheck = bestResult(state, partition)?.hash === message.hash ? 'passed' : 'unchecked';
 		const updated: Message = { ...message, submission: body, statement, proofCheck, status: PENDING };
 		state.messages.set(body.cid, updated);

@@ -48,8 +48,7 @@ async function callHost(
 	const { callAsGuest } = await import('../../../io/libp2p/connections/guests.ts');
 	const digest = ticketDigest(ticket);
 	const signature = identity.sign(joinStatement(digest));
-	// A member of release 0.15 refuses a request without `rosterFormat` once its mesh has a spare or rotated key.
-	const request = encodeCbor({ id: identity.id, digest, slots, signature, rosterFormat: 2, release: programVersion() });
+	const request = encodeCbor({ id: identity.id, digest, slots, signature, release: programVersion() });
 	for (let attempt = 1; ; attempt++) {
 		try {
 			return await callAsGuest({ ...ticket, addresses: [...bootstrap, ...ticket.addresses] }, request, signal);

@@ -5,8 +5,9 @@ import { decodeCbor, encodeCbor } from '../../../../src/codec/cbor.ts';
 import { encodeMeshBitfield } from '../../../../src/codec/chain/rle-plus.ts';
 import { extensionData } from '../../../../src/codec/mesh/extension.ts';
 import { SUBMISSION } from '../../../../src/codec/mesh/submission.ts';
+import { readStatement, writeStatement } from '../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { DUE_CHALLENGE, published } from '../../../support/core.ts';
+import { DUE_CHALLENGE, published, seal } from '../../../support/core.ts';
 import {
 	dueOf,
 	messageOf,
@@ -56,15 +57,16 @@ test('a message travels as a SUB in either case', () => {
 	assert.deepEqual(kinds(DIFFERENT), [1, 0]);
 });
 
-test('a message that 0.15 sends in an extension is adopted, survives a restart and is not signed again', () => {
+test('a message that 0.15 has stored as an extension is pushed, and is not signed again', () => {
 	const bench = new SubmitBench();
 	bench.prove(0, DIFFERENT);
 	const message = messageOf(bench, paramsOf(0, { skipped: DIFFERENT }));
 	const data = extensionData('submission', SUBMISSION).encode(message);
-	receive(bench, message, {
-		kind: 'ext',
-		body: { key: `submission/${message.work}`, expires: DUE_CHALLENGE.close, data },
-	});
+	receive(bench, message, { kind: 'sub', body: message });
+	const [key, stored] = [...bench.disk].find(([key]) => key.endsWith(message.cid));
+	const body = { key: `submission/${message.work}`, expires: DUE_CHALLENGE.close, data };
+	const envelope = { ...readStatement(stored).envelope, kind: 'ext', body };
+	bench.disk.set(key, writeStatement({ envelope, raw: seal(envelope) }));
 	restart(bench);
 	bench.prove(0, DIFFERENT);
 	const effects = [...secondsOf(bench, 24), ...bench.see(LATE - 4), ...bench.see(LATE)];

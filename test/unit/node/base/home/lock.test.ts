@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { lockHolder, lockHome } from '../../../../../src/node/base/home/lock.ts';
-import { PROMISED } from '../../../../support/release.ts';
+import { Release } from '../../../../support/release.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
@@ -40,7 +40,7 @@ test("a locked home is refused with the holder's pid until the holder dies", asy
 });
 
 test('the lock of a 0.15 node that was killed while it stopped is taken over', async () => {
-	const { mode, content } = PROMISED.read('home').lock;
+	const { mode, content } = new Release('0.15').read('home').lock;
 	const path = newPath();
 	await mkdir(dirname(path));
 	await writeFile(path, JSON.stringify(content), { mode });

@@ -15,16 +15,15 @@ import { bitfield } from '../../../../base/messaging/fields.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
 
-/** The runs of sector numbers in the two sets of `Skips`. Together they fit in one statement. */
+/** The runs of sector numbers that fit in one statement. */
 const CERTAIN_RUNS = 3_000;
-const POSSIBLE_RUNS = 1_000;
 
 /** The sectors that the proofs of the running software will skip. */
 const Skips = z.object({
 	certain: bitfield(Number.MAX_SAFE_INTEGER),
-	/** Those sectors, and all others that it may skip. Release 0.15 drops an outage that lacks this. */
+	/** Nobody reads it, but a member of release 0.16 drops an outage that lacks it. */
 	possible: bitfield(Number.MAX_SAFE_INTEGER),
-	/** It skips at most this many. `possible` has more if it was simplified to fit. */
+	/** It skips at most this many. */
 	count: z.int(),
 });
 export type Skips = z.infer<typeof Skips>;
@@ -41,18 +40,10 @@ const OUTAGES: ValueType<Skips> = {
 	renew: true,
 };
 
-/**
- * A shared value has a size limit, so large sets are simplified. That can only remove sectors from `certain`, and only
- * add some to `possible`. A bitfield's `bounds` has two numbers for each run of sectors: its start and its end.
- */
+/** A shared value has a size limit, so a large `certain` loses its last runs. `bounds` has each run's start and end. */
 export function skipsOf(certain: Bitfield, possible = certain): Skips {
-	const { bounds, size } = possible;
-	return {
-		certain: Bitfield.ofBounds(certain.bounds.slice(0, 2 * CERTAIN_RUNS)),
-		// The last run that fits is extended to the end of the set.
-		possible: Bitfield.ofBounds(bounds.filter((_, i) => i < 2 * POSSIBLE_RUNS - 1 || i === bounds.length - 1)),
-		count: size,
-	};
+	const bounds = certain.bounds.slice(0, 2 * CERTAIN_RUNS);
+	return { certain: Bitfield.ofBounds(bounds), possible: Bitfield.empty, count: possible.size };
 }
 
 export interface ProbedOutage extends Omit<Skips, 'possible'> {
