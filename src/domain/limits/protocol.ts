@@ -24,8 +24,13 @@ export const protocolLimits = {
 	 * Noise message. Spilling into a second message costs a sixth of the throughput.
 	 */
 	bulkFrameBytes: 65_500,
-	/** The fixed yamux receive window. libp2p aborts a paused stream above 4 MiB of unread data. */
-	streamWindowBytes: 256 * KIB,
+	/** The yamux window of a new stream. It is not negotiated, so every member must use the same. */
+	firstStreamWindowBytes: 256 * KIB,
+	/**
+	 * On a slow link, a receive window grows to this size. yamux renews a window only when half of it is used, so half of
+	 * it is what a round trip carries. libp2p aborts a paused stream above 4 MiB of unread data.
+	 */
+	streamWindowBytes: 512 * KIB,
 	/** Encoded bitfield: `MAX_ENCODED_SIZE` of the chain. */
 	bitfieldBytes: 32 * KIB,
 	/** Runs of ones in a bitfield: a worst case of 64 Ki scattered faults. */

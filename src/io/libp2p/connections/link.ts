@@ -45,6 +45,7 @@ export class Link {
 	/** Undefined unless the peer has been silent since a ping. */
 	#unansweredMs: number | undefined;
 	#graceMs = 0;
+	#wasPinged = false;
 
 	constructor(connection: Connection) {
 		this.connection = connection;
@@ -86,11 +87,10 @@ export class Link {
 				connection.abort(new PosterError('stream-reset', 'the peer did not answer a ping'));
 		} else if (this.#silentMs >= intervalMs) {
 			this.#unansweredMs = 0;
-			// A ping fails only on a connection that is closing.
-			muxerOf(connection)
-				.ping()
-				.then((roundTripMs) => this.#raiseGrace(GRACE_FACTOR * roundTripMs))
-				.catch(() => undefined);
+			this.#ping();
+		} else if (!this.#wasPinged && this.#hasRequest()) {
+			// yamux widens a stream's window on a slow link only once it knows the round trip.
+			this.#ping();
 		}
 	}
 
@@ -98,6 +98,15 @@ export class Link {
 	async close(goodbyeMs: number = limits.slowPeerMs): Promise<void> {
 		this.isClosing = true;
 		await closeConnection(this.connection, goodbyeMs);
+	}
+
+	#ping(): void {
+		this.#wasPinged = true;
+		// A ping fails only on a connection that is closing.
+		muxerOf(this.connection)
+			.ping()
+			.then((roundTripMs) => this.#raiseGrace(GRACE_FACTOR * roundTripMs))
+			.catch(() => undefined);
 	}
 
 	#raiseGrace(graceMs: number): void {
