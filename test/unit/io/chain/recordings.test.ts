@@ -25,7 +25,8 @@ const exchanges = recordings.filter(({ http_status }) => typeof http_status === 
 
 let current: Recording | undefined;
 const node = await scriptedNode({ call: (request) => replay(request, current) });
-const chain = new LotusChain(components, { endpoints: [{ url: node.url, token: 'token' }] });
+const connect = () => new LotusChain(components, { endpoints: [{ url: node.url, token: 'token' }] });
+let chain = connect();
 const reader = new BulkDecoder();
 const endpoint = new RpcEndpoint({ ...components, http: SOCKETS, reader }, { url: node.url, token: 'token' }, 10_000);
 after(async () => {
@@ -152,7 +153,8 @@ const methods: Record<string, Replayed> = {
 		},
 	},
 	StateMinerDeadlines: {
-		call: ([miner, key]) => chain.deadlines(id(miner), at(key)),
+		call: async ([miner, key]) =>
+			(await chain.deadlines(id(miner), at(key))).map(({ postSubmissions }) => ({ postSubmissions })),
 		expect: (value) =>
 			(value as Json[]).map(({ PostSubmissions }) => ({
 				postSubmissions: bitfieldFromJson(PostSubmissions),
@@ -292,6 +294,9 @@ test('each port method sends the recorded parameters and returns the recorded re
 			continue;
 		current = recorded;
 		const before = node.requests.length;
+		// A recorded failure would pause the next calls of its method.
+		await chain.close();
+		chain = connect();
 		const call = known.call(params);
 		if (call === undefined) continue;
 		const failure = failureOf(recorded);
