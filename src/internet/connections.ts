@@ -4,8 +4,11 @@
  * Node's defaults suit a server nearby. They are changed here and not by flags, so that they hold however the process
  * was started. proxy-rules.ts chooses the proxy.
  */
+import { X509Certificate } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
 import { Agent, type RequestOptions } from 'node:https';
 import { type Socket, setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
+import { delimiter, resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect, getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { Dispatcher, Agent as FetchAgent } from 'undici';
@@ -27,8 +30,25 @@ let hasSystemAuthorities = false;
 /** Node trusts only its own list and NODE_EXTRA_CA_CERTS. Reading the system's is slow, so it waits for the first use. */
 function trustSystemAuthorities(): void {
 	if (hasSystemAuthorities) return;
-	setDefaultCACertificates([...getCACertificates('default'), ...getCACertificates('system')]);
+	// OpenSSL and Go read SSL_CERT_DIR as a list, and Node takes it for the name of one folder.
+	const folders = process.env['SSL_CERT_DIR']?.split(delimiter) ?? [];
+	const listed = folders.length > 1 ? folders.filter(Boolean).flatMap(certificatesIn) : [];
+	setDefaultCACertificates([...getCACertificates('default'), ...getCACertificates('system'), ...listed]);
 	hasSystemAuthorities = true;
+}
+
+/** Like OpenSSL, this passes over a file that it cannot use. */
+function certificatesIn(folder: string): readonly string[] {
+	return globSync('*', { cwd: folder }).flatMap((name) => {
+		try {
+			const blocks = readFileSync(resolve(folder, name), 'utf8').split(/(?=-----BEGIN CERTIFICATE)/);
+			return blocks
+				.filter((block) => block.startsWith('-----BEGIN CERT'))
+				.map((pem) => String(new X509Certificate(pem)));
+		} catch {
+			return [];
+		}
+	});
 }
 
 /** A redirect can lead to another scheme or host, so `choose` is asked for each request. */
@@ -65,13 +85,14 @@ export async function fetchThroughProxy(
  * Unlike Go, this tries HTTP_PROXY for an HTTPS receiver too, because the page would otherwise be lost.
  */
 export async function fetchReceiver(url: URL, init: RequestInit): Promise<Response> {
-	trustSystemAuthorities();
 	const proxy = proxyFor(url) ?? proxyFor(url, 'HTTP_PROXY');
-	if (proxy === undefined) return fetch(url, init);
+	if (proxy === undefined) return fetchThroughProxy(url, init, {}, () => undefined);
 	const direct = fetchThroughProxy(url, init, { connectTimeout: limits.alertRequestMs / 2 }, () => undefined);
 	return direct.catch(() => fetchThroughProxy(url, init, {}, () => proxy));
 }
 
+/** With NODE_USE_ENV_PROXY, Node's own agent would use a proxy by its own rules. */
+const directAgent = new Agent({ keepAlive: true, timeout: 5_000 });
 /** One agent for each proxy's URL, so that calls share their tunnels. */
 const tunnelAgents = new Map<string, Agent>();
 
@@ -84,7 +105,7 @@ export function routeTo(url: string, mayUseProxy = true): { readonly agent?: Age
 	if (target.protocol !== 'https:') return {};
 	trustSystemAuthorities();
 	const proxy = mayUseProxy ? proxyFor(target) : undefined;
-	if (proxy === undefined) return {};
+	if (proxy === undefined) return { agent: directAgent };
 	const uri = proxyUrl(proxy);
 	const agent =
 		tunnelAgents.get(uri) ??

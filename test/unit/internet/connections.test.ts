@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import dns from 'node:dns';
 import { once } from 'node:events';
+import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { rootCertificates } from 'node:tls';
+import { promisify } from 'node:util';
 import { fetchReceiver, fetchThroughProxy } from '../../../src/internet/connections.ts';
 import { proxyFor } from '../../../src/internet/proxy-rules.ts';
 import { openSocket, post } from '../../../src/io/chain/rpc/json-rpc.ts';
@@ -69,6 +75,46 @@ test('a plain full node stays direct, although Node itself is told to use the pr
 	const { stderr } = await cliWith(env, 'evaluate', '--miner', 'f01000', '--full-node', fullNode.url);
 	assert.deepEqual(hosts, []);
 	assert.match(stderr, /refused the token/);
+});
+
+/** Runs the code in a new process, with these of our exports, because Node reads some variables only when it starts. */
+async function runWith(env, code) {
+	const urlOf = (file) => JSON.stringify(import.meta.resolve(`../../../src/${file}`));
+	const script = `
+		const { fetchReceiver, routeTo } = await import(${urlOf('internet/connections.ts')});
+		const { post } = await import(${urlOf('io/chain/rpc/json-rpc.ts')});
+		${code}`;
+	return (await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], { env })).stdout;
+}
+
+test('an https server and a receiver on loopback stay direct, although Node itself is told to use the proxy', async (t) => {
+	const { hosts, local, address } = await proxied(t);
+	const env = { NODE_USE_ENV_PROXY: '1', http_proxy: `http://${address}`, https_proxy: `http://${address}` };
+	const url = local.replace('http:', 'https:');
+	// The file server speaks no TLS.
+	await runWith(
+		env,
+		`await post({ url: '${url}', headers: {} }, new AbortController().signal).catch(() => undefined);
+		await fetchReceiver(new URL('${local}'), {}).then((response) => response.text());`,
+	);
+	assert.deepEqual(hosts, []);
+});
+
+test('SSL_CERT_DIR may list several folders, also with files that hold no certificate', async () => {
+	await using top = await mkdtempDisposable(join(tmpdir(), 'certificates-'));
+	const folders = ['first', 'missing', 'second'].map((name) => join(top.path, name));
+	// A changed signature makes a certificate that Node does not have yet.
+	const pems = rootCertificates
+		.slice(0, 2)
+		.map((pem) => pem.replace(/.(?=.{10}\n.*\n-----END)/, (one) => (one === 'A' ? 'B' : 'A')));
+	for (const [index, folder] of [folders[0], folders[2]].entries()) {
+		await mkdir(join(folder, 'nested'), { recursive: true });
+		await writeFile(join(folder, 'authority.pem'), `# A comment\n${pems[index]}`);
+		await writeFile(join(folder, 'damaged.pem'), '-----BEGIN CERTIFICATE-----\nno');
+	}
+	const code = "routeTo('https://lotus.invalid'); console.log((await import('node:tls')).getCACertificates().join());";
+	const trusted = (await runWith({ SSL_CERT_DIR: folders.join(':') }, code)).replaceAll('\n', '');
+	for (const pem of pems) assert.ok(trusted.includes(pem.replaceAll('\n', '')));
 });
 
 test('a call ends with its signal while the proxy is silent', async (t) => {
