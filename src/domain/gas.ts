@@ -13,7 +13,7 @@ import { limits } from './limits.ts';
 
 /** Lotus sets a gas limit this far above the gas used. */
 const OVERESTIMATION = 1.25;
-const BLOCK_GAS_LIMIT = 10_000_000_000;
+export const BLOCK_GAS_LIMIT = 10_000_000_000;
 /**
  * The gas for one run of consecutive sector numbers. The actor stores a deadline's partitions in a tree, and every
  * proof decodes and writes the bitfields of all partitions in its tree node.

@@ -17,6 +17,7 @@
  */
 
 import { max, min } from '../../../domain/fees.ts';
+import { BLOCK_GAS_LIMIT } from '../../../domain/gas.ts';
 import { attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
@@ -59,13 +60,16 @@ export function firstBid(state: Pricing, view: ChainView, target: Target, nonce:
 	return bidAt(state, view, target, nonce, { limit, feeCap: estimate.feeCap, premium: attoFil(premium) });
 }
 
-/** Adds a quarter to the estimate for each earlier message that ran out of gas, if the budget pays for that. */
+/**
+ * Adds a quarter to the estimate for each earlier message that ran out of gas, if the budget pays for that. An mpool
+ * refuses more gas than a block has, and the margin of Venus's estimate can exceed that.
+ */
 function firstGasLimit(state: Pricing, view: ChainView, target: Target, nonce: number, estimated: number): number {
 	const failures = messagesFor(state, target).filter(
 		({ status }) => status.name === 'failed' && status.exitCode === OUT_OF_GAS,
 	).length;
-	const gasLimit = Math.floor((estimated * (4 + failures)) / 4);
-	return paysMarket(state, view, { target, nonce, gasLimit }) ? gasLimit : estimated;
+	const gasLimit = Math.min(Math.floor((estimated * (4 + failures)) / 4), BLOCK_GAS_LIMIT);
+	return paysMarket(state, view, { target, nonce, gasLimit }) ? gasLimit : Math.min(estimated, gasLimit);
 }
 
 /**

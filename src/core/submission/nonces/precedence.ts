@@ -1,7 +1,7 @@
 /**
  * A sender's messages land in nonce order, so a stuck message delays all later ones. This file decides when it yields
  * its nonce. A message that cannot pay the market price yields to a cheaper proof, and a stuck recovery yields to any
- * proof.
+ * proof. So does a message that the mpool keeps refusing while it takes the proofs behind it.
  *
  * Invariant: a nonce serves one call at a time. When a message yields, all its versions with other fees end too, or an
  * older one would take its place.
@@ -22,8 +22,9 @@ import { exceedsBalance, paysMarket, type Spending } from '../fees/funds.ts';
 import { expectedGas } from '../fees/gas.ts';
 import { isLive, markDead, messagesFrom, pendingMessages } from '../messages.ts';
 import { dueProofs } from '../schedule/readiness.ts';
-import { type Message, progressOf, type Sender, type SubmissionContext } from '../state.ts';
+import { type Message, progressOf, type Sender, type SubmissionContext, type Target } from '../state.ts';
 import { carriesProof, isRecovery, isUnposted, targetOf } from '../targets.ts';
+import { mayLand } from '../timing.ts';
 
 /** Frees the nonces of stuck messages. Their targets get new messages afterwards. */
 export function yieldNonces(state: SubmissionContext, view: ChainView, sender: Sender): void {
@@ -34,7 +35,29 @@ export function yieldNonces(state: SubmissionContext, view: ChainView, sender: S
 		const displaced = versions.filter((other) => isDisplacedBy(other, message));
 		endVersions(state, displaced);
 		if (blocksProof(state, view, sender, message)) endVersions(state, versions);
+		const target = targetOf(state, message.submission.work);
+		if (target !== undefined && isRefusedAlone(state, view, message, target)) {
+			endVersions(state, versions);
+			// Its next message would take the same nonce, so that waits until a blocked proof has filled it (nonce-gaps.ts).
+			progressOf(state, target).retryEpoch = view.epoch + limits.turnEpochs + 1;
+		}
 	}
+}
+
+/**
+ * True if the mpool keeps refusing this message, and holds a later proof that could still land in its place. If it took
+ * no message at all, another order would not help.
+ */
+function isRefusedAlone(state: SubmissionContext, view: ChainView, message: Message, target: Target): boolean {
+	const { nonce, seenInMpool, pushAgainEpoch, seenEpoch } = message;
+	const keepsFailing = !seenInMpool && pushAgainEpoch !== null && view.epoch >= seenEpoch + limits.turnEpochs;
+	if (!keepsFailing || !isLive(message) || progressOf(state, target).rejections < limits.refusalsAlarming) return false;
+	if (view.sender.pool?.some(({ signed }) => signed.message.nonce === nonce)) return false;
+	return pendingMessages(state, view).some((other) => {
+		const close = targetOf(state, other.submission.work)?.item.close ?? 0;
+		const isBlocked = other.nonce > nonce && other.inMpool && carriesProof(other) && isUnposted(state, other);
+		return isBlocked && mayLand(view.epoch + limits.turnEpochs, close);
+	});
 }
 
 /** True if the message is stuck, and a proof would make better use of its nonce. */
