@@ -23,13 +23,15 @@ export async function* checkSettings(
 	reported: Reported | undefined,
 ): AsyncGenerator<CheckResult> {
 	// A hung path and a hung full node must not add up their timeouts.
+	const ofChain = Array.fromAsync(checkChain(chain));
+	const epoch = Promise.allSettled([ofChain]).then(() => chain.head?.height ?? -1);
 	const parallel = [
-		run('roles', checkRoles(node, reported)),
-		checkChain(chain),
-		run('storage', checkPaths(node)),
-		run('software', checkSoftware(node, chain.http, reported?.workersOf)),
+		Array.fromAsync(run('roles', checkRoles(node, reported))),
+		ofChain,
+		Array.fromAsync(run('storage', checkPaths(node))),
+		Array.fromAsync(run('software', checkSoftware(node, chain.http, reported?.workersOf, epoch))),
 	];
-	yield* (await Promise.all(parallel.map((results) => Array.fromAsync(results)))).flat();
+	yield* (await Promise.all(parallel)).flat();
 	if (started === undefined) return;
 	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
 	yield* run('memory', checkMemory(node.config, started));

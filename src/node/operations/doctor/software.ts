@@ -6,6 +6,7 @@
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { PROGRAM_KINDS } from '../../../domain/program-kinds.ts';
 import type { Http } from '../../../ports/http.ts';
 import { listText, minersText } from '../../../text/lists.ts';
@@ -16,6 +17,7 @@ import { probeWorkers } from '../../monitoring/observations/miner-software/probe
 import { probeProgram } from '../../monitoring/observations/miner-software/probes/probe.ts';
 import {
 	fullNodeState,
+	laggingFullNode,
 	type PartState,
 	processState,
 	withDeadWorkers,
@@ -31,13 +33,18 @@ type Entry = NonNullable<Config['minerSoftware']>[number];
 /** The workers that a running node probes for an entry. */
 export type WorkersOf = (record: Entry) => readonly Worker[];
 
+/** `epoch` is the head of this node's own full node, or -1. */
 export async function* checkSoftware(
 	{ home, config, roster }: ExaminedNode,
 	http: Pick<Http, 'post'>,
 	workersOf: WorkersOf = () => [],
+	epoch: Promise<number> = Promise.resolve(-1),
 ): Findings {
 	const records = config.minerSoftware ?? [];
-	const checks = records.flatMap((record) => [checkEntry(record, http), checkWorkers(record, workersOf(record), http)]);
+	const checks = records.flatMap((record) => [
+		checkEntry(record, http, epoch),
+		checkWorkers(record, workersOf(record), http),
+	]);
 	yield* (await Promise.all(checks)).flat();
 	if (config.chain === undefined) return;
 	const withEntry = new Set(records.flatMap(({ miners }) => miners));
@@ -52,15 +59,18 @@ export async function* checkSoftware(
 	yield { ...finding, fix: `${finding.fix}\n${exampleEntry(config, first, withoutEntry)}` };
 }
 
-async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Finding[]> {
+async function checkEntry(record: Entry, http: Pick<Http, 'post'>, epoch: Promise<number>): Promise<Finding[]> {
 	const { program, miners, api, fullNodes } = record;
 	const { name } = PROGRAMS[program];
 	const subject = namesOf(miners.toSorted((a, b) => a - b));
 	const probe = await probeProgram(record, http, new AbortController().signal);
+	const lag = laggingFullNode(PROGRAMS[program], probe, await epoch);
+	const lags = lag && lag.epochsBehind > limits.headBehindEpochs ? [lag] : [];
 	// Only a running node knows whether the program must run WindowPoSt, so its alarm reports a missing task.
 	const faults = [
 		...miners.flatMap((miner) => warningsOf(processState(name, probe, miner, false), subject)),
 		...warningsOf(fullNodeState(PROGRAMS[program], probe), `${subject} (full node)`),
+		...warningsOf({ state: 'works', faults: lags }, ''),
 	];
 	// A dead machine is a fault of each of its miners.
 	const findings = [...new Map(faults.map((fault) => [fault.message, fault])).values()];

@@ -1,7 +1,8 @@
 /**
- * Raises `chain-stalled` for a full node that answers but does not keep up with the chain.
+ * Raises `chain-stalled` for a full node that answers but does not keep up with the chain, or whose chain has
+ * hardly any blocks (sparse-chain.ts).
  *
- * Invariant: a lag below `limits.chainStallEpochs` raises nothing, because null rounds look the same. Nor does an
+ * Invariant: a single lag below `limits.chainStallEpochs` raises nothing, because null rounds look the same. Nor does an
  * unreachable full node, which `chain-lost` reports.
  *
  * Example: the head stays at epoch 100. After 9 epochs the full node is still healthy, and after 10 it is stalled. It
@@ -17,6 +18,7 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { ReportedAlarm } from '../sectors/alarms/sector-alarms.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import { dueSectors } from '../sectors/chain/due-sectors.ts';
+import { SparseChain } from './sparse-chain.ts';
 
 /** A head must be unchanged for at least this long to count as stalled, however short the epochs are. */
 const CHAIN_STALL_MIN_MS = 5_000;
@@ -38,6 +40,7 @@ export class FullNodeWatch {
 	readonly head: FullNodeOptions['head'];
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
+	readonly #chain = new SparseChain();
 	/**
 	 * The head's height, when this node first saw it, and which of the two lower bounds applies. Each new height resets
 	 * it.
@@ -55,7 +58,7 @@ export class FullNodeWatch {
 	}
 
 	get isHealthy(): boolean {
-		return this.head() !== undefined && this.#epochsBehind() === 0;
+		return this.head() !== undefined && this.#epochsBehind() === 0 && !this.#chain.isSparse;
 	}
 
 	/**
@@ -72,21 +75,14 @@ export class FullNodeWatch {
 
 	alarms(miners: readonly MinerSummary[]): readonly ReportedAlarm[] {
 		const behind = this.#epochsBehind();
-		return behind > 0 ? [this.#stalled(behind, miners)] : [];
+		const isSparse = this.head() !== undefined && this.#chain.isSparse;
+		return behind > 0 || isSparse ? [this.#stalled(behind, miners)] : [];
 	}
 
 	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): ReportedAlarm {
 		const node = this.#options.name();
 		const epoch = this.#progress?.height ?? 0;
-		// The first tipset of a version becomes the head before the full node migrates the state to execute it.
-		const isMigrating = this.#upgradeEpoch !== undefined && epoch - this.#upgradeEpoch < limits.chainStallEpochs;
-		const state = isMigrating
-			? `has paused at the network upgrade to version ${this.#version?.value}`
-			: 'is stalled or syncing';
-		const stalled = `The full node of ${node} ${state}: its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
-		const advice = isMigrating
-			? "Follow the upgrade's migration in the full node's log. Do not restart the full node while it runs."
-			: "Check the full node's peers and disk, and that its version supports the last network upgrade. If you have a second full node, add it to [chain] fallback.";
+		const { reason: stalled, advice } = this.#diagnose(node, epoch, epochsBehind);
 		const alarm = {
 			code: 'chain-stalled',
 			subject: node,
@@ -105,6 +101,25 @@ export class FullNodeWatch {
 		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
 	}
 
+	#diagnose(node: string, epoch: number, epochsBehind: number): { readonly reason: string; readonly advice: string } {
+		const age = `its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
+		// The first tipset of a version becomes the head before the full node migrates the state to execute it.
+		if (this.#upgradeEpoch !== undefined && epoch - this.#upgradeEpoch < limits.chainStallEpochs && epochsBehind > 0) {
+			return {
+				reason: `The full node of ${node} has paused at the network upgrade to version ${this.#version?.value}: ${age}`,
+				advice: "Follow the upgrade's migration in the full node's log. Do not restart the full node while it runs.",
+			};
+		}
+		const state = this.#chain.isSparse
+			? 'follows a chain whose recent epochs are mostly empty. It may be on a fork, where a proof counts for nothing.'
+			: `is stalled or syncing: ${age}`;
+		return {
+			reason: `The full node of ${node} ${state}`,
+			advice:
+				"Check the full node's peers and disk, and that its version supports the last network upgrade. If you have a second full node, add it to [chain] fallback.",
+		};
+	}
+
 	/**
 	 * The largest lag by three measures: the time without a new head, the head's timestamp, and the other chain nodes.
 	 * Returns 0 for a lag that null rounds can explain.
@@ -114,6 +129,7 @@ export class FullNodeWatch {
 		const head = this.head();
 		if (head === undefined) return 0;
 		const now = this.#clock.now();
+		this.#chain.follow(head, now, epochMs());
 		if (this.#progress?.height !== head.height) {
 			const minMs = this.#progress === undefined ? CHAIN_STALL_START_MS : CHAIN_STALL_MIN_MS;
 			this.#progress = { height: head.height, at: now, minMs };

@@ -102,16 +102,18 @@ export function blockFacts(results: readonly Result[], { reason, advice }: Fault
 }
 
 /** One server fails, and the program may still work. */
-export function warningFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+export function warningFacts(results: readonly Result[], fault: Fault): Facts<'miner-software-down'> {
+	const { title, reason, advice, epochsBehind } = fault;
 	const { record, part } = results[0] as Result;
 	const server = part === 'caller-process' ? 'machine' : 'full node';
 	return {
 		component: 'caller-spare',
 		severity: 'warning',
 		miner: addressesIn(results),
-		title: `A ${server} of ${PROGRAMS[record.program].name} fails its probe`,
+		title: epochsBehind ? title : `A ${server} of ${PROGRAMS[record.program].name} fails its probe`,
 		reason,
 		advice,
-		graceEpochs: limits.restartEpochs,
+		// A lag has already outlasted a restart.
+		...(!epochsBehind && { graceEpochs: limits.restartEpochs }),
 	};
 }

@@ -28,6 +28,8 @@ export interface Fault extends Problem {
 	readonly isRefusing?: boolean | undefined;
 	/** The full node answers, but its head has stalled. That has already lasted longer than a restart takes. */
 	readonly isStalled?: boolean;
+	/** The full node's head moves, but stays so many epochs behind. */
+	readonly epochsBehind?: number;
 	/** The program itself cannot use the server, so it does not help that a member can. */
 	readonly isSelfReported?: boolean;
 	/** A worker that only serves stores. It may have been retired, so it counts only if sectors are lost with it. */
@@ -110,6 +112,29 @@ export function fullNodeState(
 	const isOurLinkBroken = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
 	const mayWork = isOurLinkBroken || fullNodes.some(({ isRefusing }) => isRefusing);
 	return { state: mayWork ? 'unknown' : 'down', faults };
+}
+
+/**
+ * The full node on which the program mines, if it is behind `epoch` or another of the program's own. A block must build
+ * on the newest tipset, so a lag costs blocks long before it costs a proof. Curio moves to its best full node.
+ */
+export function laggingFullNode(
+	{ name, usesFirstFullNode }: KnownProgram,
+	{ fullNodes }: Probe,
+	epoch: number,
+): (Fault & { readonly epochsBehind: number }) | undefined {
+	const best = Math.max(...fullNodes.map(({ height = -1 }) => height));
+	const inUse = fullNodes.find(({ height }) => (usesFirstFullNode ? height !== undefined : height === best));
+	const epochsBehind = Math.max(best, epoch) - (inUse?.height ?? Infinity);
+	// Two healthy heads differ by an epoch while a tipset spreads.
+	if (inUse === undefined || inUse.problem !== undefined || epochsBehind <= 1) return undefined;
+	return {
+		host: inUse.host,
+		epochsBehind,
+		title: `The full node of ${name} stays behind`,
+		reason: `The full node on ${inUse.host} is ${epochsBehind} epochs behind another one, so the blocks that ${name} mines on it are lost.`,
+		advice: `Check the load, the disk and the peers of the full node on ${inUse.host}, or give ${name} one that is in sync.`,
+	};
 }
 
 /** Adds the workers that this node has seen before, and that do not answer now. */

@@ -9,14 +9,20 @@ const summaryOf = (miner) => ({ miner, sectorSize: 2048, deadlines });
 
 function setup({ meshEpoch = -1, isPublic = false, miners = ['f01000'] } = {}) {
 	const clock = new ManualClock();
-	const chain = { height: 0, version: 28, networkVersion: async () => chain.version };
-	const head = () => ({ height: chain.height, timestamp: (chain.height * EPOCH_MS) / 1000 });
+	const chain = { height: 0, parent: -1, version: 28, networkVersion: async () => chain.version };
+	const head = () => ({
+		height: chain.height,
+		key: [chain.height],
+		parents: [chain.parent],
+		timestamp: (chain.height * EPOCH_MS) / 1000,
+	});
 	const options = { name: () => 'chain', head, meshEpoch: () => meshEpoch, epochMs: () => EPOCH_MS, isPublic };
 	const watch = new FullNodeWatch({ clock }, options);
 	/** Returns the alarms of the last epoch. */
 	const pass = async (epochs: number, headsPerEpoch = 1) => {
 		let alarms = [];
 		for (let epoch = 0; epoch < epochs; epoch++) {
+			if (headsPerEpoch > 0) chain.parent = chain.height + headsPerEpoch - 1;
 			chain.height += headsPerEpoch;
 			clock.advance(EPOCH_MS);
 			await watch.readVersion(chain);
@@ -24,7 +30,17 @@ function setup({ meshEpoch = -1, isPublic = false, miners = ['f01000'] } = {}) {
 		}
 		return alarms;
 	};
-	return { clock, chain, pass };
+	/** Mines a tipset after each number of null rounds. Returns one letter per epoch: `!` for an alarm, `.` for none. */
+	const mine = async (nullRounds: readonly number[], { takesTime = true } = {}) => {
+		let marks = '';
+		for (const nulls of nullRounds) {
+			for (let i = 0; i < nulls && takesTime; i++) marks += (await pass(1, 0)).length > 0 ? '!' : '.';
+			[chain.parent, chain.height] = [chain.height, chain.height + nulls + 1];
+			marks += (await pass(1, 0)).length > 0 ? '!' : '.';
+		}
+		return marks;
+	};
+	return { clock, chain, pass, mine };
 }
 
 test('a head that does not move is stalled after 10 epochs, until it moves', async () => {
@@ -65,4 +81,34 @@ test("a stall that concerns several miners carries no single miner's figures", a
 		[undefined, undefined, undefined, 60],
 	);
 	assert.doesNotMatch(facts.reason, /f0100/);
+});
+
+const repeated = (times, ...nullRounds) => Array.from({ length: times }, () => nullRounds).flat();
+
+test('a chain of mostly empty epochs raises one alarm, which ends ten full epochs later', async () => {
+	for (const fork of [repeated(15, 4), repeated(5, 12, 0, 3), repeated(5, 2, 0, 0, 9, 5), repeated(6, 20)]) {
+		const { mine, pass } = setup();
+		await mine([0, 0]);
+		assert.match(await mine(fork), /^\.{1,40}!{30,}$/, String(fork));
+		assert.match((await pass(1, 0))[0].facts.reason, /mostly empty/);
+		assert.equal(await mine(repeated(10, 0)), '!!!!!!!!!.');
+	}
+});
+
+test('the score of a sparse chain is 15', async () => {
+	assert.doesNotMatch(await setup().mine([0, ...repeated(14, 2)]), /!/);
+	assert.match(await setup().mine([0, ...repeated(15, 2)]), /^\.+!$/);
+});
+
+test('ordinary null rounds, skipped epochs and missed heads raise nothing', async () => {
+	assert.doesNotMatch(await setup().mine(repeated(20, 0, 1, 0, 0, 3, 0, 0, 0, 0, 9, ...repeated(9, 0))), /!/);
+	assert.doesNotMatch(await setup().mine(repeated(20, 500), { takesTime: false }), /!/);
+	const { pass } = setup();
+	for (let i = 0; i < 20; i++) assert.deepEqual([await pass(4, 0), await pass(1, 5)], [[], []]);
+});
+
+test('the alarm of a halted network ends four epochs after its next tipset', async () => {
+	const { mine } = setup();
+	await mine([0, 0, 200]);
+	assert.equal(await mine([0, 0, 0, 0, 1, 0, 2, 0]), '!!!........');
 });

@@ -5,7 +5,11 @@ import { post } from '../../../../../../../src/io/chain/rpc/json-rpc.ts';
 import { parseConfig } from '../../../../../../../src/node/base/config/config.ts';
 import { minerSoftwareOf, programIn } from '../../../../../../../src/node/base/config/resolve/miner-software.ts';
 import { probeProgram } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/probe.ts';
-import { processState } from '../../../../../../../src/node/monitoring/observations/miner-software/probes/software-faults.ts';
+import {
+	laggingFullNode,
+	processState,
+} from '../../../../../../../src/node/monitoring/observations/miner-software/probes/software-faults.ts';
+import { PROGRAMS } from '../../../../../../../src/node/programs/index.ts';
 import { startCurio } from '../../../../../../support/programs/curio/real/cluster.ts';
 import { ADMIN_TOKEN } from '../../../../../../support/programs/lotus/api.ts';
 
@@ -47,4 +51,17 @@ test("a miner's program comes from its [[miner_software]] entry, or else from an
 test("a record refuses another program's option, and a miner that is already recorded", () => {
 	assert.throws(() => configOf(`${RECORD}repo = "/srv"`), /repo: applies only to program = "lotus"/);
 	assert.throws(() => configOf(RECORD + RECORD), /an earlier entry has one of these miners/);
+});
+
+test('lotus-miner mines on its first full node that answers, and Curio on its best', () => {
+	const lagOf = (program, heights, epoch = -1) => {
+		const fullNodes = heights.map((height, index) => ({ host: `lotus-${index}`, height }));
+		return laggingFullNode(PROGRAMS[program], { machines: [], fullNodes }, epoch)?.epochsBehind;
+	};
+	assert.deepEqual([lagOf('lotus', [93, 100]), lagOf('lotus', [undefined, 93], 100)], [7, 7]);
+	assert.deepEqual(
+		[lagOf('lotus', [100, 93]), lagOf('lotus', [99], 100), lagOf('lotus', [])],
+		[undefined, undefined, undefined],
+	);
+	assert.deepEqual([lagOf('curio', [93, 100]), lagOf('curio', [93, 95], 100)], [undefined, 5]);
 });
