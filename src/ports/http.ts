@@ -12,6 +12,8 @@ export interface Post {
 	readonly maxBytes: number;
 	/** Without it, the request waits for as long as its signal allows. */
 	readonly timeoutMs?: number;
+	/** The request is not sent again if a kept connection is reset, because the server may have run it. */
+	readonly isOnce?: boolean;
 	/** An `https` request then follows the proxy variables. The miner software is on the LAN, and never needs them. */
 	readonly mayUseProxy?: boolean;
 }

@@ -5,7 +5,6 @@ import { faultSectors, setAddresses, setBalance, setFeeDebt } from '../../src/de
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
-import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/io/chain/calls/call-priority.ts';
 import { KEYS_PER_CHECK } from '../../src/io/chain/checks/health-check.ts';
 import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { shareChain } from '../../src/io/chain/share-chain.ts';
@@ -44,7 +43,7 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 	}));
 	const devnet = await startDevnet({ miners: genesis, policy, startEpoch: START, running: false }, ports);
 	const direct = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
-	const { following, monitoring } = shareChain(direct, new ManualClock());
+	const { following, monitoring } = shareChain(direct);
 	const miners = [...devnet.workers].map(([miner, { address }]) => ({ miner, sender: address }));
 	const views = new Map();
 	const pending = new Set();
@@ -206,7 +205,7 @@ for (const [what, refuse] of Object.entries({
 		const ports = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics() };
 		const chain = new LotusChain(ports, { endpoints: [{ url: node.url }] });
 		t.after(() => Promise.all([chain.close(), node.close()]));
-		const { submitting, monitoring } = shareChain(chain, new ManualClock());
+		const { submitting, monitoring } = shareChain(chain);
 		const all = [submitting.nextNonce('proof'), ...Array.from({ length: 20 }, () => monitoring.nextNonce('report'))];
 		await until('a repeated call', () => node.requests.length >= 2);
 		isLimited = false;
@@ -214,21 +213,6 @@ for (const [what, refuse] of Object.entries({
 		assert.equal(served.indexOf('proof'), 0);
 	});
 }
-
-test('slow monitoring leaves room for proving, and a hung call of proving only slows monitoring', async () => {
-	const clock = new ManualClock();
-	const priority = new CallPriority(clock);
-	let started = 0;
-	const hang = () => new Promise(() => started++);
-	void priority.proving(() => new Promise(() => undefined));
-	for (let i = 0; i < 100; i++) void priority.monitoring(hang);
-	await new Promise(setImmediate);
-	assert.equal(started, 0);
-	clock.advance(MONITORING_YIELD_MS);
-	await new Promise(setImmediate);
-	assert.equal(started, MONITORING_CALLS);
-	assert.equal(await priority.proving(async () => 'answer'), 'answer');
-});
 
 test("the check of a full node looks up a fleet's keys in turn, and a lost key until it returns", async (t) => {
 	const { devnet, direct, miners, calls } = await fleet(t, 8);

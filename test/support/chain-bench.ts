@@ -30,7 +30,7 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 	const ports = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics(), verifier: new TagVerifier() };
 	const devnet = await startDevnet({ ...options, miners: [miner], running: false }, ports);
 	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
-	const { following } = shareChain(chain, systemClock);
+	const { following } = shareChain(chain);
 	const id = actorId(miner.id);
 	const worker = devnet.workers.get(id);
 	assert.ok(worker);

@@ -37,6 +37,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { ask, BRIEF_CALL_MS, type ChainRequest } from './calls/ask.ts';
+import type { Purpose } from './calls/call-queue.ts';
 import type { Fault, FullNodeHealth } from './calls/health.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint } from './calls/rpc-endpoint.ts';
 import { checkHealth } from './checks/health-check.ts';
@@ -96,35 +97,53 @@ export class LotusChain implements StateSource {
 	readonly #broadcast: Broadcast;
 	readonly #keyHolders: KeyHolders;
 	readonly #decoder: BulkDecoder;
-	readonly #closing = new AbortController();
+	readonly #closing: AbortController;
+	readonly #options: LotusChainOptions;
+	/** The client that has opened the connections. It is this one, unless `forPurpose` made it. */
+	readonly #root: LotusChain;
+	readonly #purpose: Purpose;
 	readonly #createEndpoint: (options: EndpointOptions) => RpcEndpoint;
 	/** As of the last head subscription, or 0 before the first. */
 	blockDelaySeconds = 0;
 	/** Selects the pending messages that go to every full node, besides those that this process pushed. */
 	mayRelay: (message: Message) => boolean = () => false;
 
-	constructor(
-		components: LotusChainComponents,
-		{ endpoints, network, timeoutMs = limits.chainCallMs, lendersOf }: LotusChainOptions,
-	) {
+	constructor(components: LotusChainComponents, options: LotusChainOptions, root?: LotusChain, purpose?: Purpose) {
+		const { endpoints, network, timeoutMs = limits.chainCallMs, lendersOf } = options;
 		const { clock, log, metrics, http = SOCKETS, decoder = new BulkDecoder() } = components;
+		this.#closing = root ? root.#closing : new AbortController();
 		const { signal } = this.#closing;
 		this.#decoder = decoder;
-		this.#components = components;
+		this.#components = { ...components, decoder };
+		this.#options = options;
+		this.#root = root ?? this;
+		this.#purpose = purpose;
 		this.#createEndpoint = (options) =>
 			new RpcEndpoint({ clock, metrics, http, reader: this.#decoder }, options, timeoutMs);
 		const admit = async (endpoint: RpcEndpoint): Promise<void> => {
 			if (network !== undefined) await checkNetwork(endpoint, network, log, signal);
 		};
-		const failover = new Failover(endpoints.map(this.#createEndpoint), admit, { clock, log });
+		const failover = root ? root.#failover : new Failover(endpoints.map(this.#createEndpoint), admit, { clock, log });
 		this.#failover = failover;
-		this.#forkChoice = new ForkChoice(failover, clock);
-		this.#broadcast = new Broadcast(failover, components, signal);
-		this.#keyHolders = new KeyHolders({ failover, lendersOf, signal });
+		this.#forkChoice = root ? root.#forkChoice : new ForkChoice(failover, clock);
+		this.#broadcast = root ? root.#broadcast : new Broadcast(failover, components, signal);
+		this.#keyHolders = new KeyHolders({ failover, lendersOf, purpose, signal });
+	}
+
+	/** The same client, with calls that the queue ranks by this purpose. */
+	forPurpose(purpose: Purpose): LotusChain {
+		return new LotusChain(this.#components, this.#options, this, purpose);
+	}
+
+	/** Resolves when a read of monitoring would have its turn. */
+	async yieldToProving(): Promise<void> {
+		const call = { method: 'StateGetActor', purpose: 'monitoring', mayWait: () => true } as const;
+		const endTurn = await this.#failover.current.queue.turn(call, this.#closing.signal);
+		endTurn();
 	}
 
 	repeatTimeouts(): void {
-		for (const endpoint of this.#failover.endpoints) endpoint.repeatsTimeout = true;
+		for (const endpoint of this.#failover.endpoints) endpoint.isForCommand = true;
 	}
 
 	get hasFallback(): boolean {
@@ -390,7 +409,7 @@ export class LotusChain implements StateSource {
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
 		const read = { reader: 'pool', senders } as const;
 		const messages = await this.#request<readonly SignedMessage[]>({ method: 'MpoolPending', params: [null], read });
-		this.#broadcast.repeat(messages, this.mayRelay);
+		this.#broadcast.repeat(messages, this.#root.mayRelay);
 		return messages;
 	}
 
@@ -408,7 +427,11 @@ export class LotusChain implements StateSource {
 	}
 
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
-		return searchMessage(this.#failover, { cid, from: key(at), lookback }, this.#closing.signal);
+		return searchMessage(
+			this.#failover,
+			{ cid, from: key(at), lookback, purpose: this.#purpose },
+			this.#closing.signal,
+		);
 	}
 
 	walletHas(address: string): Promise<boolean> {
@@ -435,12 +458,13 @@ export class LotusChain implements StateSource {
 
 	/** The caller can do without the answer, so the read is brief, and its failure causes no failover. */
 	#readOptional<T>(method: Method, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return ask(this.#failover.current, { method, params, read, timeoutMs: BRIEF_CALL_MS }, this.#closing.signal);
+		const request = { method, params, read, purpose: this.#purpose, timeoutMs: BRIEF_CALL_MS };
+		return ask(this.#failover.usable[0] as RpcEndpoint, request, this.#closing.signal);
 	}
 
 	#request<T>(request: ChainRequest<T>): Promise<T> {
 		const { signal } = this.#closing;
-		return this.#failover.call((endpoint) => ask(endpoint, request, signal), signal);
+		return this.#failover.call((endpoint) => ask(endpoint, { ...request, purpose: this.#purpose }, signal), signal);
 	}
 }
 

@@ -5,6 +5,7 @@ import type { MessageLookup } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText } from '../../domain/ids.ts';
 import { ask } from './calls/ask.ts';
+import type { Purpose } from './calls/call-queue.ts';
 import type { RpcEndpoint } from './calls/rpc-endpoint.ts';
 import type { Failover } from './routing/failover.ts';
 import { isRpcError } from './rpc/errors.ts';
@@ -22,19 +23,20 @@ interface Search {
 	/** The key of the tipset at which the search starts, as Lotus JSON. */
 	readonly from: unknown;
 	readonly lookback: number;
+	readonly purpose: Purpose;
 }
 
 /** Also finds replacements. The `message` field of the result is the CID that landed. */
 export async function searchMessage(
 	failover: Failover,
-	{ cid, from, lookback }: Search,
+	{ cid, from, lookback, purpose }: Search,
 	signal: AbortSignal,
 ): Promise<MessageLookup | undefined> {
 	const read = (result: unknown) => (result === null ? undefined : lookupFromJson(result));
 	const isAnswer = (error: unknown): boolean => isNotOnChain(error, cid) || isRpcError(error, REPLACED_BY);
 	const search = (endpoint: RpcEndpoint, allowReplaced: boolean) => {
 		const params = [from, cidToJson(cid), lookback, allowReplaced];
-		return ask(endpoint, { method: 'StateSearchMsg', params, read, isAnswer }, signal);
+		return ask(endpoint, { method: 'StateSearchMsg', params, read, isAnswer, purpose }, signal);
 	};
 	try {
 		return await failover.call(async (endpoint) => {

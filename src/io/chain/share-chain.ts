@@ -1,11 +1,9 @@
 /**
  * Gives three parts of a node their own chain port over one client. The ports differ in whose calls go first
- * (call-priority.ts), and in whether they read a miner's state through the cache (state-cache.ts).
+ * (call-queue.ts), and in whether they read a miner's state through the cache (state-cache.ts).
  */
 import type { Chain } from '../../ports/chain.ts';
-import type { Clock } from '../../ports/clock.ts';
-import { CallPriority } from './calls/call-priority.ts';
-import type { Fault } from './calls/health.ts';
+import type { LotusChain } from './lotus-chain.ts';
 import { StateCache, type StateSource } from './state-cache.ts';
 
 export interface SharedChain {
@@ -19,40 +17,36 @@ export interface SharedChain {
 	readonly monitoring: Chain;
 }
 
-export function shareChain(
-	source: StateSource & { readonly whyNoneServes: Fault | undefined },
-	clock: Clock,
-): SharedChain {
-	const priority = new CallPriority(clock);
+export function shareChain(source: LotusChain): SharedChain {
 	const cache = new StateCache();
 	const noteOutage = (error: unknown): never => {
 		// On a slow full node, optional reads time out at every head. Forgetting then would double the other reads.
 		if (source.whyNoneServes?.state === 'down') cache.forgetHeadAnswers();
 		throw error;
 	};
-	const urgent = wrapCalls(source, (call) => priority.proving(call).catch(noteOutage));
-	const deferred = wrapCalls(source, (call) => priority.monitoring(call));
 	const heads: Chain['heads'] = async function* (signal) {
 		for await (const changes of source.heads(signal)) {
 			for (const { type, tipSet } of changes) if (type !== 'revert') cache.follow(tipSet);
 			yield changes;
 		}
 	};
+	const urgent = { ...wrapCalls(source.forPurpose('proving'), (call) => call.catch(noteOutage)), heads };
+	const deferred = { ...wrapCalls(source.forPurpose('monitoring')), heads };
 	return {
 		submitting: urgent,
-		following: { ...urgent, ...cache.reads({ source: urgent }), heads },
+		following: { ...urgent, ...cache.reads({ source: urgent }) },
 		monitoring: {
 			...deferred,
-			...cache.reads({ source: deferred, yieldToProving: () => priority.monitoring(async () => undefined) }),
+			...cache.reads({ source: deferred, yieldToProving: () => source.yieldToProving() }),
 		},
 	};
 }
 
-/** Copies the methods of a class instance, and passes each call through `run`. `heads` is a stream, so it is exempt. */
-function wrapCalls(source: StateSource, run: (call: () => Promise<unknown>) => Promise<unknown>): StateSource {
+/** Copies the methods of a class instance, and passes each result through `wrap`. */
+function wrapCalls(source: StateSource, wrap = (call: Promise<unknown>) => call): StateSource {
 	const properties = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(source) as object));
 	const methods = properties
 		.filter(([name, { value }]) => name !== 'constructor' && typeof value === 'function')
-		.map(([name, { value }]) => [name, (...args: unknown[]) => run(() => Reflect.apply(value, source, args))]);
-	return { ...Object.fromEntries(methods), heads: (signal) => source.heads(signal) };
+		.map(([name, { value }]) => [name, (...args: unknown[]) => wrap(Reflect.apply(value, source, args))]);
+	return Object.fromEntries(methods);
 }

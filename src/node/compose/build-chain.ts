@@ -57,7 +57,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 		miners().some(({ miner, sender }) => sender === from && minerAddress(miner) === to && sendsFor(miner));
 
 	// Three clients share the full nodes, so that monitoring's calls wait for those of the follower and the submitter.
-	const { submitting, following, monitoring } = shareChain(chain, clock);
+	const { submitting, following, monitoring } = shareChain(chain);
 	const partitions = new DuePartitions(following, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),
 	);

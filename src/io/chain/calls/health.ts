@@ -4,23 +4,22 @@
  *
  *     serving     nothing is wrong
  *     degraded    it is slow, limits our rate or fails some calls, and proofs still land
- *     unfit       it answers, but cannot serve a deadline
+ *     unfit       it answers, but cannot serve a deadline, or refuses our token
  *     down        it does not answer, fails every call, or serves another network
  *
  * A call can fail for reasons of its own, such as one miner's state. So only the probes of methods.ts, which every
- * full node answers quickly, can show that one is down or slow. ask.ts reports each attempt of a call to the record,
- * and health-check.ts each periodic check.
+ * full node answers quickly, can show that one is down or slow. Other files report what they see through the methods
+ * named `note…`, and only this one changes the record.
  *
  * Example: a daemon behind a load balancer dies, and half of the calls succeed only when they are repeated. After a
  * minute the full node is degraded. More daemons die, so that long runs of probes fail, and it is down until the next
- * answer. When that happens twice within five minutes, it is unfit for the five minutes that follow.
+ * answer. Once an outage outlasts the time since the one before, it is unfit until five minutes pass without any.
  */
-import { isPosterError, type PosterError } from '../../../domain/errors.ts';
+import type { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { behind, failing, flaky, isUnreachable, slow, throttled } from '../rpc/errors.ts';
-import { isProbe, type Method } from '../rpc/methods.ts';
-import { CallQueue } from './call-queue.ts';
+import { behind, failing, flaky, isRateLimited, isUnreachable, slow, throttled } from '../rpc/errors.ts';
+import { isNeeded, isProbe, type Method } from '../rpc/methods.ts';
 
 /** If half of all calls fail, one probe in 65,000 begins so long a run of failures. */
 const DOWN_FAILURES = 16;
@@ -31,6 +30,8 @@ const TROUBLE = { times: 3, apartMs: 20_000 };
 /** Trouble is forgotten after this long without any. If one call in 50 fails, no gap is as long. */
 const FORGET_MS = 30 * 60_000;
 const UNFIT_MS = 5 * 60_000;
+/** A method's backoff after a call has used up its attempts, and after an optional one has timed out twice in a row. */
+const BACKOFF_MS = { failed: 10_000, hung: 120_000 };
 
 /** From the best to the worst. */
 export const STATES = ['serving', 'degraded', 'unfit', 'down'] as const;
@@ -39,6 +40,8 @@ export const STATES = ['serving', 'degraded', 'unfit', 'down'] as const;
 export interface Fault {
 	readonly state: Exclude<(typeof STATES)[number], 'serving'>;
 	readonly error: PosterError;
+	/** For how long it has hung, or its proxy has failed in its place. Undefined for any other fault. */
+	readonly hungMs?: number;
 }
 
 export type Status = Fault | { readonly state: 'serving'; readonly error?: undefined };
@@ -54,27 +57,6 @@ interface Streak {
 }
 
 export class FullNodeHealth {
-	readonly queue: CallQueue;
-	/**
-	 * True if another full node can take this one's calls, so that they should move on instead of waiting here.
-	 * failover.ts sets it.
-	 */
-	hasAlternative: () => boolean = () => false;
-	/** The methods whose last call timed out or used up its attempts, each with the end of its backoff (ask.ts). */
-	readonly backoffUntil = new Map<Method, number>();
-	/** The check of its network, if that is running or has passed. Each outage deletes it (failover.ts). */
-	admission: Promise<void> | undefined;
-	/** Defined if the last such check found another network. */
-	wrongNetwork: PosterError | undefined;
-	/** Defined while it is on a lighter fork: the URL of a full node on the heavier chain (fork-choice.ts). */
-	heavierUrl: string | undefined;
-	/** How far it was behind the heaviest head at their last comparison. */
-	lagEpochs = 0;
-	/** When it last showed that it has each method (method-check.ts). */
-	foundMethods = new Map<Method, number>();
-	/** The senders whose keys its wallet held at the last look, oldest first (health-check.ts). */
-	readonly foundKeys = new Set<string>();
-
 	readonly #url: string;
 	readonly #clock: Clock;
 	#hasAnswered = false;
@@ -82,8 +64,8 @@ export class FullNodeHealth {
 	/** The last failed attempt of a probe, and how many have failed since one was answered. */
 	#failedProbe: Streak | undefined;
 	/** Defined while it is down. Only a probe's answer ends that. */
-	#outage: PosterError | undefined;
-	/** The last outage that has ended, and whether it followed closely on another while there was trouble. */
+	#outage: Sighting | undefined;
+	/** The last outage that has ended, and whether the full node had hardly worked since the one before. */
 	#lastOutage: (Sighting & { readonly isRepeated: boolean }) | undefined;
 	/** The latest call that was slow, refused by a rate limit, or answered only when it was repeated. */
 	#trouble: (Sighting & { readonly times: number }) | undefined;
@@ -91,23 +73,34 @@ export class FullNodeHealth {
 	#hang: Sighting | undefined;
 	/** Defined while the periodic checks fail. */
 	#failedCheck: Streak | undefined;
+	/** Defined until that method is answered, or a check finds no fault with the token. */
+	#refusedToken: { readonly method: Method; readonly error: PosterError } | undefined;
+	/** Defined if the last check of its network found another one. */
+	#wrongNetwork: PosterError | undefined;
+	#heavierUrl: string | undefined;
+	/** How far it was behind the heaviest head at their last comparison. */
+	#lagEpochs = 0;
+	/** The methods whose last call timed out or used up its attempts, each with the end of its backoff. */
+	readonly #backoffUntil = new Map<Method, number>();
 
 	constructor(url: string, clock: Clock) {
 		this.#url = url;
 		this.#clock = clock;
-		this.queue = new CallQueue(clock);
 	}
 
 	get status(): Status {
 		const lastOutage = this.#recent(this.#lastOutage, UNFIT_MS);
-		if (this.wrongNetwork) return { state: 'down', error: this.wrongNetwork };
+		if (this.#wrongNetwork) return { state: 'down', error: this.#wrongNetwork };
 		if (this.#outage) {
-			const isSilent = isUnreachable(this.#outage) && !lastOutage?.isRepeated;
-			return { state: 'down', error: isSilent ? this.#outage : failing(this.#url, this.#outage) };
+			const { error, at } = this.#outage;
+			if (!isUnreachable(error) || lastOutage?.isRepeated) return { state: 'down', error: failing(this.#url, error) };
+			const hangs = error.code === 'chain-timeout' || error.meta['httpStatus'] !== undefined;
+			const hungMs = this.#clock.now() - at + Number(error.meta['timeoutMs'] ?? 0);
+			return { state: 'down', error, ...(hangs && { hungMs }) };
 		}
 		const unfitness = lastOutage?.isRepeated
 			? failing(this.#url, lastOutage.error)
-			: (this.#missingMethods ?? this.#lag);
+			: (this.#missingMethods ?? this.#lag ?? this.#refusedToken?.error);
 		if (unfitness) return { state: 'unfit', error: unfitness };
 		const trouble = this.#recent(this.#hang, limits.headCompareMs)?.error ?? this.#lastingTrouble;
 		return trouble ? { state: 'degraded', error: trouble } : { state: 'serving' };
@@ -137,11 +130,23 @@ export class FullNodeHealth {
 		return this.#failedCheck?.inRow ?? 0;
 	}
 
+	/** Defined while it is on a lighter fork: the URL of a full node on the heavier chain. */
+	get heavierUrl(): string | undefined {
+		return this.#heavierUrl;
+	}
+
+	/** `over` until the method is answered again. */
+	backoffOf(method: Method): 'none' | 'running' | 'over' {
+		const until = this.#backoffUntil.get(method);
+		if (until === undefined) return 'none';
+		return this.#clock.now() < until ? 'running' : 'over';
+	}
+
 	/** `failure` is the error of the call's previous attempt, if it had one. */
 	noteAnswer(method: Method, ms: number, failure: PosterError | undefined): void {
 		this.#hasAnswered = true;
-		this.queue.noteAnswer();
-		this.backoffUntil.delete(method);
+		this.#backoffUntil.delete(method);
+		if (this.#refusedToken?.method === method) this.#refusedToken = undefined;
 		if (failure) this.#noteTrouble(flaky(this.#url, failure));
 		if (!isProbe(method)) return;
 		if (ms >= SLOW_MS) this.#noteTrouble(slow(this.#url, `took ${Math.round(ms / 1000)} s to answer ${method}`));
@@ -150,29 +155,56 @@ export class FullNodeHealth {
 		if (this.#failedProbe && !this.#outage) this.#noteTrouble(flaky(this.#url, this.#failedProbe.error));
 		this.#failedProbe = undefined;
 		if (this.#outage === undefined) return;
-		const isRepeated = this.#lastingTrouble !== undefined && this.#recent(this.#lastOutage, UNFIT_MS) !== undefined;
-		this.#lastOutage = { error: this.#outage, at: this.#clock.now(), isRepeated };
+		const { error, at: began } = this.#outage;
+		const now = this.#clock.now();
+		const last = this.#recent(this.#lastOutage, UNFIT_MS);
+		// A proof needs little time, so it lands between short freezes.
+		const hasHardlyWorked = last !== undefined && (last.isRepeated || began - last.at < now - began);
+		this.#lastOutage = { error, at: now, isRepeated: hasHardlyWorked && this.#lastingTrouble !== undefined };
 		this.#outage = undefined;
 		// It may have hung because it was going down.
 		this.#hang = undefined;
 	}
 
-	/** Takes each failed attempt, unless a rate limit refused it. A refused token has its own alarm. */
-	noteFailure(method: Method, error: PosterError): void {
-		if (!isProbe(method) || error.code === 'chain-permission') return;
-		this.#failedProbe = { error, inRow: (this.#failedProbe?.inRow ?? 0) + 1 };
-		if (this.#failedProbe.inRow >= DOWN_FAILURES || isPosterError(error, 'chain-timeout')) this.#outage = error;
+	/** Takes each failed attempt. `shutMs` is the time for which the full node has refused every call. */
+	noteFailure(method: Method, error: PosterError, shutMs: number): void {
+		let isDown = false;
+		if (isRateLimited(error)) {
+			this.#noteTrouble(throttled(this.#url, error));
+			isDown = shutMs >= limits.rateLimitMs;
+		} else if (error.code === 'chain-permission') {
+			if (isNeeded(method)) this.#refusedToken = { method, error };
+		} else if (isProbe(method)) {
+			this.#failedProbe = { error, inRow: (this.#failedProbe?.inRow ?? 0) + 1 };
+			isDown = this.#failedProbe.inRow >= DOWN_FAILURES || error.code === 'chain-timeout';
+		}
+		if (isDown) this.#outage = { error, at: this.#outage?.at ?? this.#clock.now() };
 	}
 
-	/** Pauses the queue. Returns false if the waiting calls, and the refused one, should fail instead of waiting. */
-	noteRateLimit(error: PosterError): boolean {
-		this.queue.noteRefusal(error.meta['retryAfterMs'] as number | undefined);
-		this.#noteTrouble(throttled(this.#url, error));
-		const isShut = this.queue.refusedMs >= limits.rateLimitMs;
-		if (isShut) this.#outage = error;
-		const mayWait = !isShut && !this.hasAlternative();
-		if (!mayWait) this.queue.failAll(error);
-		return mayWait;
+	noteGivenUp(method: Method): void {
+		this.#backoffUntil.set(method, this.#clock.now() + BACKOFF_MS.failed);
+	}
+
+	noteTimeout(method: Method): void {
+		const isHung = this.#backoffUntil.has(method) && !isNeeded(method);
+		this.#backoffUntil.set(method, this.#clock.now() + (isHung ? BACKOFF_MS.hung : 0));
+	}
+
+	/** One call tests whether the method works again. The backoff holds for the others until it ends. */
+	noteTrial(method: Method, timeoutMs: number): void {
+		this.#backoffUntil.set(method, this.#clock.now() + timeoutMs);
+	}
+
+	noteNetwork(error: PosterError | undefined): void {
+		this.#wrongNetwork = error;
+	}
+
+	noteLag(epochs: number): void {
+		this.#lagEpochs = epochs;
+	}
+
+	noteFork(heavierUrl: string | undefined): void {
+		this.#heavierUrl = heavierUrl;
 	}
 
 	noteHang(): void {
@@ -183,6 +215,7 @@ export class FullNodeHealth {
 	/** `error` is undefined if the check has passed. */
 	noteCheck(error: PosterError | undefined): void {
 		this.#failedCheck = error && { error, inRow: this.failedChecks + 1 };
+		if (error?.code !== 'chain-permission') this.#refusedToken = undefined;
 	}
 
 	#noteTrouble(error: PosterError): void {
@@ -205,8 +238,8 @@ export class FullNodeHealth {
 
 	/** A fork has its own alarm. */
 	get #lag(): PosterError | undefined {
-		const isBehind = this.heavierUrl === undefined && this.lagEpochs >= limits.chainStallEpochs;
-		return isBehind ? behind(this.#url, this.lagEpochs) : undefined;
+		const isBehind = this.#heavierUrl === undefined && this.#lagEpochs >= limits.chainStallEpochs;
+		return isBehind ? behind(this.#url, this.#lagEpochs) : undefined;
 	}
 
 	#recent<T extends Sighting>(sighting: T | undefined, withinMs: number): T | undefined {

@@ -10,8 +10,10 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkDecoder } from '../rpc/bulk-decoder.ts';
 import { parseApiInfo } from '../rpc/endpoint-url.ts';
 import { timedOut } from '../rpc/errors.ts';
+import type { Method } from '../rpc/methods.ts';
 import { type BulkResponse, decodeResponse } from '../rpc/responses.ts';
 import { fullNodeHeaders, postToFullNode } from '../rpc/rpc-request.ts';
+import { CallQueue } from './call-queue.ts';
 import { FullNodeHealth } from './health.ts';
 
 /** Maximum size of a ChainNotify frame. A reorg of 900 tipsets with 5 blocks each takes 9 MB. */
@@ -45,6 +47,8 @@ export interface RpcRequest<T> {
 	readonly read: ((result: unknown) => T) | Omit<BulkResponse, 'method'>;
 	/** The metrics do not count such a call's failure. */
 	readonly isMeantToFail?: boolean;
+	/** The call is not safe to run twice. */
+	readonly isOnce?: boolean;
 	/** Replaces the endpoint's timeout. */
 	readonly timeoutMs?: number;
 }
@@ -58,9 +62,12 @@ export class RpcEndpoint {
 	program: FullNodeProgram | undefined;
 	readonly clock: Clock;
 	readonly timeoutMs: number;
-	/** A call that times out is made once more. A node tries again at the next head, but a command would end. */
-	repeatsTimeout = false;
+	/** A command has no due proof and no second try. So it obeys `Retry-After`, and repeats a call that times out. */
+	isForCommand = false;
+	/** True if another full node can take a call of this method now. failover.ts sets it. */
+	hasAlternative: (method: Method) => boolean = () => false;
 	readonly health: FullNodeHealth;
+	readonly queue: CallQueue;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
@@ -75,6 +82,7 @@ export class RpcEndpoint {
 		this.url = parsed.label;
 		this.href = parsed.href;
 		this.health = new FullNodeHealth(this.url, this.clock);
+		this.queue = new CallQueue(this.clock);
 		this.#token = token ?? parsed.token;
 		this.#readToken = readToken ?? (async () => this.#token);
 		this.timeoutMs = timeoutMs;
@@ -140,9 +148,9 @@ export class RpcEndpoint {
 		this.#token = token;
 	}
 
-	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
+	async #exchange<T>({ method, params, read, isOnce = false }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const maxBytes = typeof read === 'function' ? limits.chainAnswerBytes : limits.chainBulkBytes;
-		const request = { href: this.href, label: this.url, token: this.#token, method, params, maxBytes };
+		const request = { href: this.href, label: this.url, token: this.#token, method, params, maxBytes, isOnce };
 		const body = await postToFullNode(this.#components.http, request, signal);
 		if (method === 'Version') this.program = decodeResponse(body, method, programOf);
 		if (typeof read === 'function') return decodeResponse(body, method, read);

@@ -11,6 +11,8 @@ import { permissionsOf } from './permissions.ts';
 
 /** Keys that a periodic check looks up again in the wallet of each full node, if there are several. */
 export const KEYS_PER_CHECK = 2;
+/** The senders whose keys each full node's wallet held at the last look, oldest first. */
+const foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
 
 interface Check {
 	readonly failover: Pick<Failover, 'use'>;
@@ -69,7 +71,7 @@ async function checkToken(endpoint: RpcEndpoint, needed: string, signal: AbortSi
  * calls, only `KEYS_PER_CHECK` of the others are: those that were confirmed longest ago, which come first in the set.
  */
 async function checkKeys(endpoint: RpcEndpoint, senders: readonly string[], signal: AbortSignal): Promise<void> {
-	const found = endpoint.health.foundKeys;
+	const found = foundKeys.getOrInsert(endpoint, new Set());
 	const unconfirmed = senders.filter((sender) => !found.has(sender));
 	const oldestConfirmed = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
 	for (const sender of [...unconfirmed, ...oldestConfirmed]) {

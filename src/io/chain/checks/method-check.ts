@@ -16,6 +16,8 @@ import { type Method, methodsFor, NEEDED, WANTED } from '../rpc/methods.ts';
 
 /** Interval at which a full node is asked for each method that a deadline needs. Lotus logs an error for each probe. */
 const METHOD_CHECK_MS = 6 * 3_600_000;
+/** When each full node last showed that it has each method. */
+const foundMethods = new WeakMap<RpcEndpoint, Map<Method, number>>();
 /** Domain separation tag of randomness (go-state-types `crypto/randomness.go`). */
 export const WINDOWED_POST_CHALLENGE_SEED = 4;
 
@@ -25,16 +27,15 @@ export async function checkNeededMethods(
 	permission: string,
 	signal: AbortSignal,
 ): Promise<void> {
-	const { health } = endpoint;
-	const found = health.foundMethods;
+	const found = foundMethods.get(endpoint) ?? new Map<Method, number>();
 	// If this check gets no answer, the next one starts over, because another server may then have the address.
-	health.foundMethods = new Map();
+	foundMethods.delete(endpoint);
 	const challengeError = await drawChallenge(endpoint, signal);
 	// A method that has just gone missing means that all earlier answers may be outdated.
 	if (isMissingMethod(challengeError) && found.has('StateGetRandomnessFromBeacon')) found.clear();
 	const required = methodsFor(permission, NEEDED);
 	const missing = await findMissing(endpoint, found, required, (method) => hasMethod(endpoint, method, signal));
-	health.foundMethods = found;
+	foundMethods.set(endpoint, found);
 	if (missing.length > 0) throw missingMethods(endpoint.url, missing);
 	if (challengeError !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', challengeError);
 }
@@ -45,7 +46,8 @@ export async function checkWantedMethods(
 	permission: string,
 	signal: AbortSignal,
 ): Promise<void> {
-	const missing = await findMissing(endpoint, endpoint.health.foundMethods, methodsFor(permission, WANTED), (method) =>
+	const found = foundMethods.getOrInsert(endpoint, new Map());
+	const missing = await findMissing(endpoint, found, methodsFor(permission, WANTED), (method) =>
 		hasMethod(endpoint, method, signal).catch((error: unknown) => {
 			// A method that is refused or hangs is as useless as one that is missing.
 			if (isPosterError(error) && !isRateLimited(error)) return false;

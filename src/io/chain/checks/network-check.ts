@@ -23,7 +23,8 @@ export async function checkNetwork(
 	const found = await ask(endpoint, NETWORK_NAME, signal);
 	const error = canonicalNetwork(found) === canonicalNetwork(network) ? undefined : wrongNetwork(url, found, network);
 	// Every failover checks the full node again, so it is logged only once.
-	if (error && !health.wrongNetwork) log.error({ error, url }, 'ignoring a full node on the wrong network');
-	health.wrongNetwork = error;
+	if (error && health.status.error?.code !== error.code)
+		log.error({ error, url }, 'ignoring a full node on the wrong network');
+	health.noteNetwork(error);
 	if (error) throw error;
 }

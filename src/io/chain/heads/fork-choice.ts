@@ -79,9 +79,9 @@ export class ForkChoice {
 			(a, b) => Number(b.parentWeight - a.parentWeight) || b.height - a.height,
 		);
 		if (heaviest === undefined) return { outOfSync: [] };
-		for (const { endpoint, height } of tips) endpoint.health.lagEpochs = heaviest.height - height;
+		for (const { endpoint, height } of tips) endpoint.health.noteLag(heaviest.height - height);
 		// A node that alone has answered was compared with nobody, so it may still be on a lighter fork.
-		if (others.length > 0) heaviest.endpoint.health.heavierUrl = undefined;
+		if (others.length > 0) heaviest.endpoint.health.noteFork(undefined);
 		await Promise.all(others.map((tip) => this.#updateFork(tip, heaviest, signal)));
 		const outOfSync = tips
 			.filter(
@@ -107,8 +107,8 @@ export class ForkChoice {
 		// full node did not deliver its own ancestor.
 		const isTooLight = tip.parentWeight < heaviestAncestor.parentWeight;
 		const hasOtherAncestor = ancestor !== undefined && ancestor.key.join() !== heaviestAncestor.key.join();
-		if (isTooLight || hasOtherAncestor) tip.endpoint.health.heavierUrl = heaviest.endpoint.url;
-		else if (ancestor !== undefined) tip.endpoint.health.heavierUrl = undefined;
+		if (isTooLight || hasOtherAncestor) tip.endpoint.health.noteFork(heaviest.endpoint.url);
+		else if (ancestor !== undefined) tip.endpoint.health.noteFork(undefined);
 	}
 
 	/** Returns undefined if the full node does not deliver the tipset in time. */

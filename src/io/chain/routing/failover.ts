@@ -1,6 +1,6 @@
 /**
  * Fails over between full nodes. Calls go to the current one: the node that delivers heads, or else the last one that
- * responded. Any failure moves a call to the next node, including an RPC error: one node's state may be damaged or
+ * responded. If its status shows that it cannot serve, they try the others first. Any failure moves a call to the next node, including an RPC error: one node's state may be damaged or
  * pruned, and a hosted node may lack a method.
  *
  * A full node is admitted when it has shown that it serves our network (network-check.ts). This is checked before its
@@ -16,6 +16,12 @@ import type { Log } from '../../../ports/log.ts';
 import { type Fault, STATES } from '../calls/health.ts';
 import type { RpcEndpoint } from '../calls/rpc-endpoint.ts';
 import { isRateLimited, mayFailOver, mostInformative, timedOut } from '../rpc/errors.ts';
+import type { Method } from '../rpc/methods.ts';
+
+/** Moves the full nodes that cannot serve a deadline to the end. */
+export function servingFirst(endpoints: readonly RpcEndpoint[]): readonly RpcEndpoint[] {
+	return endpoints.toSorted((a, b) => Number(b.health.canServe) - Number(a.health.canServe));
+}
 
 export class Failover {
 	/** In order of preference. */
@@ -23,6 +29,8 @@ export class Failover {
 	readonly #checkAdmission: (endpoint: RpcEndpoint) => Promise<void>;
 	readonly #clock: Clock;
 	readonly #log: Log;
+	/** The check of each full node's network, if that is running or has passed. An outage deletes it. */
+	readonly #admissions = new WeakMap<RpcEndpoint, Promise<void>>();
 	#current: RpcEndpoint;
 
 	/** `check` rejects if a full node must not be used. */
@@ -45,9 +53,9 @@ export class Failover {
 		return [...this.endpoints.slice(index), ...this.endpoints.slice(0, index)];
 	}
 
-	/** The current endpoint, then the others that are not on a lighter fork. */
+	/** The order in which a call tries them. Of those on a lighter fork, only the current one is usable. */
 	get usable(): readonly RpcEndpoint[] {
-		return this.fromCurrent.filter(({ health }, index) => index === 0 || health.heavierUrl === undefined);
+		return servingFirst(this.fromCurrent.filter(({ health }, index) => index === 0 || health.heavierUrl === undefined));
 	}
 
 	get current(): RpcEndpoint {
@@ -58,12 +66,15 @@ export class Failover {
 	get whyNoneServes(): Fault | undefined {
 		if (this.usable.some(({ health }) => health.canServe)) return undefined;
 		const faults = this.usable.map(({ health }) => health.status as Fault);
-		return faults.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))[0];
+		// A refused token has its own alarm, and must not hide the outage of another full node.
+		const rank = ({ state, error }: Fault): number =>
+			error.code === 'chain-permission' ? STATES.length : STATES.indexOf(state);
+		return faults.toSorted((a, b) => rank(a) - rank(b))[0];
 	}
 
 	/** Two degraded full nodes are no alternative to each other, or a call would give up early on both. */
-	#hasAlternative(endpoint: RpcEndpoint): boolean {
-		const others = this.usable.filter((other) => other !== endpoint && !other.health.queue.isPaused);
+	#hasAlternative(endpoint: RpcEndpoint, method: Method): boolean {
+		const others = this.usable.filter((other) => other !== endpoint && !other.queue.isPaused(method));
 		return others.some(({ health }) =>
 			endpoint.health.canServe ? health.status.state === 'serving' : health.canServe,
 		);
@@ -99,12 +110,10 @@ export class Failover {
 
 	/** Rejects if the endpoint fails its admission check. */
 	async admit(endpoint: RpcEndpoint): Promise<void> {
-		const { health } = endpoint;
-		health.admission ??= this.#checkAdmission(endpoint);
 		try {
-			await health.admission;
+			await this.#admissions.getOrInsertComputed(endpoint, this.#checkAdmission);
 		} catch (error) {
-			health.admission = undefined;
+			this.#admissions.delete(endpoint);
 			throw error;
 		}
 	}
@@ -115,7 +124,7 @@ export class Failover {
 			await this.admit(endpoint);
 			return await run(endpoint);
 		} catch (error) {
-			if (mayFailOver(error) && !isRateLimited(error)) endpoint.health.admission = undefined;
+			if (mayFailOver(error) && !isRateLimited(error)) this.#admissions.delete(endpoint);
 			throw error;
 		}
 	}
@@ -123,7 +132,7 @@ export class Failover {
 	/** Tries each usable endpoint. Rejects with the most informative error. */
 	async call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
 		const errors: unknown[] = [];
-		const { usable } = this;
+		const { usable, current: before } = this;
 		for (const endpoint of usable) {
 			try {
 				// Once one node has returned an RPC error, do not wait long for another that hangs.
@@ -135,9 +144,11 @@ export class Failover {
 				const slowEndpoints = usable.filter((_, i) => isPosterError(errors[i], 'chain-timeout'));
 				for (const slow of slowEndpoints) slow.health.noteHang();
 				// An RPC error moves only this call. After an outage or a refused token, later calls start here too.
-				if (errors.some(mayFailOver) && this.current !== endpoint) {
+				const hasMoved = errors.some(mayFailOver) || (errors.length === 0 && endpoint !== before);
+				if (hasMoved && this.current !== endpoint) {
 					this.prefer(endpoint);
-					this.#log.warn({ url: endpoint.url, error: errors[0] }, 'failing over to another full node');
+					const error = errors[0] ?? before.health.status.error;
+					this.#log.warn({ url: endpoint.url, error }, 'failing over to another full node');
 				}
 				return answer;
 			} catch (error) {
@@ -159,7 +170,7 @@ export class Failover {
 		this.endpoints = endpoints;
 		// The first one may be down or on a fork, so stay with the same full node until the heads are compared.
 		this.#current = endpoints.find(({ href }) => href === this.#current.href) ?? endpoints[0];
-		for (const endpoint of endpoints) endpoint.health.hasAlternative = () => this.#hasAlternative(endpoint);
+		for (const endpoint of endpoints) endpoint.hasAlternative = (method) => this.#hasAlternative(endpoint, method);
 	}
 
 	/** Makes `endpoint` the first one that calls try, unless it has been removed. */
@@ -169,7 +180,7 @@ export class Failover {
 
 	/** Reports a failure seen outside `call`, such as a lost subscription. */
 	leave(endpoint: RpcEndpoint): void {
-		endpoint.health.admission = undefined;
+		this.#admissions.delete(endpoint);
 		if (this.current === endpoint) this.#current = this.fromCurrent[1] ?? endpoint;
 	}
 }

@@ -3,14 +3,15 @@
  * address of the miner software, and only some wallets may have that key. We call those full nodes its lenders.
  *
  * Each full node counts nonces by itself, so two of them could assign the same one. A message whose nonce the full node
- * assigns therefore goes to the first configured one that answers and has the key, even while another is followed.
+ * assigns therefore goes to the first configured one that can serve and has the key, even while another is followed.
  */
 import { readBoolean } from '../../../codec/json-read.ts';
 import { expected, type PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ask, type ChainRequest } from '../calls/ask.ts';
+import type { Purpose } from '../calls/call-queue.ts';
 import { RpcEndpoint } from '../calls/rpc-endpoint.ts';
-import type { Failover } from './failover.ts';
+import { type Failover, servingFirst } from './failover.ts';
 
 /** The URLs of the only full nodes to ask for a key. Undefined if every full node should have it. */
 export type LendersOf = (address: string) => readonly string[] | undefined;
@@ -18,6 +19,7 @@ export type LendersOf = (address: string) => readonly string[] | undefined;
 interface KeyHoldersParts {
 	readonly failover: Pick<Failover, 'endpoints' | 'current' | 'call'>;
 	readonly lendersOf: LendersOf | undefined;
+	readonly purpose: Purpose;
 	readonly signal: AbortSignal;
 }
 
@@ -34,9 +36,10 @@ export class KeyHolders {
 
 	/** Asks the key's lenders if it has any, and otherwise the full node in use. */
 	async has(address: string): Promise<boolean> {
-		const { failover, signal } = this.#parts;
+		const { failover, purpose, signal } = this.#parts;
 		const lenders = this.#lenders(address);
-		if (lenders === undefined) return failover.call((endpoint) => ask(endpoint, walletHas(address), signal), signal);
+		const request = { ...walletHas(address), purpose };
+		if (lenders === undefined) return failover.call((endpoint) => ask(endpoint, request, signal), signal);
 		return (await this.#firstWithKey(address, lenders)) !== undefined;
 	}
 
@@ -51,11 +54,11 @@ export class KeyHolders {
 
 	/** Undefined if no wallet has the key. If one of them could not be asked, it rejects instead. */
 	async #firstWithKey(address: string, endpoints: readonly RpcEndpoint[]): Promise<RpcEndpoint | undefined> {
-		const { failover, signal } = this.#parts;
-		const request = { ...walletHas(address), timeoutMs: limits.chainOthersMs };
+		const { failover, purpose, signal } = this.#parts;
+		const request = { ...walletHas(address), purpose, timeoutMs: limits.chainOthersMs };
 		let failure: PosterError | undefined;
-		for (const endpoint of endpoints) {
-			if (endpoint.health.wrongNetwork && endpoint !== failover.current) continue;
+		for (const endpoint of servingFirst(endpoints)) {
+			if (endpoint.health.status.error?.code === 'chain-network' && endpoint !== failover.current) continue;
 			const answer = await ask(endpoint, request, signal).catch(expected);
 			if (answer === true) return endpoint;
 			if (answer !== false) failure ??= answer;

@@ -39,8 +39,7 @@ export async function sendOnce(endpoint: RpcEndpoint, message: Message, signal: 
 function pushOf(message: Message): ChainRequest<SignedMessage> {
 	// Without MaxFee, the full node lowers the fee cap to its own default.
 	const maxFee = message.gasFeeCap * BigInt(message.gasLimit);
-	// json-rpc.ts repeats a request if its connection is reset. Lotus recognizes the UUID of a message that it has
-	// sent, and returns that message instead of paying for a second one.
+	// A proxy may repeat the request. Lotus recognizes the UUID of a message that it has sent, and returns that message.
 	const params = [messageToJson(message), sendSpec(maxFee, randomUUID())];
 	return { method: 'MpoolPushMessage', params, read: signedMessageFromJson, isOnce: true };
 }

@@ -23,8 +23,8 @@ const FAILING_ADVICE =
 /** JSON-RPC's own code, and Ankr's for a method that it has disabled. */
 const MISSING_METHOD_CODES: readonly unknown[] = [METHOD_NOT_FOUND, -32075];
 const ERROR_TEXT_MAX = 2000;
-/** The limiters of `lotus-gateway` (`gateway/node.go`). */
-const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
+/** The limiters of `lotus-gateway` (`gateway/node.go`), and the usual words of others. */
+const GATEWAY_LIMIT = /^(server busy|connection limited)\. |rate.?limit|too many requests/i;
 /** The full node has run the message of an estimate, and the message failed. */
 const EXECUTION_FAILED = /message execution failed|out of gas/;
 /** Errors that a healthy full node returns too: for an unknown actor, a failed estimate, or a message that its mpool refuses. */
@@ -41,6 +41,11 @@ export function isUnreachable(error: unknown): boolean {
 
 export function isRateLimited(error: unknown): boolean {
 	return isPosterError(error) && error.meta['isRateLimited'] === true;
+}
+
+/** True if a rate limit or a proxy has answered in place of the full node. */
+export function isTurnedAway(error: PosterError): boolean {
+	return isRateLimited(error) || error.meta['httpStatus'] !== undefined;
 }
 
 /** True if the failure is specific to this full node, so another one may succeed. */
@@ -209,7 +214,7 @@ export function badStatus(url: string, answer: Answer, href = url): PosterError 
 	return new PosterError('chain-unreachable', `the full node at ${url} answered with ${text}`, {
 		advice:
 			'Check that the full node is running, that the URL ends in /rpc/v1, and that no proxy or firewall before it refuses this machine.',
-		meta: { url },
+		meta: { url, httpStatus: answer.status },
 	});
 }
 

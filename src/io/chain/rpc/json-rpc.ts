@@ -86,7 +86,7 @@ function send(options: Post, signal: AbortSignal): Promise<IncomingMessage> {
 		request.on('error', (error: NodeJS.ErrnoException) => {
 			// A server may close an idle connection just as the request is sent.
 			const wasIdle = request.reusedSocket && !isAnswered && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '');
-			if (wasIdle) resolve(send(options, signal));
+			if (wasIdle && !options.isOnce) resolve(send(options, signal));
 			else reject(withProxy(error, proxy));
 		});
 		request.end(JSON.stringify(options.json));

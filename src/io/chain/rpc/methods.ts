@@ -49,8 +49,10 @@ export const OTHERS = [
 export type Method =
 	(typeof NEEDED)[keyof typeof NEEDED][number] | (typeof WANTED)[keyof typeof WANTED][number] | (typeof OTHERS)[number];
 
+const ALL_NEEDED: ReadonlySet<Method> = new Set(Object.values(NEEDED).flat());
+
 export function isNeeded(method: Method): boolean {
-	return Object.values(NEEDED).some((methods: readonly Method[]) => methods.includes(method));
+	return ALL_NEEDED.has(method);
 }
 
 /** These do not depend on a miner, and cost the full node nothing. So their outcome shows its own health (health.ts). */

@@ -4,7 +4,7 @@ import { type Http, type Post, type Posted, ResponseTooLarge } from '../../../po
 import { badResponse, badStatus, isMissingMethod, rateLimited, refusesToken, rpcError, unreachable } from './errors.ts';
 import { bearer, parseRpcMessage, rpcCall } from './json-rpc.ts';
 
-interface FullNodeRequest extends Pick<Post, 'maxBytes' | 'timeoutMs'> {
+interface FullNodeRequest extends Pick<Post, 'maxBytes' | 'timeoutMs' | 'isOnce'> {
 	readonly href: string;
 	/** Safe to log. */
 	readonly label: string;

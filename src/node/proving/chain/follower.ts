@@ -31,6 +31,8 @@ export const CHAIN_MINERS_AT_ONCE = 64;
 const CHAIN_SILENCE_MS = 5_000;
 /** The delay before a failed read is retried. */
 const CHAIN_RETRY_MS = 1_000;
+/** A full node that hangs counts as lost after this long. A shorter freeze endangers no proof. */
+const FREEZE_EPOCHS = 2;
 
 export interface FollowerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly chain: Chain;
@@ -117,10 +119,16 @@ export class ChainFollower {
 		return this.error !== undefined;
 	}
 
-	/** Why no full node works. It holds no token. Missing methods have their own alarm (full-node-checks.ts). */
+	/**
+	 * Why no full node works. It holds no token. Missing methods and a refused token have their own alarms
+	 * (full-node-checks.ts), and so has a full node that freezes briefly again and again.
+	 */
 	get error(): string | undefined {
-		const error = this.#options.whyNoneServes?.()?.error;
-		return error?.meta['methods'] === undefined ? error?.message : undefined;
+		const { whyNoneServes, epochMs = () => 0 } = this.#options;
+		const { error, hungMs = Infinity } = whyNoneServes?.() ?? {};
+		if (error === undefined || error.meta['methods'] !== undefined || error.code === 'chain-permission')
+			return undefined;
+		return hungMs < FREEZE_EPOCHS * epochMs() ? undefined : error.message;
 	}
 
 	get isDegraded(): boolean {

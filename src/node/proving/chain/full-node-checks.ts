@@ -13,11 +13,9 @@ export const TOKEN_CHECK_MS = 30_000;
 /** Heads are compared twice per epoch to detect forks, but not more often than this. */
 const HEAD_CHECK_MIN_MS = 1_000;
 
-const BAD_TOKEN_FILE = {
-	title: 'A token file would fail the next start',
-	component: 'token-file',
-	severity: 'warning',
-} as const;
+/** This component stops no role, so the miners stay safe. */
+const HARMLESS = { component: 'token-file', severity: 'warning' } as const;
+const BAD_TOKEN_FILE = { ...HARMLESS, title: 'A token file would fail the next start' } as const;
 
 export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
 	readonly chain: LotusChain;
@@ -31,9 +29,10 @@ export interface FullNodeCheckParts extends Needs<'tasks' | 'alarms'> {
  * Checks each full node periodically. `permissionFor` gives the permission that its token must have, and `senders` the
  * addresses whose keys its wallet must have.
  *
- * A problem with the token raises `chain-permission` at once. Any other error raises `full-node-unusable` at the second
- * failed check in a row, or when the full node's record (io/chain/calls/health.ts) shows it degraded. If there is only one full
- * node, `chain-lost` and `sender-refused` already report an outage or a missing key.
+ * A problem with the token raises `chain-permission` at once, as a warning if another full node does the same work. Any
+ * other error raises `full-node-unusable` at the second failed check in a row, or when the full node's record
+ * (io/chain/calls/health.ts) shows it degraded. If there is only one full node, `chain-lost` and `sender-refused`
+ * already report an outage or a missing key.
  */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
@@ -50,6 +49,11 @@ export function startFullNodeChecks(
 		const program = chain.programAt(url);
 		return program ? { program } : {};
 	};
+	const hasSpare = (permission: string): boolean =>
+		urls.some((url) => {
+			const health = chain.healthAt(url);
+			return health?.canServe && health.failedChecks === 0 && permissionFor(url) === permission;
+		});
 	const update = async (url: string, check: () => Promise<void>, tokenFile?: string): Promise<void> => {
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
@@ -63,7 +67,7 @@ export function startFullNodeChecks(
 		const mayBeRestart = failedChecks === 1;
 		// An outage says nothing about the token or an earlier warning, so those alarms stay as they are.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
-			const override = error.code === 'chain-token' && BAD_TOKEN_FILE;
+			const override = error.code === 'chain-token' ? BAD_TOKEN_FILE : hasSpare(permission) && HARMLESS;
 			const advice = tokenAdvice(facts.program, permission, tokenFile && shellCommand([tokenFile]));
 			const fix = { advice, ...(tokenFile !== undefined && { path: tokenFile }) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...override, ...fix });

@@ -26,8 +26,8 @@ export async function connectFullNode(
 	assert(first !== undefined, 'the caller has a full node');
 	try {
 		const endpoint = await open(first, 'v1');
-		endpoint.repeatsTimeout = true;
-		endpoint.health.hasAlternative = () => others.length > 0;
+		endpoint.isForCommand = true;
+		endpoint.hasAlternative = () => others.length > 0;
 		const call: Call = (method, params, read) => ask(endpoint, { method: method as Method, params, read }, signal);
 		const name = await call('StateNetworkName', [], (result) => readString(result, 'network name'));
 		return { call, network: canonicalNetwork(name) };

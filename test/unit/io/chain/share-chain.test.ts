@@ -2,13 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { timedOut } from '../../../../src/io/chain/rpc/errors.ts';
 import { shareChain } from '../../../../src/io/chain/share-chain.ts';
-import { ManualClock } from '../../../support/manual-clock.ts';
 
 const HEAD = { key: ['head'], parents: ['parent'], height: 1 };
 
 class SlowSource {
 	whyNoneServes = undefined;
 	actorReads = 0;
+
+	forPurpose() {
+		return this;
+	}
 
 	async *heads() {
 		yield [{ type: 'current', tipSet: HEAD }];
@@ -25,7 +28,7 @@ class SlowSource {
 
 test("a timeout discards the head's cached answers only if every full node is down", async () => {
 	const source = new SlowSource();
-	const { following } = shareChain(source, new ManualClock());
+	const { following } = shareChain(source);
 	await Array.fromAsync(following.heads());
 	const readsAfterTimeout = async () => {
 		await assert.rejects(following.marketPremium(), { code: 'chain-timeout' });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CallQueue } from '../../../../../src/io/chain/calls/call-queue.ts';
+import { rateLimited } from '../../../../../src/io/chain/rpc/errors.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 
 const MINUTES = 10;
@@ -11,14 +12,14 @@ async function answersPerMinute(isRefused: (now: number) => boolean): Promise<nu
 	const queue = new CallQueue(clock);
 	let answers = 0;
 	while (clock.now() < MINUTES * 60_000) {
-		const turn = queue.turn(false, new AbortController().signal);
+		const turn = queue.turn({ method: 'ChainHead', mayWait: () => true }, new AbortController().signal);
 		do clock.advance(10);
 		while (clock.timers > 0);
 		const endTurn = await turn;
 		if (isRefused(clock.now())) {
-			queue.noteRefusal();
+			queue.noteFailure('ChainHead', rateLimited('ChainHead', 'HTTP 429'));
 		} else {
-			queue.noteAnswer();
+			queue.noteAnswer('ChainHead');
 			answers++;
 		}
 		endTurn();

@@ -492,7 +492,7 @@ test('after a timeout, calls return to the full node that delivers heads', async
 	let tell = (): void => undefined;
 	const opened = await follow(t, [
 		{
-			call: (request) => (isBusy ? { status: 503, body: '' } : answerVersion(request)),
+			call: (request) => (isBusy ? { body: 'Service Unavailable' } : answerVersion(request)),
 			socket: subscribed((socket) => {
 				tell = () => changes(socket, ['apply', second]);
 				changes(socket, ['current', first]);

@@ -100,7 +100,7 @@ test('a message that is outbid on the followed node is reported, even if a faste
 });
 
 test('a fallback that missed a message gets it later, while the message is pending', async (t) => {
-	const { chain, answers, state, idle, afterRead } = await open(t, accepts, isDown);
+	const { chain, answers, state, idle, afterRead } = await open(t, accepts, refuses('loading state: not found'));
 	assert.deepEqual(await afterRead(), [0, 0], 'a message that this node never pushed is left alone');
 	await chain.push(signed);
 	await idle();

@@ -37,7 +37,8 @@ class FullNode {
 
 	async listen(t: TestContext): Promise<string> {
 		const node = await scriptedNode({
-			call: (request) => (this.network === undefined ? { status: 503, body: '' } : this.#answer(request)),
+			call: (request) =>
+				this.network === undefined ? new Promise(() => node.dropConnections()) : this.#answer(request),
 		});
 		t.after(() => node.close());
 		this.#node = node;
@@ -277,13 +278,13 @@ test('a proper answer is not repeated, and nor is a slow failure if a fallback s
 	}
 });
 
-test('Retry-After pauses every call to that full node, and the fallback takes them meanwhile', async (t) => {
+test('the fallback takes the calls for as long as Retry-After asks', async (t) => {
 	const nodes = [new FullNode(NETWORK), new FullNode(NETWORK)];
 	const clock = new ManualClock();
 	const chain = chainAt(t, await Promise.all(nodes.map((node) => node.listen(t))), clock);
 	await chain.admit();
 	nodes[0].refuse = () => ({ status: 429, body: '', retryAfter: '40' });
-	await chain.version();
+	await chain.networkName();
 	for (const [ms, calls] of [
 		[39_000, 0],
 		[1_000, 1],

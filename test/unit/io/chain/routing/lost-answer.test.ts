@@ -1,4 +1,4 @@
-/** The transport repeats a request after the reset of a kept connection, although the full node may have executed it. */
+/** The transport repeats most requests after the reset of a kept connection, although the full node may have run them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startDevnet } from '../../../../../src/devnet/devnet.ts';
@@ -30,8 +30,8 @@ test('a message without a nonce is sent once, although a proxy drops the connect
 	const from = devnet.workers.get(MINER).address;
 	const transfer = { version: 0, from, to: from, nonce: 0, value: 0n, method: 0, params: new Uint8Array(), ...gas };
 	const first = await chain.pushMessage(transfer);
-	const second = await chain.pushMessage(transfer);
+	await assert.rejects(chain.pushMessage(transfer), { code: 'chain-unreachable' });
 
-	assert.equal(pushes, 3);
-	assert.equal(second.message.nonce, first.message.nonce + 1);
+	assert.equal(pushes, 2);
+	assert.equal(await chain.nextNonce(from), first.message.nonce + 2);
 });

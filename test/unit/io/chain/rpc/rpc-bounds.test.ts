@@ -12,12 +12,14 @@ import { actorId, attoFil, type CidText, cidText, hex32 } from '../../../../../s
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../../src/domain/message.ts';
 import { ATTEMPTS, BRIEF_CALL_MS } from '../../../../../src/io/chain/calls/ask.ts';
+import { FAILURES_IN_ROW } from '../../../../../src/io/chain/calls/call-queue.ts';
 import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../../src/io/chain/rpc/bulk-decoder.ts';
 import { post } from '../../../../../src/io/chain/rpc/json-rpc.ts';
 import { decodeResponse } from '../../../../../src/io/chain/rpc/responses.ts';
 import { postToFullNode } from '../../../../../src/io/chain/rpc/rpc-request.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import {
@@ -195,7 +197,7 @@ test('calls fail over from an unreachable or hung full node and stay on the next
 	assert.equal(await chain.networkName(), 'third');
 	assert.deepEqual(
 		nodes.map(({ requests }) => requests.length),
-		[1, ATTEMPTS, 2],
+		[1, FAILURES_IN_ROW, 2],
 	);
 });
 
@@ -204,9 +206,9 @@ const failing =
 	({ id }: NodeRequest): NodeAnswer => ({ body: { id, jsonrpc: '2.0', error: { code: 1, message } } });
 
 test('an RPC error is retried on the next full node, which may have the state or the key', async (t) => {
-	const { chain, nodes } = await open(t, { call: failing('the first') }, named('other'));
+	const { chain, nodes } = await open(t, { call: failing('the first') }, { call: (request) => result(request, 7) });
 	for (const asked of [ATTEMPTS, ATTEMPTS + 1]) {
-		assert.equal(await chain.networkName(), 'other');
+		assert.equal(await chain.nextNonce('f1'), 7);
 		assert.equal(nodes[0]?.requests.length, asked, 'it is asked first all the same');
 	}
 	const both = await open(t, { call: failing('the first') }, { call: () => ({ status: 502, body: '' }) });
@@ -315,13 +317,14 @@ test('for a command, a call that times out is made once more', async (t) => {
 	assert.equal(node.requests.length, 2);
 });
 
-test('when all full nodes are down, each has one turn, and the next call is not repeated', async (t) => {
+test('when all full nodes are down, each has one turn, and the next call fails without an attempt', async (t) => {
 	const away: NodeScript = { call: () => ({ status: 502, body: '' }) };
-	const { chain, nodes } = await open(t, away, away);
+	const { nodes } = await open(t, away, away);
+	const chain = chainOf(t, urlsOf(nodes), limits.chainCallMs, new ManualClock());
 	for (let i = 0; i < 2; i++) await assert.rejects(chain.networkName(), code('chain-unreachable'));
 	assert.deepEqual(
 		nodes.map(({ requests }) => requests.length),
-		[ATTEMPTS + 1, ATTEMPTS + 1],
+		[FAILURES_IN_ROW, FAILURES_IN_ROW],
 	);
 });
 

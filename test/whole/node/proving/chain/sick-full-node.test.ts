@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROLES } from '../../../../../src/domain/roster.ts';
 import { methodsFor, NEEDED, OTHERS, WANTED } from '../../../../../src/io/chain/rpc/methods.ts';
+import { Random } from '../../../../sim/common/random.ts';
 import { FAILURES, failAtRandom } from '../../../../sim/whole/faults/chain.ts';
 import { range } from '../../../../sim/whole/layout.ts';
 import { assertPaidOnce, epochsOf, pushPost, untilLanded } from '../../../../sim/whole/steps/deadline-steps.ts';
@@ -57,6 +58,67 @@ for (const name of sweep(SAMPLES.length, [...CASES])) {
 		assert.deepEqual(called.difference(new Set(METHODS)), new Set(), 'methods.ts classes every call');
 		assert.equal(hasLanded(), !isNeeded);
 		if (isNeeded) assert.match(sent(world).join(), /firing critical/);
+	});
+}
+
+const refusal = (status, retryAfter) => ({ status, headers: retryAfter && { 'retry-after': retryAfter }, body: '' });
+
+/** Each of these runs around the calls of a full node. */
+const REFUSALS = {
+	'refuses one optional method': () => (method, serve) =>
+		method === 'ChainGetMessagesInTipset' ? refusal(429) : serve(),
+	'answers a fifth of the calls with Retry-After: 60': () => {
+		const random = Random.of(1, 'refusals');
+		return (_, serve) => (random.chance(200) ? refusal(429, '60') : serve());
+	},
+	'limits our rate with HTTP 503': (clock) => fivePerSecond(clock, refusal(503)),
+	'limits our rate while the fallback refuses our token': (clock) => fivePerSecond(clock, refusal(429, '1')),
+};
+
+function fivePerSecond(clock, answer) {
+	let times = [];
+	return (_, serve) => {
+		times = times.filter((time) => time > clock.now() - 1_000);
+		if (times.length >= 5) return answer;
+		times.push(clock.now());
+		return serve();
+	};
+}
+
+for (const [what, around] of sweep(1, Object.entries(REFUSALS))) {
+	test(`a full node that ${what} costs ten miners no proof, and pages nobody`, SWEPT, async () => {
+		const ids = range(10, MINER);
+		const fleet = fleetOf(ids);
+		const hasFallback = what.includes('fallback');
+		const machines = [{ ...fleet.machines[0], fullNodes: hasFallback ? [0, 1] : [0] }];
+		using world = await World.start({ ...fleet, machines, startEpoch: challenge - 4 });
+		await world.untilHealthy();
+		const [first, second] = world.chain.fullNodes;
+		if (hasFallback) second.around = async () => ({ status: 401, body: '' });
+		first.around = around(first.clock);
+		await untilLanded(world, ids, 1, open + 10);
+		assert.doesNotMatch(sent(world).join(), /critical/);
+		assert.match(sent(world).join(), hasFallback ? /warning chain-permission/ : /warning full-node-unusable/);
+	});
+}
+
+for (const [how, during] of Object.entries({
+	freezes: (serve, end) => end.then(serve),
+	'gets HTTP 502 from its proxy': () => FAILURES.HTTP,
+})) {
+	test(`a full node that ${how} for 35 s in every four minutes only warns`, LONG, async () => {
+		// In standby mode the proof is still due late in the deadline, where an outage pages at once.
+		using world = await World.start({ ...fleetOf([MINER], 'standby'), startEpoch: challenge - 12 });
+		await world.untilHealthy();
+		const [fullNode] = world.chain.fullNodes;
+		fullNode.around = (_, serve) => {
+			const leftMs = 35_000 - (fullNode.clock.now() % 240_000);
+			return leftMs > 0 ? during(serve, fullNode.clock.sleep(leftMs)) : serve();
+		};
+		await world.runTo(close + 2);
+		assert.deepEqual(world.chain.faults(MINER), []);
+		assert.doesNotMatch(sent(world).join(), /critical/);
+		assert.match(sent(world).join(), /warning full-node-unusable/);
 	});
 }
 
