@@ -15,6 +15,9 @@ export function hurried(mostMs: number): Clock {
 	};
 }
 
+/** Pauses are short and no timeout ever fires, so a busy machine changes nothing but the test's duration. */
+export const patientClock: Clock = { ...hurried(20), after: () => () => undefined };
+
 /** For a libp2p node. It redials and repairs its mesh quickly. Its timeouts stay, because a busy machine needs them. */
 export const hurriedClock: Clock = {
 	...systemClock,

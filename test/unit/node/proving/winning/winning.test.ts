@@ -25,7 +25,11 @@ import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budge
 import { ObservedSlot } from '../../../../../src/node/proving/winning/observed-slot.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { WinningProver } from '../../../../../src/node/proving/winning/winning-prover.ts';
-import { WINNING_OFFER_MS, WinningRequests } from '../../../../../src/node/proving/winning/winning-requests.ts';
+import {
+	OFFER_GRACE_MS,
+	WINNING_OFFER_MS,
+	WinningRequests,
+} from '../../../../../src/node/proving/winning/winning-requests.ts';
 import { WinningServer } from '../../../../../src/node/proving/winning/winning-server.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { fakeCommR, fakeProof, fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
@@ -37,7 +41,7 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { supervised } from '../../../../support/supervised.ts';
-import { hurried, systemClock } from '../../../../support/system-clock.ts';
+import { hurried, patientClock } from '../../../../support/system-clock.ts';
 import { temporaryFolder } from '../../../../support/temporary-folder.ts';
 import { until } from '../../../../support/until.ts';
 
@@ -49,12 +53,12 @@ const challenge: WinningChallenge = { proofType: 3, miner, randomness: hex32(`${
 const statement = { proofType: 3, miner, randomness: challenge.randomness, sectors: [sector] };
 const vanilla = fakeVanilla(challenge, sector);
 
-async function setUp({ perEpoch = 4, clock = systemClock, streamClock = systemClock } = {}) {
+async function setUp({ perEpoch = 4, clock = patientClock } = {}) {
 	const peers = new Map<NodeId, MemoryStreams>();
 	const me = nodeId('me');
-	const streams = new MemoryStreams(me, (peer) => peers.get(peer), streamClock);
+	const streams = new MemoryStreams(me, (peer) => peers.get(peer), patientClock);
 	const log = memoryLog();
-	const budgetOf = (most: number) => new EpochBudget(systemClock, most, () => 600_000);
+	const budgetOf = (most: number) => new EpochBudget(patientClock, most, () => 600_000);
 	const holders: NodeId[] = [];
 	const provers: NodeId[] = [];
 	const joined = (name: string): MemoryStreams => {
@@ -77,7 +81,7 @@ async function setUp({ perEpoch = 4, clock = systemClock, streamClock = systemCl
 	};
 	const localOf = (committed: readonly (typeof sector)[], source = new FakeVanillaSource(miner, committed)) =>
 		new VanillaServer(
-			{ source, clock: systemClock, log, metrics: memoryMetrics() },
+			{ source, clock: patientClock, log, metrics: memoryMetrics() },
 			{ cacheBytes: 0, threads: 1, emit: () => assert.fail('it belongs to no work') },
 		);
 	const holder = (name: string, committed: readonly (typeof sector)[], source?: FakeVanillaSource): void => {
@@ -112,7 +116,7 @@ async function setUp({ perEpoch = 4, clock = systemClock, streamClock = systemCl
 }
 
 let slots = 0;
-async function proverOf(clock: Clock = systemClock, manage = async (slot) => slot) {
+async function proverOf(clock: Clock = patientClock, manage = async (slot) => slot) {
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
 	const slot = new FakeProverSlot('winning');
 	const told: string[] = [];
@@ -197,9 +201,9 @@ test('a request succeeds despite faulty storage nodes and faulty, cold or missin
 
 test('a request finishes in time despite two silent storage nodes and two silent provers', async () => {
 	const soon = hurried(20);
-	const isPatience = (ms: number) => ms < limits.winningMs && ms !== WINNING_OFFER_MS;
-	const after: Clock['after'] = (ms, run) => (isPatience(ms) ? soon : systemClock).after(ms, run);
-	const mesh = await setUp({ clock: { ...systemClock, after } });
+	const isPatience = (ms: number) => ms < limits.winningMs && ms !== WINNING_OFFER_MS && ms !== OFFER_GRACE_MS;
+	const after: Clock['after'] = (ms, run) => (isPatience(ms) ? soon : patientClock).after(ms, run);
+	const mesh = await setUp({ clock: { ...patientClock, after } });
 	const silent = (): Promise<never> => new Promise(() => undefined);
 	for (const name of ['mute', 'dumb']) mesh.answering(name, mesh.holders, silent);
 	mesh.holder('holds', [sector]);
@@ -213,21 +217,50 @@ test('a request finishes in time despite two silent storage nodes and two silent
 	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
 });
 
-test('a prover that makes no offer is passed over after the time for offers', async () => {
+/** The prover "distant" lets `ms` pass after the others have answered, and then gives the answer of `offer`. */
+async function withLateProver(ms, offer) {
 	const clock = new ManualClock();
-	// The streams of an overloaded node do not time out.
-	const mesh = await setUp({ clock, streamClock: new ManualClock() });
-	const warm = await proverOf();
-	await proveTwice(warm.prover);
-	mesh.serve('warm', { prover: warm.prover });
-	mesh.provers.push(nodeId('warm'));
+	const mesh = await setUp({ clock });
 	mesh.holder('holds', [sector]);
-	mesh.answering('silent', mesh.provers, async () => {
+	mesh.answering('distant', mesh.provers, async (kind) => {
+		if (kind !== 'offer') return encodeWinningAnswer(fakeProof(statement));
+		for (let turn = 0; turn < 10; turn++) await clock.nextTurn();
+		clock.advance(ms);
 		await clock.nextTurn();
-		clock.advance(WINNING_OFFER_MS);
-		return new Promise(() => undefined);
+		return offer();
 	});
-	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
+	const near = (proof) =>
+		mesh.answering('near', mesh.provers, (kind) => encodeWinningAnswer(kind === 'offer' ? 5_000 : proof));
+	return { ...mesh, near };
+}
+const noAnswer = () => new Promise(() => undefined);
+
+test('an unreachable prover delays a block only briefly', async () => {
+	const { requests, near } = await withLateProver(OFFER_GRACE_MS, noAnswer);
+	near(fakeProof(statement));
+	assert.partialDeepStrictEqual(await requests.prove(challenge, never), { prover: 'near', ms: OFFER_GRACE_MS });
+});
+
+test('a faster prover gets the block if its offer comes soon after the first', async () => {
+	const { requests, near } = await withLateProver(OFFER_GRACE_MS - 1, () => encodeWinningAnswer(1_000));
+	near(fakeProof(statement));
+	assert.equal((await requests.prove(challenge, never)).prover, 'distant');
+});
+
+test('a late offer still saves the block, alone or beside a prover that fails', async () => {
+	for (const hasNear of [false, true]) {
+		const { requests, near } = await withLateProver(WINNING_OFFER_MS - 1, () => encodeWinningAnswer(1_000));
+		if (hasNear) near(new Uint8Array(3));
+		assert.equal((await requests.prove(challenge, never, undefined, async () => vanilla)).prover, 'distant');
+	}
+});
+
+test('without any offer, Lotus gets its answer after the time for offers', async () => {
+	const { requests } = await withLateProver(WINNING_OFFER_MS, noAnswer);
+	await assert.rejects(
+		requests.prove(challenge, never, undefined, async () => vanilla),
+		{ code: 'winning-no-prover' },
+	);
 });
 
 test("the caller's own source races the storage nodes, and either one suffices", async () => {
@@ -249,7 +282,7 @@ test("the caller's own source races the storage nodes, and either one suffices",
 });
 
 test('a disk that sleeps is asked again until it answers', async () => {
-	const mesh = await setUp({ clock: hurried(20) });
+	const mesh = await setUp();
 	const source = new FakeVanillaSource(miner, [sector]);
 	source.failures.set(sector.number, 'unavailable');
 	mesh.holder('sleeps', [sector], source);
@@ -261,8 +294,8 @@ test('a disk that sleeps is asked again until it answers', async () => {
 	assert.deepEqual([...decodeVanillaAnswer(await answer, challenge).vanilla], [...vanilla]);
 });
 
-/** Keeps the timeouts, and runs `onSleep` in place of each pause. */
-const withShortSleeps = (onSleep) => ({ ...systemClock, sleep: async () => onSleep() });
+/** Runs `onSleep` in place of each pause. */
+const withShortSleeps = (onSleep) => ({ ...patientClock, sleep: async () => onSleep() });
 
 test('a caller without a prover of its own waits for one that is warming up', async () => {
 	const { prover } = await proverOf();
@@ -511,8 +544,8 @@ test('requests do not interrupt a warm-up, and wait for at most one of its proof
 });
 
 test('repeated crashes switch to the stock engine, and a trial between blocks switches back', async (t) => {
-	// Only the pauses are short. A short timeout would take a busy machine for a hung prover.
-	const clock = { ...systemClock, sleep: hurried(20).sleep };
+	let nowMs = 0;
+	const clock = { ...patientClock, now: () => nowMs };
 	const failures = [];
 	const manage = async (slot) => {
 		const engines = await Engines.load({
@@ -527,9 +560,6 @@ test('repeated crashes switch to the stock engine, and a trial between blocks sw
 		});
 		return new ObservedSlot((await supervised([], { clock, engines, winning: slot })).supervisors.winning);
 	};
-	let skippedMs = 0;
-	const now = clock.now.bind(clock);
-	clock.now = () => now() + skippedMs;
 	const { slot, prover, proofTimes } = await proverOf(clock, manage);
 	const crash = new PosterError('prover-crashed', 'the worker died');
 	slot.failNext.push(crash, crash);
@@ -537,8 +567,8 @@ test('repeated crashes switch to the stock engine, and a trial between blocks sw
 	t.after(() => prover.stop());
 	const offers = (engine) => prover.fastTypes().length > 0 && proofTimes.latest('winning', 3).engine === engine;
 	await until('the library is warm', () => offers('stock'));
-	assert.match(failures.at(-1), /the worker died/);
-	skippedMs = 60_000;
+	await until('the crash is reported', () => /the worker died/.test(failures.at(-1)));
+	nowMs = 60_000;
 	await until('the built-in prover is warm', () => offers('own'));
 	assert.equal(failures.at(-1), null);
 });
