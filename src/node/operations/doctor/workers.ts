@@ -28,8 +28,8 @@ export function* checkParameters(
 	const folder = config.proofs.testParameters ?? config.proofs.params;
 	const verifiable = keys.map(({ proofType }) => proofType);
 	const names = (types: readonly PoStProofType[]): string => types.map(circuitName).join(', ');
-	const proves =
-		config.prover === undefined ? '' : `proves ${names([...proofTypes, ...(winningTypes?.provable ?? [])])}; `;
+	const provable = [...(config.prover === undefined ? [] : proofTypes), ...(winningTypes?.provable ?? [])];
+	const proves = provable.length > 0 ? `proves ${names(provable)}; ` : '';
 	yield verifiable.length > 0
 		? ok(`${proves}verifies ${names(verifiable)}`)
 		: fail(`${folder} has no accepted verifying key`, 'Run `poster-node params fetch`.');

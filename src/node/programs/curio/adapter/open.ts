@@ -13,7 +13,7 @@ const BUDGET_MS = msToClose(CHAIN_TIMING.challengeLookback);
 /** A prover that has just started may offer its WinningPoSt slot this long after its other slots. */
 const WARM_UP_MS = 120_000;
 const WITHOUT_BLOCKS =
-	'If no Curio machine that calls this node has EnableWinningPost, put `winning = false` at the top of its config.toml instead.';
+	"If no Curio machine that calls this node has EnableWinningPost, put `winning = false` at the top of this node's config.toml instead, and delete any [winning] section there.";
 
 export const adapter: ProgramAdapter = {
 	isEnabled: ({ curio }) => curio !== undefined,

@@ -174,6 +174,7 @@ test("a node with [curio] proves Curio's blocks itself, and pages at once if it 
 	await one.start();
 	const page = await world.until('a page', () => world.notifications[0], 6);
 	assert.match(page.text, /^\[critical\] No prover makes WinningPoSt.*params fetch/s);
+	assert.match(page.fix, /`winning = false`.*delete any \[winning] section/);
 	assert.notEqual((await verdictOf(world)).state, 'safe');
 	const gpu = world.machine('gpu');
 	gpu.editConfig((config) => Object.assign(config, { winning: {} }));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { loadWithOrigins } from '../../../../../../src/node/base/config/config.ts';
+import { loadWithOrigins, provesBlocks } from '../../../../../../src/node/base/config/config.ts';
 import { flagOf, optionsOf, overridesOf, overrideText } from '../../../../../../src/node/base/config/load/origins.ts';
 import { Redaction } from '../../../../../../src/node/base/config/show/redaction.ts';
 import { listSettings } from '../../../../../../src/node/base/config/show/settings.ts';
@@ -21,6 +21,16 @@ async function load(text, flags = {}, env = {}) {
 		for (const name of Object.keys(env)) process.env[name] = before[name] ?? '';
 	});
 }
+
+test("a node that proves only Curio's blocks keeps the built-in worker, whatever program the provers run", async () => {
+	const winning = `[winning]\nper_epoch = 2\nworker = ["${process.execPath}"]\nready_timeout_ms = 5000\n`;
+	const loaded = await load(`[curio]\n${winning}`);
+	assert.deepEqual(loaded.config.winning, (await load('[curio]\n[winning]\nper_epoch = 2')).config.winning);
+	assert.ok(provesBlocks(loaded.config));
+	assert.ok(!listSettings(loaded).some(({ value }) => String(value) === process.execPath));
+	assert.deepEqual((await load(`[curio]\n[prover]\n${winning}`)).config.winning.worker, [process.execPath]);
+	assert.ok(!provesBlocks((await load(winning)).config));
+});
 
 test('each setting names its default, file, variable or flag', async () => {
 	await writeFile(shared, 'log_level = "warn"\nstorage.threads = 2\nstorage.paths = ["/shared"]');
