@@ -38,6 +38,7 @@
         if test -d {{ fleet_release }}; then echo unpacked; fi
         if test -e {{ fleet_home | quote }}/identity.key; then echo joined; fi
         if test -e {{ fleet_baseline_file }}; then echo unchecked; fi
+        if {{ fleet_cli | format('config show') }} | grep -qE '"key":"(miner_software|lotus_worker)'; then echo software; fi
         program=$(readlink "/proc/$(systemctl show --value -p MainPID poster-node)/exe") && echo running
         case $program in *{{ fleet_release | basename }}/*) echo current; esac
       register: fleet_state
@@ -87,10 +88,11 @@
           ansible.builtin.import_tasks: tasks/start.yaml
 
     # A node that failed its check in an earlier run must pass before any other restarts.
-    - name: Rank the nodes, an unchecked one first, then those with [alerts] and then the chain nodes
+    - name: Rank the nodes, an unchecked one first, then those beside miner software, with [alerts] and with the chain role
       ansible.builtin.set_fact:
         fleet_rank:
           - "{{ 'unchecked' not in fleet_state.stdout }}"
+          - "{{ 'software' not in fleet_state.stdout }}"
           - "{{ fleet_name not in fleet_notifiers }}"
           - "{{ 'chain' not in fleet_member.roles | default([]) }}"
 

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { globSync, readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { STATIC_UNIT } from '../../../scripts/static-unit.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 import { LOTUS_LATE_MS } from '../../../src/node/programs/lotus-miner/adapter/registration.ts';
+import { residentCli } from '../../support/cli.ts';
 import { assertKept, PROMISED } from '../../support/release.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const folder = join(import.meta.dirname, '../../../bootstrap');
 const page = readFileSync(join(folder, 'README.md'), 'utf8');
@@ -72,4 +74,19 @@ test('the playbook still uses the promised variables and paths', () => {
 		paths,
 		paths.filter((path) => code.includes(path)),
 	);
+});
+
+test('the playbook recognizes the nodes beside miner software, which it upgrades first', async (t) => {
+	const playbook = readFileSync(join(folder, 'ansible/fleet.yaml'), 'utf8');
+	const pattern = new RegExp(/'config show'.* grep -qE '(.*)'; then echo software/.exec(playbook)[1]);
+	const home = temporaryFolder('poster-playbook-', t);
+	for (const [config, isFirst] of [
+		['[[miner_software]]\nprogram = "curio"\nminers = ["f01000"]', true],
+		['[lotus_worker]\napi_info = ["a.b.c:/ip4/127.0.0.1/tcp/2345/http"]', true],
+		['[prover]', false],
+	]) {
+		writeFileSync(join(home, 'config.toml'), config);
+		const { code, stdout } = await residentCli('config', 'show', '--json', '--home', home);
+		assert.deepEqual([code, pattern.test(stdout)], [0, isFirst], stdout);
+	}
 });
