@@ -1,12 +1,15 @@
 /**
- * Asks holders again for the sectors that they have failed to deliver, because a disk can return without notice.
+ * A storage node that has failed to deliver a sector may succeed later, because a disk can return without notice. So a
+ * job asks such a node again, in two ways:
  *
- * Invariant: a skip rests on current answers. A job repeats its requests for as long as it waits for a slot or for other
- * sectors. Just before it starts a proof with skips, it asks each failed holder once more, unless that holder has only
- * just answered. This request is the last call.
+ * - While the job waits for a slot or for other sectors, it repeats the request after a pause (`keepAsking`).
+ * - Just before it starts a proof with skips, it asks once more and waits for the answer (`makeLastCall`). We name this
+ *   request the last call. A node that has only just answered does not get it.
  *
- * A holder that has failed may hang or flap, so it gets little time. Until a repeated request delivers a sector, only
- * the last call waits for it. From then on it is a stream like any other (gather-patience.ts).
+ * Invariant: a sector is skipped only after a recent failure to get it, unless the deadline leaves no time to ask.
+ *
+ * A node that has failed may also hang, so an ordinary repeat does not delay the proof. Once a repeat has delivered a
+ * sector, the job waits for it as for any other request (gather-patience.ts).
  *
  * Example: two partitions share one slot, and a disk with half of their sectors is gone at the latest start.
  *
@@ -44,31 +47,41 @@ export function makeLastCall(state: Context, gather: Gather, sectors: Bitfield):
 	const { job, lateness } = gather;
 	job.lastCallAt ??= state.now;
 	const { lastCallAt } = job;
-	if (lateness.lastChance || (lateness.veryLate && isReached(state, lastCallAt + LEAST_ANSWER_MS))) return false;
+	const isOutOfTime = lateness.lastChance || (lateness.veryLate && isReached(state, lastCallAt + LEAST_ANSWER_MS));
+	if (isOutOfTime) return false;
 	let isWaiting = false;
 	for (const holder of failedHolders(state, gather, sectors)) {
-		// A holder's answer is current until `staleAt`. If it was current when the last call began, it needs no repeat.
 		const staleAt = holder.attempts.failedAt + GATHER_RETRY_MS;
-		if (staleAt > Math.max(lastCallAt, answerCountsAt(state, gather, holder))) continue;
+		const hasRecentAnswer = staleAt > Math.max(lastCallAt, answerCountsAt(state, gather, holder));
+		if (hasRecentAnswer) continue;
 		askAgain(state, gather, holder, staleAt);
-		const share = job.shares.get(holder.id);
-		const isHung =
-			share !== undefined && share.pending.size > 0 && isReached(state, share.askedAt + limits.gatherStallMs);
-		isWaiting ||= !isHung;
+		if (!isHung(state, gather, holder)) isWaiting = true;
 	}
 	return isWaiting;
 }
 
+/** True if the holder has left a request unfinished for too long. */
+function isHung(state: Context, { job }: Gather, { id }: FailedHolder): boolean {
+	const share = job.shares.get(id);
+	return share !== undefined && share.pending.size > 0 && isReached(state, share.askedAt + limits.gatherStallMs);
+}
+
 /**
- * A holder that cannot tell yet may only be slow to read. After the latest start no better proof follows, so such an
- * answer counts only once the sectors have had the normal time of a gather.
+ * The earliest time at which the holder's failure can justify a skip. Usually that is the start of the job.
+ *
+ * But a holder may answer that it cannot tell yet, for example while a disk spins up. A late job has no time for a
+ * second proof, so its skips are final. It therefore gives such a holder the normal time for a request, counted from
+ * when the sectors were first missed.
  */
 function answerCountsAt(state: Context, { job, partition, lateness }: Gather, { attempts }: FailedHolder): number {
 	if (!lateness.late || !attempts.inconclusive) return job.startedAt;
 	return Math.min(job.startedAt, claimOf(state, partition).missingAt ?? job.startedAt) + limits.gatherShareMs;
 }
 
-/** Leaves out the members that list no sector of the partition and have answered that they lack these. */
+/**
+ * The members that have failed to deliver some of the wanted sectors, and are worth asking again. A member is not if it
+ * is no likely holder and has clearly answered that it lacks them.
+ */
 function failedHolders(state: Context, { job, partition, sources }: Gather, wanted: Bitfield): readonly FailedHolder[] {
 	return sources.flatMap((source) => {
 		const attempts = job.attempts.get(source.id);
@@ -78,6 +91,7 @@ function failedHolders(state: Context, { job, partition, sources }: Gather, want
 	});
 }
 
+/** Sends the request once `at` is reached, unless the holder is still working on one. */
 function askAgain(state: Context, { job, partition }: Gather, { id, found, sectors }: FailedHolder, at: number): void {
 	if (pendingAt(job, id).size > 0 || !isReached(state, at)) return;
 	startStreams(state, job, partition, [{ peer: id, found, sectors }], 'repeat');

@@ -1,16 +1,20 @@
 /**
- * Collects the input of a monitoring pass: this node's alarms, and which members are alive. `observations` returns the
- * function that each pass calls. It takes the alarms of the core and of the features, adds those that follow from the
- * node's status (derived.ts), drops those that are over (past.ts), and gives the rest their age and their cost.
- * Last, it lowers the alarms about skips that have been repaired, and adds one for each member that keeps crashing.
+ * Collects the input of a monitoring pass: this node's alarms, and which members are alive. It builds the list of alarms
+ * in four steps:
  *
- * Invariant: if the real start of a fault is known, its alarm carries that and not the time when this node noticed it.
- * causes.ts relies on the order of starts.
+ * 1. Take the alarms of the core and of the features, and add those that follow from the node's status (derived.ts).
+ * 2. Drop the alarms that are over (past.ts), and give each of the others its age and its cost.
+ * 3. Lower the alarms about skipped sectors to warnings, if those sectors are back (repaired-skips.ts).
+ * 4. Add an alarm for each member that keeps crashing or runs an outdated release.
+ *
+ * Invariant: if we know when a fault really began, its alarm has that time, and not the time when this node noticed it.
+ * This matters because causes.ts uses the order of the faults to decide which one explains another.
  *
  * Example: a node returns 100 epochs after a deadline has closed, and finds it missed. The alarm is dated 100 epochs
  * back, so a disk that failed 10 epochs ago cannot be taken for its cause.
  */
 
+import type { CoreReader } from '../../../core/reader.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -37,6 +41,7 @@ export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLa
 	readonly isChainDegraded: boolean;
 };
 
+/** Returns the function that each pass calls. Its argument says whether this node has receivers. */
 export function observations(
 	{ settings, core, alarms, roster, values }: Needs<'settings' | 'core' | 'alarms' | 'roster' | 'values'>,
 	{ health, members }: { readonly health: Pick<Health, 'summaries'>; readonly members: Pick<MemberDirectory, 'list'> },
@@ -46,36 +51,30 @@ export function observations(
 	const past = new PastAlarms(core, () => health.summaries(), ended);
 	const sendTimes = new SendTimes(core);
 	const costs = new MissCost(core, () => health.summaries());
-	/** The time since the fault really began, or 0 if that is unknown. */
-	const ageMsOf = (alarm: Alarm): number => {
-		const epochMs = core.longEpochMs();
-		if (alarm.code === 'chain-lost') return state().chainQuietMs;
-		// A full node that syncs can be days behind, although its outage has only just begun. So the age is capped.
-		if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
-		// A one-time alarm, such as a missed deadline, dates from the close of that deadline.
-		const close = endingOf(alarm) === 'event' ? alarm.facts.close : undefined;
-		return typeof close === 'number' ? (core.epoch() - close) * epochMs : 0;
-	};
-	const withAge = (alarm: Alarm): Alarm => {
-		const ageMs = ageMsOf(alarm);
-		return ageMs > 0 ? alarmOf(alarm.code, alarm.subject, { ...alarm.facts, ageMs }) : alarm;
-	};
-	return (notifies) => {
-		ended.notifies = notifies;
-		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
-		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
-		const isLate = overdueFilter(state().explainLate);
+
+	const raisedAlarms = (own: OwnState, isStoreStalled: boolean) => {
+		const isOverdue = overdueFilter(own.explainLate);
 		// A node reports a late proof only if its own full node has shown that the partition is due.
-		const view = nodeView(core, alarms, (item, epochsLeft) => isLate(item, epochsLeft) && core.wasSeenDue(item.id));
+		const view = nodeView(core, alarms, (item, epochsLeft) => isOverdue(item, epochsLeft) && core.wasSeenDue(item.id));
 		sendTimes.update();
-		const all = withDerivedAlarms({
+		const raised = withDerivedAlarms({
 			...view,
-			...state(),
+			...own,
 			isStoreStalled,
-			isOnSchedule: (item) => sendTimes.isOnSchedule(item, state().isChainDegraded),
+			isOnSchedule: (item) => sendTimes.isOnSchedule(item, own.isChainDegraded),
 			isUnreadable: (facts) => costs.isUnreadable(facts),
 		});
-		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(withAge(alarm)));
+		return { raised, synced: view.synced };
+	};
+
+	return (notifies) => {
+		ended.notifies = notifies;
+		const own = state();
+		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
+		const isStoreStalled = own.storeStalledMs >= delays.settleMs;
+		const { raised, synced } = raisedAlarms(own, isStoreStalled);
+		const open = raised.filter((alarm) => !past.isAlarmOver(alarm));
+		const current = open.map((alarm) => costs.addTo(withAge(alarm, ageMsOf(alarm, core, own))));
 		return {
 			alarms: [
 				...lowerRepairedSkips(current, core, health),
@@ -85,11 +84,26 @@ export function observations(
 			peers: core.members(),
 			roster: roster(),
 			notifies,
-			synced: view.synced,
+			synced,
 			delays,
 			isStoreStalled,
 			isPast: (incident) => past.isIncidentOver(incident),
 			setupOf: setups({ core, values }),
 		};
 	};
+}
+
+/** The time since the fault really began, or 0 if that is unknown. */
+function ageMsOf(alarm: Alarm, core: Pick<CoreReader, 'epoch' | 'longEpochMs'>, { chainQuietMs }: OwnState): number {
+	const epochMs = core.longEpochMs();
+	if (alarm.code === 'chain-lost') return chainQuietMs;
+	// A full node that syncs can be days behind, although its outage has only just begun. So the age is capped.
+	if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
+	// A one-time alarm, such as a missed deadline, dates from the close of that deadline.
+	const close = endingOf(alarm) === 'event' ? alarm.facts.close : undefined;
+	return typeof close === 'number' ? (core.epoch() - close) * epochMs : 0;
+}
+
+function withAge(alarm: Alarm, ageMs: number): Alarm {
+	return ageMs > 0 ? alarmOf(alarm.code, alarm.subject, { ...alarm.facts, ageMs }) : alarm;
 }

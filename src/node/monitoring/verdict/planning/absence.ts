@@ -1,10 +1,11 @@
 /**
- * `maintenance` and `plan --lose` ask what would happen if something were switched off. An `Absence` lists all that
- * stops with it, so that the forecast can leave those parts out. This file builds one for a member's machine, for one
- * server, for all miner software and for all full nodes.
+ * `maintenance` and `plan --lose` ask what would happen if something were switched off: a member's machine, one server,
+ * all miner software or all full nodes. Other parts often stop with it. An `Absence` lists them all, so that the
+ * forecast can plan without them.
  *
- * Example: lotus-miner and its full node run beside the member main. Without main's machine, both are gone too, and so
- * is the chain role of each member that uses only that full node. Without main's node, they keep running.
+ * Example: the member main shares its machine with lotus-miner and a full node. If that machine is switched off, the
+ * absence has the member, lotus-miner and the full node. It also lists every other member that uses only that full
+ * node, because such a member can no longer follow the chain.
  */
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -17,25 +18,25 @@ import { canStartSafely, machinesOf, softwareWithout } from '../software-machine
 export interface Absence extends Pick<Loss, 'includes' | 'withoutFullNode' | 'unknown'> {
 	/** The members whose nodes stop. There are several only if they share a machine. */
 	readonly members: readonly Member[];
-	/** Their disks stop too, and with them the other members' views of those. */
+	/** True if the disks of those members stop too. Other members that mount them then lose their sectors as well. */
 	readonly hasDisks: boolean;
-	/** It is certain that the miner software can still read those disks. */
+	/** True if only a node restarts. Its machine stays up, so the miner software can still read the disks. */
 	readonly isRestart?: boolean;
 	software(miner: ActorId): SoftwareLoss;
 }
 
-/** What the program that proves a miner loses. */
+/** What an absence does to the miner software of one miner. */
 export interface SoftwareLoss {
-	/** It is certain that none of its machines runs, and they can start again safely. Only then does it skip no sectors. */
+	/** The whole program stops, and can start again without skipping sectors. While it is off, it sends no proof. */
 	readonly isStopped: boolean;
 	/** It loses at least one machine that makes WindowPoSt. */
 	readonly losesProver: boolean;
 	/** No machine is left to make WindowPoSt. */
 	readonly losesAllProvers: boolean;
 	readonly losesFullNode: boolean;
-	/** The sectors that only the lost machines serve to the others. */
+	/** How many sectors it will skip, because only the lost machines can read them. */
 	readonly skippedSectors: number;
-	/** Sentences about what we cannot see of the program. */
+	/** One sentence for each fact about the program that the mesh lacks. */
 	readonly unknown: readonly string[];
 }
 
@@ -63,8 +64,9 @@ export function allSoftware(situation: Situation): Absence {
 }
 
 /**
- * All machines of the program stop. While it is off, it skips nothing. But some programs begin to prove before all
- * their storage is back (`canStartSafely`). Such a program is treated as if it kept running without that storage.
+ * The loss when all machines of the miner software stop. A program that is off skips no sectors. But some programs begin
+ * to prove before all their storage is back, and then skip those sectors (`canStartSafely`). To plan for that, we treat
+ * such a program as if it kept running without that storage.
  */
 function totalLoss(situation: Situation, miner: ActorId): SoftwareLoss {
 	const loss = { ...NO_LOSS, isStopped: true, losesProver: true, losesAllProvers: true };
@@ -76,7 +78,7 @@ export function allFullNodes({ members }: Situation): Absence {
 	return { ...NO_ABSENCE, withoutFullNode: members, software: () => ({ ...NO_LOSS, losesFullNode: true }) };
 }
 
-/** A machine that the operator switches off stops its other members too. They report the same name and addresses. */
+/** The member's machine with all members that run on it. We recognize those by their equal host names and addresses. */
 export function wholeMachineOf(situation: Situation, member: Member): Absence {
 	const addressesOf = ({ profile }: Member): string => profile?.machine?.addresses.join() ?? '';
 	const own = addressesOf(member);
@@ -84,6 +86,7 @@ export function wholeMachineOf(situation: Situation, member: Member): Absence {
 	return machineOf(situation, member, others);
 }
 
+/** The member's machine. `others` are the further members that stop with it. */
 export function machineOf(situation: Situation, member: Member, others: readonly Member[] = []): Absence {
 	const loss = lostWithMachine(situation, member, others);
 	return { ...absenceOf(situation, loss), members: [member, ...others], hasDisks: true };
@@ -94,23 +97,26 @@ export function serverAt(situation: Situation, address: string, namedBy?: Member
 	return absenceOf(situation, lostWithServer(situation, address, namedBy));
 }
 
-/** `loss` says which servers stop. This adds what that means for the proofs of each miner's software. */
+/** `loss` says which servers stop. This adds what that means for each miner's software. */
 function absenceOf(situation: Situation, loss: Loss): Absence {
+	return { ...NO_ABSENCE, ...loss, software: memoize((miner: ActorId) => softwareLossOf(situation, loss, miner)) };
+}
+
+/** The members' configs say which machines of the program are lost. Only a probe tells what each of them does. */
+function softwareLossOf(situation: Situation, loss: Loss, miner: ActorId): SoftwareLoss {
+	const { losesAllMachines: isStopped, mayLoseAllMachines, losesFullNode, machines } = loss.software(miner);
+	if (isStopped && !canStartSafely(situation, miner)) return { ...totalLoss(situation, miner), losesFullNode };
+	const fromConfigs = { ...NO_LOSS, isStopped, losesAllProvers: mayLoseAllMachines, losesFullNode };
+
 	const isLost = ({ address, namedBy }: Server): boolean => loss.includes(address, namedBy);
-	const software = memoize((miner: ActorId): SoftwareLoss => {
-		const { losesAllMachines: isStopped, mayLoseAllMachines, losesFullNode, machines } = loss.software(miner);
-		if (isStopped && !canStartSafely(situation, miner)) return { ...totalLoss(situation, miner), losesFullNode };
-		// The configs say only which machines are lost. If a member has probed those, we also know what each one does.
-		const fromConfigs = { ...NO_LOSS, isStopped, losesAllProvers: mayLoseAllMachines, losesFullNode };
-		const lostAndProbed = machinesOf(situation, miner).filter(isLost);
-		// Without a probe, we assume that every lost machine proves.
-		if (lostAndProbed.length === 0) return { ...fromConfigs, losesProver: machines.length > 0 };
-		const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
-		const losesAllProvers = mayLoseAllMachines || !canProve;
-		const losesProver = losesAllProvers || lostAndProbed.some(({ proves }) => proves);
-		return { ...fromConfigs, losesProver, losesAllProvers, skippedSectors, unknown };
-	});
-	return { ...NO_ABSENCE, ...loss, software };
+	const lostAndProbed = machinesOf(situation, miner).filter(isLost);
+	// Without a probe, we assume that every lost machine proves.
+	if (lostAndProbed.length === 0) return { ...fromConfigs, losesProver: machines.length > 0 };
+
+	const { canProve, skippedSectors, unknown } = softwareWithout(situation, miner, isLost);
+	const losesAllProvers = mayLoseAllMachines || !canProve;
+	const losesProver = losesAllProvers || lostAndProbed.some(({ proves }) => proves);
+	return { ...fromConfigs, losesProver, losesAllProvers, skippedSectors, unknown };
 }
 
 export function findMember({ members }: Situation, wanted: string): Member {
