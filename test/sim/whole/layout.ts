@@ -33,6 +33,8 @@ export interface MachineLayout {
 	readonly site?: string;
 	/** Default: all. */
 	readonly miners?: readonly number[];
+	/** Its weight in the roster, which decides how often it ranks first. Default 1. */
+	readonly weight?: number;
 	/** Default 1 for a prover. */
 	readonly slots?: number;
 	/** Sector numbers by path and miner. */

@@ -238,11 +238,11 @@ export class World implements Disposable {
 		const entryOf = (miner: MinerLayout) =>
 			submits(miner) ? { miner: miner.id, sender: this.chain.senderOf(miner.id) } : withoutSender(miner.id);
 		const [first, ...others] = this.machines.map(
-			({ id, layout: { name, site = 'main', roles, slots = 1, miners } }) => ({
+			({ id, layout: { name, site = 'main', weight = 1, roles, slots = 1, miners } }) => ({
 				id,
 				name,
 				site,
-				weight: 1,
+				weight,
 				slots: roles.includes('prover') ? slots : 0,
 				miners: miners ?? [],
 				roles: ROLES.filter((role) => roles.includes(role)),

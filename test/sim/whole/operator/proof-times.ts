@@ -51,13 +51,14 @@ export function irregularTimes(world: World, name: string, slowestMs: number, sl
 	};
 }
 
-/** Each slot remembers its last proofs, of which the latest was an outlier. */
-export async function rememberProofs({ seed }: World, { name, layout, hardware, store }: Machine): Promise<void> {
+/** Each slot remembers its last proofs. Unless they were all alike, the latest was an outlier. */
+export async function rememberProofs({ seed }: World, machine: Machine, areAlike = false): Promise<void> {
+	const { name, layout, hardware, store } = machine;
 	const random = Random.of(seed, `past proofs of ${name}`);
 	for (const index of range(layout.slots ?? 1)) {
 		const slot = `cpu-${index}`;
 		const ordinary = range(PAST_PROOFS - 1).map(() => ordinaryMs(random, hardware.proveMs));
-		const whole = [...ordinary, OUTLIER_FACTOR * hardware.proveMs];
+		const whole = [...ordinary, OUTLIER_FACTOR * hardware.proveMs].map((ms) => (areAlike ? hardware.proveMs : ms));
 		const times = { slot, proofType: WINDOW_TYPE, device: 'cpu', engine: 'own', whole, phases: { prove: whole } };
 		await store.write([
 			putJson(`t/${slot}/${WINDOW_TYPE}`, times),
@@ -66,10 +67,13 @@ export async function rememberProofs({ seed }: World, { name, layout, hardware, 
 	}
 }
 
-/** Each node remembers when the miner software's proofs landed yesterday. One deadline was an outlier. */
-export async function rememberLandings(world: World): Promise<void> {
+/**
+ * Each node remembers when the miner software's proofs landed yesterday. With `sentEpochs`, each was sent that long after
+ * its challenge. Otherwise the times vary, and one deadline was an outlier.
+ */
+export async function rememberLandings(world: World, sentEpochs?: number): Promise<void> {
 	const writes = world.layout.miners
-		.flatMap((miner) => pastRows(world, miner))
+		.flatMap((miner) => pastRows(world, miner, sentEpochs))
 		.map((row, index) => putJson(`history/row/${row.miner}/${row.close}/${row.partition}`, { change: index + 1, row }));
 	for (const { store } of world.machines) await store.write(writes);
 }
@@ -83,7 +87,7 @@ function slowestWorkMs({ layout, machines, chain, callers }: World): number {
 	return Math.ceil(proofs / slots) * provers[0].hardware.proveMs;
 }
 
-function pastRows(world: World, { id, deadlines, partitionSectors = Infinity }: MinerLayout) {
+function pastRows(world: World, { id, deadlines, partitionSectors = Infinity }: MinerLayout, sentEpochs?: number) {
 	const { seed, layout, chain } = world;
 	const slowestMs = slowestWorkMs(world);
 	const random = Random.of(seed, `past proofs of f0${id}`);
@@ -91,8 +95,8 @@ function pastRows(world: World, { id, deadlines, partitionSectors = Infinity }: 
 		const { index, challenge, close } = chain.deadline(id, Number(key));
 		return range(chain.miner(id).deadlines[index].partitions.length).map((partition) => {
 			const ms = index === SLOW_DEADLINE ? OUTLIER_FACTOR * slowestMs : ordinaryMs(random, slowestMs);
-			const sent = challenge + Math.max(SEND_EPOCHS, START_EPOCHS[layout.caller] + Math.floor(ms / EPOCH_MS));
-			const landed = Math.min(sent + 1, close - 1);
+			const drawnEpochs = Math.max(SEND_EPOCHS, START_EPOCHS[layout.caller] + Math.floor(ms / EPOCH_MS));
+			const landed = Math.min(challenge + (sentEpochs ?? drawnEpochs) + 1, close - 1);
 			return {
 				...Object.fromEntries(UNKNOWN_COLUMNS.map((column) => [column, null])),
 				work: '0'.repeat(64),

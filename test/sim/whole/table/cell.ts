@@ -1,0 +1,83 @@
+/**
+ * A cell's values, and its name. A name is STEP/FAILURE/MOMENT, followed by the words of its circumstances:
+ *
+ *     attached/prover-restarts/45/lotus/tight/own-fast/two-provers
+ *
+ * Epochs count from the challenge. A deadline opens at 20 and closes at 80, and the next one is challenged at 60.
+ */
+import type { CallerKind } from '../layout.ts';
+import { START_EPOCHS } from '../operator/draw.ts';
+import { FAILURES } from './failures.ts';
+import { STEPS } from './steps.ts';
+
+export interface Cell {
+	readonly step: string;
+	readonly failure: string;
+	/** The epoch of the failure. */
+	readonly moment: number;
+	readonly variant?: string;
+	readonly program: CallerKind;
+	readonly load: keyof typeof PROOF_EPOCHS;
+	readonly own?: keyof typeof OWN_END_EPOCH;
+	readonly provers?: 'two-provers';
+	readonly damage?: 'bad-sector' | 'dead-partition';
+	readonly fallback?: 'dead-fallback' | 'fallback-refuses-token';
+	readonly next?: 'next-deadline';
+}
+
+export const [OPEN, CLOSE] = [20, 80];
+/** A deadline has this many partitions for each prover. They are also one batch of lotus-miner or Damocles. */
+export const PARTITIONS_PER_PROVER = 3;
+/** The time of one proof in the mesh. With `in-margin`, the last one ends inside the safety margin. */
+export const PROOF_EPOCHS = { easy: 4, medium: 10, tight: 22, 'in-margin': 24, overloaded: 30 };
+/** When the miner software's own prover ends a deadline. A slow one ends after standby's usual time. */
+export const OWN_END_EPOCH = { 'own-fast': 26, 'own-slow': 64, 'own-too-slow': 90 };
+
+/**
+ * The values that each circumstance can have, in the order of a name. An undefined one has no word. A second
+ * deadline doubles a cell's cost, so it is drawn less often.
+ */
+export function circumstancesOf({ step, failure }: Pick<Cell, 'step' | 'failure'>): Record<string, readonly string[]> {
+	const { programs, mode, hasNoFallback } = STEPS[step];
+	const { variants = [undefined], part } = FAILURES[failure];
+	// Healthy software proves in time, unless it is attached.
+	const ownSpeeds = mode === 'watch' ? Object.keys(OWN_END_EPOCH) : ['own-fast', 'own-slow'];
+	return {
+		variant: variants,
+		program: programs,
+		load: Object.keys(PROOF_EPOCHS),
+		own: hasNoFallback ? [undefined] : ownSpeeds,
+		provers: [undefined, 'two-provers'],
+		damage: [undefined, 'bad-sector', 'dead-partition'],
+		fallback: part === 'full-node' ? [undefined, 'dead-fallback', 'fallback-refuses-token'] : [undefined],
+		next: [undefined, undefined, 'next-deadline'],
+	};
+}
+
+export function nameOf(cell: Cell): string {
+	const words = Object.keys(circumstancesOf(cell)).flatMap((key) => cell[key] ?? []);
+	return [cell.step, cell.failure, cell.moment, ...words].join('/');
+}
+
+/** Undefined unless this is a whole name. The cell need not be in the table. */
+export function cellOf(name: string): Cell | undefined {
+	const [step, failure, moment, ...words] = name.split('/');
+	if (!Object.hasOwn(STEPS, step) || !Object.hasOwn(FAILURES, failure) || !/^-?\d+$/.test(moment)) return undefined;
+	const cell = { step, failure, moment: Number(moment) } as Cell;
+	for (const [key, values] of Object.entries(circumstancesOf(cell))) {
+		cell[key] = values.find((value) => words.includes(value));
+		if (!values.includes(cell[key])) return undefined;
+	}
+	return nameOf(cell) === name ? cell : undefined;
+}
+
+/** When the mesh would have the last proof if nothing failed. Attached software asks for them at its own time. */
+export function meshEndEpoch({ step, program, load }: Cell): number {
+	return (STEPS[step].mode === 'watch' ? START_EPOCHS[program] : 0) + PARTITIONS_PER_PROVER * PROOF_EPOCHS[load];
+}
+
+/** When the miner software would send if nothing failed, and the mesh sent nothing. */
+export function softwareEndEpoch(cell: Cell): number {
+	const isServed = STEPS[cell.step].mode === 'watch' && meshEndEpoch(cell) < CLOSE;
+	return isServed ? Math.max(OPEN + 4, meshEndEpoch(cell)) : (OWN_END_EPOCH[cell.own] ?? Infinity);
+}

@@ -1,0 +1,84 @@
+/**
+ * Lists the cells of the table: one for each step, failure and moment, and those that have once lost.
+ *
+ * A cell's circumstances are drawn from a hash of its step, failure and moment, so a new step or failure renames no other
+ * cell. cells.test.ts checks that the draw meets each pair of values.
+ */
+import { Random } from '../../common/random.ts';
+import { range } from '../layout.ts';
+import { type Cell, CLOSE, circumstancesOf, meshEndEpoch, nameOf, OPEN, softwareEndEpoch } from './cell.ts';
+import { FAILURES } from './failures.ts';
+import { STEPS } from './steps.ts';
+
+/** Before the challenge, at the opening, before and after standby's usual time, and in the last epochs. */
+export const MOMENTS = [-3, 20, 45, 62, 76];
+const STANDBY_EPOCH = CLOSE - 20;
+/** If so many draws all land before the failure, the table leaves the combination out. */
+const DRAWS = 200;
+
+/** Each of these has lost sectors in a release, in circumstances that the draw may miss. */
+export const FOUND_CELLS = [
+	'attached/prover-slows-a-little/-3/lotus/tight/own-fast',
+	'attached/prover-restarts/-1/lotus/tight/own-too-slow/two-provers',
+	'attached/prover-slows-a-little/45/lotus/medium/own-too-slow/dead-partition/next-deadline',
+	'attached/full-node-refuses-one/-3/StateSearchMsg/lotus/in-margin/own-too-slow',
+	'attached/prover-restarts/45/lotus/tight/own-fast',
+	'attached/prover-slows-a-lot/44/half-speed/lotus/tight/own-fast',
+	'attached/prover-slows-a-lot/46/fifth-speed/lotus/tight/own-fast',
+	'attached/prover-slows-a-lot/10/for-25-minutes/lotus/medium/own-too-slow/next-deadline',
+	'taken-over-no-evidence/full-node-refuses-all/76/restart/lotus/easy/bad-sector',
+	'rescued/prover-dies/26/lotus/tight/own-slow',
+	'change-over-no-entry/prover-dies/26/lotus/tight/own-slow',
+	'standby/store-is-denied/0/few-sectors/lotus/easy/own-fast',
+	'taken-over/full-node-limits-one/-3/ChainGetMessagesInTipset/lotus/easy',
+	'taken-over/full-node-limits-all/-3/random-429/lotus/easy',
+	'taken-over/full-node-limits-all/-3/rate-429/lotus/easy/fallback-refuses-token',
+	'taken-over/full-node-limits-all/-3/rate-503/lotus/easy',
+];
+
+/** The latest epoch in which a proof would be sent if nothing failed. */
+function sendEpoch(cell: Cell): number {
+	const { mode, sendsFirst } = STEPS[cell.step];
+	const softwareEpoch = softwareEndEpoch(cell);
+	// The mesh may hold a batch that lacks sectors, as long as it expects a better one from the software.
+	const mayHold = cell.damage !== undefined && cell.step !== 'taken-over';
+	if (mode === 'watch' || mayHold) return Math.min(softwareEpoch, CLOSE - 1);
+	const turn = mode === 'standby' && !sendsFirst ? STANDBY_EPOCH : OPEN + 1;
+	return Math.min(softwareEpoch, Math.max(turn, meshEndEpoch(cell)));
+}
+
+/** False for a cell that would lose without its failure, or whose proofs land before it. */
+export function isTelling(cell: Cell): boolean {
+	const { hasNoFallback } = STEPS[cell.step];
+	const fits = meshEndEpoch(cell) < CLOSE - 5 || (!hasNoFallback && softwareEndEpoch(cell) < CLOSE);
+	// Work that takes longer than a deadline cannot be done in each.
+	const fitsTwice = meshEndEpoch(cell) <= CLOSE - OPEN;
+	// Before a take-over, the guide asks for a second submitter.
+	const followsGuide = !hasNoFallback || cell.variant !== 'sole-submitter';
+	return fits && (fitsTwice || !cell.next) && followsGuide && cell.moment <= sendEpoch(cell);
+}
+
+function draw(step: string, failure: string, moment: number): Cell | undefined {
+	const circumstances = Object.entries(circumstancesOf({ step, failure }));
+	return range(DRAWS)
+		.values()
+		.map((attempt) => {
+			const pick = (key: string, values) => Random.of(attempt, [step, failure, moment, key].join()).pick(values);
+			return { step, failure, moment, ...Object.fromEntries(circumstances.map(([key, all]) => [key, pick(key, all)])) };
+		})
+		.find(isTelling);
+}
+
+/** Attached software has an adapter, and sends by itself. */
+function canFail(step: string, failure: string): boolean {
+	return FAILURES[failure].part !== (STEPS[step].mode === 'watch' ? 'submitter' : 'adapter');
+}
+
+export function allCells(): string[] {
+	const drawn = Object.keys(STEPS).flatMap((step) =>
+		Object.keys(FAILURES)
+			.filter((failure) => canFail(step, failure))
+			.flatMap((failure) => MOMENTS.flatMap((moment) => draw(step, failure, moment) ?? [])),
+	);
+	return [...new Set([...FOUND_CELLS, ...drawn.map(nameOf)])];
+}
