@@ -52,10 +52,7 @@ const SharedSetup = z.object({
 	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
-	/**
-	 * Its process may not have the config's setting for WindowPoSt. It is false only on evidence from that process, and
-	 * release 0.15 never says so.
-	 */
+	/** Its process may not have the config's setting for WindowPoSt. It is false only on evidence from that process. */
 	awaitsRestart: z.boolean().exactOptional(),
 	/** Its WinningPoSt is switched off, so another program mines the blocks. */
 	isMiningOff: z.boolean().exactOptional(),

@@ -55,7 +55,7 @@ const SOFTWARE_PATH: readonly Component[] = [...SOFTWARE, 'caller', 'caller-send
 
 export interface ChangeReport {
 	readonly warnings: readonly string[];
-	/** Names the deadlines that would lose sectors, and the cause. Release 0.15 never sets it. */
+	/** Names the deadlines that would lose sectors, and the cause. */
 	readonly loss?: string | undefined;
 }
 

@@ -16,7 +16,7 @@ function stateWith(...reports): string {
 	return oldWindowPostOf({ list: (type) => (type === MACHINES ? shared : []) }, members, MINER).state;
 }
 
-test('a member of release 0.15 may know a Curio machine that still sends', () => {
+test('a value that release 0.15 has stored may name a Curio machine that still sends', () => {
 	const sealer = { address: 'seal-1:12300', isOff: true };
 	assert.equal(stateWith(sealer), 'off');
 	assert.equal(stateWith(sealer, { address: 'post-1:12300', isOlder: true }), 'may-send');
