@@ -7,7 +7,7 @@
  * A fault seed breaks a mesh, and judges its verdicts and pages (play.ts and oracle.ts). In an operator's seed,
  * somebody acts on the mesh's advice (operator/play.ts). Consecutive seeds take the kinds of faults, or the tasks, in
  * turn. The fixed seeds begin at 1, and have every kind and every task once, and the guides beside each program.
- * Three more have an upgrade or a change of mode beside standby.
+ * Two more have an upgrade or a change-over beside standby.
  *
  * A seed fails only for harm: lost power or money, a wrong verdict, a missed or late page, or a page when nothing is
  * wrong. One further page for a real fault fails no seed. Instead, a run with 30 or more faults fails if it sends more
@@ -56,7 +56,7 @@ function chooseSeeds(): Record<Seed['kind'], number[]> {
 	if (explore) return { faults: range(FAULT_KINDS, explore), operator: range(OPERATOR_CASES, explore) };
 	if (faults.length + operator.length > 0) return { faults, operator };
 	return {
-		faults: [...range(FAULT_KINDS, 1), ...['upgrade', 'active', 'watch'].map(firstWith), ...FOUND_SEEDS.faults],
+		faults: [...range(FAULT_KINDS, 1), ...['upgrade', 'active'].map(firstWith), ...FOUND_SEEDS.faults],
 		operator: [...range(TASKS.length, 1), 2 * TASKS.length, 3 * TASKS.length, ...FOUND_SEEDS.operator],
 	};
 }

@@ -4,7 +4,6 @@ import { FAULTS, STANDBY_KIND } from './faults/index.ts';
 import { CALLER_KINDS, range, sectorsOf, serves } from './layout.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { CHALLENGE, CLOSE, DUE, drawPlan } from './plan.ts';
-import { GAPS, isGap } from './standby/gaps.ts';
 import { drawStandbyPlan } from './standby/plan.ts';
 
 const plans = range(200, 1).map(drawPlan);
@@ -57,11 +56,8 @@ test('seeds have sector numbers above 2^30, scattered partitions, and a null rou
 	assert.deepEqual(nulls, new Set([CHALLENGE, CLOSE - 60, CLOSE].flatMap((edge) => [edge - 1, edge])));
 });
 
-test("standby's seeds have every gap with both settings, and a null round at the opening", () => {
+test("standby's seeds have both settings, and a null round at the opening", () => {
 	const drawn = range(200, 1).map(drawStandbyPlan);
-	const pairs = drawn.flatMap(({ faults, beforeCloseEpochs }) =>
-		faults.filter(isGap).map(({ place }) => `${place.split(' ')[0]} ${beforeCloseEpochs}`),
-	);
-	assert.equal(new Set(pairs).size, 2 * Object.keys(GAPS).length);
+	assert.deepEqual(new Set(drawn.map(({ beforeCloseEpochs }) => beforeCloseEpochs)), new Set([undefined, 59]));
 	assert.ok(drawn.some(({ layout }) => layout.nullRounds.includes(CLOSE - 60)));
 });

@@ -56,16 +56,11 @@ test('beside a sound program, only a sector that it could not read may be lost',
 	assert.deepEqual(rounds.map(lost), [true, false, false]);
 });
 
-test("after a fault, a sector that the program has proven may be lost only in the manual's cases", () => {
-	const fault = { kind: STANDBY_KIND, place: 'stopped caller', epoch: 170, endEpoch: 171 };
-	const lost = ([place, changes]) =>
-		breaks('worseThanAlone', roundOf(2, { offered: new Set([1]), meshMessages: 1, ...changes }), 1, {
-			faults: [fault, { ...fault, place }],
-		});
-	const missed = { hasLanded: false };
-	const excused = [['denied-sector 1'], ['dead-prover 0', missed], ['power-cut', { ...missed, blindEpochs: [258] }]];
-	const others = [['denied-sector 2'], ['denied-sector 1', missed], ['dead-prover 0', { ...missed, meshMessages: 0 }]];
-	assert.deepEqual([excused.some(lost), others.every(lost)], [false, true]);
+test('after a fault, a sector that the program has proven may be lost only with the last submitter of a begun batch', () => {
+	const begun = { offered: new Set([1]), meshMessages: 1, hasLanded: false, blindEpochs: [258] };
+	const lost = (changes) => breaks('worseThanAlone', roundOf(2, { ...begun, ...changes }), 1);
+	const cases = [{}, { meshMessages: 0 }, { hasLanded: true }, { blindEpochs: [] }];
+	assert.deepEqual(cases.map(lost), [false, true, true, true]);
 });
 
 test('by default, the mesh may send only between a fault and the calm after it', () => {

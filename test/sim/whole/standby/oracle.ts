@@ -5,7 +5,7 @@
  * - `provenButMissed`: the mesh had a proof in time, and the partition got none on chain.
  * - `wholeButLost`: with `--before-close 59` or in a change-over, a batch lost a sector although the mesh had proven it
  *   whole by the opening.
- * - `worseThanAlone`: a sector was lost that the program alone would have kept. `isExcused` has the manual's exceptions.
+ * - `worseThanAlone`: a sector was lost that the program alone would have kept.
  * - `needlessSend`: the mesh notified before the first fault. Or, with the default time, it sent a proof before the first
  *   fault or after the last, in a deadline without a step of the operator.
  *
@@ -13,10 +13,9 @@
  */
 import { chunksOf } from '../../../support/programs/site.ts';
 import { type Loss, lossText, unannounced } from '../lost-power.ts';
-import { type Finding, HANDOVER_EPOCHS, headline, openAt } from '../oracle.ts';
+import { type Finding, headline, openAt } from '../oracle.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import type { Notification } from '../receivers.ts';
-import { isGap } from './gaps.ts';
 import { SENDS_FIRST } from './plan.ts';
 import type { Round } from './rounds.ts';
 
@@ -99,25 +98,19 @@ function judgeWhole(plan: Plan, { rounds, losses }: Outcome): Finding[] {
 
 /** Until its first fault, the program alone keeps every sector that it can read. After that, its own proofs tell. */
 function judgeAlone({ faults }: Plan, { rounds, losses }: Outcome): Finding[] {
-	const soundUntil = faults.find((fault) => !isGap(fault))?.epoch ?? Infinity;
 	const lost = losses.filter((loss) => {
 		const round = roundOf(rounds, loss);
-		const isSound = loss.epoch < soundUntil;
+		const isSound = loss.epoch < faults[0].epoch;
 		const isKeptAlone = round.offered.has(loss.sector) || (isSound && !round.unread.has(loss.sector));
-		return isKeptAlone && !isExcused(faults, round, loss, isSound);
+		return isKeptAlone && !isBegunBatch(round, loss);
 	});
 	return lossFindings('worseThanAlone', lost);
 }
 
-/** The losses under "What no default can remove" in docs/guides/stand-by.md that these plans can cause. */
-function isExcused(faults: Plan['faults'], round: Round, { sector }: Loss, isSound: boolean): boolean {
-	if (round.meshMessages === 0) return false;
-	const gap = faults.find(isGap)?.place ?? '';
-	// After a fault of the program, our first proof skips the few sectors that only the mesh cannot read.
-	if (round.partitions.find(({ sectors }) => sectors.includes(sector)).hasLanded)
-		return !isSound && gap.endsWith(`sector ${sector}`);
-	// A batch that the mesh has begun needs a submitter. After a fault of the program, it may also need a prover.
-	return !couldLandBy(round, round.close) || (!isSound && gap.includes('prover'));
+/** The rest of a batch that the mesh has begun is lost with the last submitter, as in a power cut (docs/adapters.md). */
+function isBegunBatch(round: Round, { sector }: Loss): boolean {
+	const { hasLanded } = round.partitions.find(({ sectors }) => sectors.includes(sector));
+	return round.meshMessages > 0 && !hasLanded && !couldLandBy(round, round.close);
 }
 
 /** Before the first fault and after the last, the program's proofs land, and by default the mesh pays nothing. */
@@ -148,9 +141,7 @@ function judgeNotice({ faults }: Plan, { notifications, losses }: Outcome): Find
 		({ place, epoch, endEpoch }) =>
 			faults.length === 1 && place.startsWith('killed') && endEpoch > epoch + NOTICE_EPOCHS,
 	);
-	// Without its full node, the mesh cannot see a loss.
-	const blindUntil = faults.find(({ place }) => place.startsWith('stopped-full-node'))?.endEpoch ?? -Infinity;
-	const [silent] = unannounced(losses, notifications, blindUntil + HANDOVER_EPOCHS);
+	const [silent] = unannounced(losses, notifications);
 	return [
 		...dead
 			.filter((fault) => !isNamed(fault))

@@ -1,11 +1,13 @@
-/** Draws a site in standby mode over several consecutive deadlines. Its miner software loses parts, and the mesh has gaps. */
+/**
+ * Draws a site in standby mode over several consecutive deadlines, whose miner software loses parts. The failures of the
+ * mesh beside healthy software are in ../table.
+ */
 import { Random } from '../../common/random.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { WAYS } from '../faults/parts.ts';
 import { type Layout, type MachineLayout, type MinerLayout, range } from '../layout.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import { withSoftwareMachines } from '../software-machines.ts';
-import { GAPS, isGap } from './gaps.ts';
 
 export const DEADLINES = range(7, 1);
 export const FIRST_CHALLENGE = 2880 + 60 - 20;
@@ -24,26 +26,16 @@ const NULL_ROUNDS = [[], [], [], [0], [19], [20], [21], [20, 21], [77], [78]];
 /** From the mesh's first sample proof to the first fault or challenge. */
 const START_EPOCHS = 10;
 
-/** Adds a setting, null rounds and perhaps a gap. They have their own stream, so a change to them keeps the found cases. */
+/** Adds a setting and null rounds. They have their own stream, so a change to them keeps the found cases. */
 export function drawStandbyPlan(seed: number): Plan {
-	const random = Random.of(seed, 'standby-gaps');
-	// With an adapter, a gap in the mesh would be a fault of the program too.
-	const { hasAdapter } = drawLostParts(seed).layout.machines[0];
-	const way = random.chance(750) && !hasAdapter ? random.pick(Object.keys(GAPS)) : undefined;
-	// One missing sector counts as a few only among 100.
-	const plan = drawLostParts(seed, way?.endsWith('sector') ? 100 : undefined);
+	const random = Random.of(seed, 'standby-settings');
+	const plan = drawLostParts(seed);
 	const beforeCloseEpochs = random.chance(600) ? SENDS_FIRST : undefined;
 	const nullRounds = random.pick(NULL_ROUNDS).flatMap((at) => DEADLINES.map((_, i) => FIRST_CHALLENGE + 60 * i + at));
-	const layout = { ...plan.layout, nullRounds };
-	if (way === undefined) return { ...plan, layout, beforeCloseEpochs };
-	const faults = [drawGap(random, plan, way), ...(random.chance(500) ? plan.faults : [])];
-	return { ...planOf(seed, layout, faults), beforeCloseEpochs };
+	return { ...plan, layout: { ...plan.layout, nullRounds }, beforeCloseEpochs };
 }
 
-/**
- * Adds what the operator does in the deadline of the first fault: an upgrade, a change of mode and perhaps the way back,
- * or both. The mesh sends nothing in watch and shadow mode, so those are drawn only beside a healthy program.
- */
+/** Adds what the operator does in the deadline of the first fault: an upgrade, a change-over and perhaps its way back, or both. */
 export function withSteps(plan: Plan): Plan {
 	const random = Random.of(plan.seed, 'standby-steps');
 	const { layout, faults } = plan;
@@ -53,38 +45,23 @@ export function withSteps(plan: Plan): Plan {
 	// An attached program depends on its adapter's node.
 	if (!layout.machines[0].hasAdapter && random.chance(400)) steps.push({ step: 'upgrade', epoch: moment() });
 	if (random.chance(600)) {
-		const step = faults.every(isGap) ? random.pick(['active', 'active', 'shadow', 'watch']) : 'active';
 		const epoch = moment();
-		steps.push({ step, epoch });
-		if (step !== 'active' || random.chance(300)) steps.push({ step: 'standby', epoch: epoch + random.pick([30, 60]) });
+		steps.push({ step: 'active', epoch });
+		if (random.chance(300)) steps.push({ step: 'standby', epoch: epoch + random.pick([30, 60]) });
 	}
 	return { ...plan, steps };
 }
 
-/** The gap strikes the same deadline as the program's first fault. */
-function drawGap(random: Random, { layout, faults }: Plan, way: string): PlannedFault {
-	const round = faults[0].epoch < FIRST_CHALLENGE + 40 ? 0 : 1;
-	const isSector = way.endsWith('sector');
-	const epoch = FIRST_CHALLENGE + 60 * round + (isSector ? -3 : random.pick([-3, 0, 10, 19, 22]));
-	const sector = random.pick<number>(layout.miners[0].deadlines[DEADLINES[round]]);
-	const place = `${way} ${isSector ? sector : 0}`;
-	return { kind: STANDBY_KIND, place, epoch, endEpoch: epoch + random.pick([6, 30, 70, 90]) };
-}
-
-/** Only the miner software has faults, and the mesh has the default setting. */
-export function drawLostParts(seed: number, partitionSectors = 4): Plan {
+/** The mesh has the default setting. */
+export function drawLostParts(seed: number): Plan {
 	const random = Random.of(seed, 'standby');
-	const layout = drawLayout(random, partitionSectors);
+	const layout = drawLayout(random);
 	// Some sites have a healthy deadline first, from which the mesh learns the program's usual time.
 	const challenge = FIRST_CHALLENGE + random.pick([0, 0, 0, 60]);
 	const faults = [drawFault(random, layout, Object.keys(WAYS), challenge)];
 	const second = drawFault(random, layout, ['killed', 'stopped'], challenge + random.pick([0, 0, 60]));
 	const isLasting = second.endEpoch - second.epoch > 1;
 	if (random.chance(400) && isLasting && second.place !== faults[0].place) faults.push(second);
-	return planOf(seed, layout, faults);
-}
-
-function planOf(seed: number, layout: Layout, faults: PlannedFault[]): Plan {
 	faults.sort((a, b) => a.epoch - b.epoch);
 	const sampleEpochs = layout.machines[0].proveMs / EPOCH_MS;
 	const startEpoch = Math.floor(Math.min(faults[0].epoch, FIRST_CHALLENGE) - sampleEpochs) - START_EPOCHS;
@@ -106,7 +83,8 @@ function drawFault(random: Random, layout: Layout, ways: readonly string[], chal
 }
 
 /** The mesh may be slower or faster than the program. Both have their proofs before standby usually sends. */
-function drawLayout(random: Random, partitionSectors: number): Layout {
+function drawLayout(random: Random): Layout {
+	const partitionSectors = 4;
 	const caller = random.pick(
 		random.chance(800) ? (['lotus', 'curio'] as const) : (['damocles', 'ext-prover'] as const),
 	);

@@ -5,7 +5,7 @@ import { LONG, SWEPT, sweep } from '../../../support/sweep.ts';
 import { STANDBY_KIND } from '../faults/index.ts';
 import { type CallerKind, type Layout, range, type SoftwareMachine } from '../layout.ts';
 import { play } from '../play.ts';
-import { DEADLINES, drawLostParts, drawStandbyPlan, FIRST_CHALLENGE } from './plan.ts';
+import { DEADLINES, drawLostParts, FIRST_CHALLENGE } from './plan.ts';
 
 const PARTS: Partial<Record<CallerKind, readonly SoftwareMachine[]>> = {
 	lotus: [
@@ -58,16 +58,14 @@ for (const [caller, place, from, to, lost = 0] of sweep(2, [
 	});
 }
 
-// Few seeds draw such a race. Release 0.12 loses sectors in the first three plans, and 0.13 in the others.
-for (const [draw, seed, place, what] of [
-	[drawLostParts, 1673, 'stopped caller', 'lotus-miner restarts between two probes'],
-	[drawLostParts, 11797, 'power-cut program-first', 'Curio boots before our node'],
-	[drawLostParts, 7857, 'killed server-2', 'the mesh has proven only a part of a batch with skips'],
-	[drawStandbyPlan, 9295, 'denied-sector 44', 'it is set to send first, but only the program can read one'],
-	[drawStandbyPlan, 79015, 'dead-prover 0', 'it is set to send first, but its prover dies within a batch'],
+// Few seeds draw such a race. Release 0.12 loses sectors in these plans.
+for (const [seed, place, what] of [
+	[1673, 'stopped caller', 'lotus-miner restarts between two probes'],
+	[11797, 'power-cut program-first', 'Curio boots before our node'],
+	[7857, 'killed server-2', 'the mesh has proven only a part of a batch with skips'],
 ] as const) {
 	test(`standby keeps its sectors if ${what}`, LONG, async () => {
-		const plan = draw(seed);
+		const plan = drawLostParts(seed);
 		assert.equal(plan.faults[0].place, place, 'the draw has changed, so this case needs a new seed');
 		const { findings, summary } = await play(plan);
 		assert.deepEqual([findings, summary], [[], '0 sectors lost']);

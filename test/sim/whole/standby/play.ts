@@ -7,7 +7,6 @@ import { recordLosses } from '../lost-power.ts';
 import type { Finding } from '../oracle.ts';
 import type { Plan } from '../plan.ts';
 import type { World } from '../world.ts';
-import { GAPS, isGap } from './gaps.ts';
 import { judgeStandby } from './oracle.ts';
 import { type Round, recordRounds } from './rounds.ts';
 
@@ -59,7 +58,6 @@ async function playFaults(world: World, { faults, steps = [] }: Plan): Promise<v
 		world.logOf('fault').warn({ place: fault.place }, repairs.has(fault) ? 'repair' : fault.kind);
 		const [way, target] = fault.place.split(' ');
 		if (repairs.has(fault)) await repairs.get(fault)();
-		else if (isGap(fault)) repairs.set(fault, GAPS[way](world, Number(target)));
 		else repairs.set(fault, await FAULTS[fault.kind].inject(world, way, target));
 	}
 }

@@ -1,6 +1,6 @@
 /**
  * One fault of two minutes must cost no sector, in a deadline with three partitions of six minutes. The nodes have
- * default settings. These tests do not judge notifications.
+ * default settings. These tests do not judge notifications. They have the faults that test/sim/whole/table lacks.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -54,9 +54,7 @@ const SHORT_FAULTS: Readonly<Record<string, ShortFault>> = {
 	'worker-away': { inject: known('prover-out-of-memory', 'main') },
 	'verifier-away': { inject: known('verifier-out-of-memory', 'main') },
 	'reader-away': { inject: known('reader-out-of-memory', 'main') },
-	'full-node-killed': { inject: known('full-node-killed', 'lotus-1') },
 	'node-killed': { inject: known('chain-killed', 'main') },
-	'prover-killed': { inject: known('prover-killed', 'prover'), isApart: true },
 	'prover-frozen': { inject: known('prover-frozen', 'prover'), isApart: true },
 	'link-lost': { inject: known('chain-prover-firewall', 'main', 'prover'), isApart: true },
 };
@@ -75,10 +73,8 @@ const CASES: readonly Case[] = [
 	{ setup: 'attached', fault: 'link-lost', at: 30 },
 	{ setup: 'attached', fault: 'worker-away', at: 11 },
 	{ setup: 'attached', fault: 'reader-away', at: FIRST_MOMENT },
-	{ setup: 'attached', fault: 'prover-killed', at: 18 },
 	{ setup: 'attached-standby', fault: 'node-killed', at: 25 },
 	{ setup: 'active', fault: 'node-killed', at: 35 },
-	{ setup: 'active', fault: 'full-node-killed', at: FIRST_MOMENT },
 	{ setup: 'standby', fault: 'prover-frozen', at: 22 },
 ];
 
