@@ -49,7 +49,7 @@ export const HARNESSES: Readonly<Record<string, Harness>> = {
 		...CODE,
 		reads: ['docs/guides/**', 'docs/development/embedded-chain.md'],
 		isAlone: true,
-		minutes: 8,
+		minutes: 12,
 	},
 	long: {
 		...tests('test/{long,conformance}/**/*.test.ts'),

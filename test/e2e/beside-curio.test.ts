@@ -13,6 +13,7 @@ import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh
 import { OperatorMachine } from '../support/operator-machine.ts';
 import { startCurio } from '../support/programs/curio/real/cluster.ts';
 import type { CurioMachine } from '../support/programs/curio/real/machine.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 /** The deadline of each step. The empty deadlines between them leave time for the operator's commands. */
@@ -278,24 +279,28 @@ async function loseCurio(site: Site): Promise<void> {
 	await closeDeadline(site, DEADLINE.outage);
 }
 
-test('a mesh that was set up by the guides lands the proofs of a dead Curio, and pages its operator', async (t) => {
-	const site = await openSite(t);
-	await using nodes = new AsyncDisposableStack();
-	nodes.use(site.first);
-	nodes.use(site.second);
+test(
+	'a mesh that was set up by the guides lands the proofs of a dead Curio, and pages its operator',
+	LONG,
+	async (t) => {
+		const site = await openSite(t);
+		await using nodes = new AsyncDisposableStack();
+		nodes.use(site.first);
+		nodes.use(site.second);
 
-	await watch(site, await evaluate(site));
-	await shadow(site);
-	const sender = await createSender(site);
-	const sentByMesh = () => site.chain.call('Filecoin.MpoolGetNonce', [sender]);
-	await standBy(site);
-	assert.equal(await sentByMesh(), 0);
-	assert.deepEqual(await site.curio.wallet.alerts(), []);
+		await watch(site, await evaluate(site));
+		await shadow(site);
+		const sender = await createSender(site);
+		const sentByMesh = () => site.chain.call('Filecoin.MpoolGetNonce', [sender]);
+		await standBy(site);
+		assert.equal(await sentByMesh(), 0);
+		assert.deepEqual(await site.curio.wallet.alerts(), []);
 
-	await loseCurio(site);
-	assert.equal(await sentByMesh(), 2);
-	assert.deepEqual(await site.curio.wallet.alerts(), [], "the fees leave the sender above Curio's minimum");
-	const pages = notifications(site).filter(({ severity }) => severity === 'critical');
-	assert.equal(pages.length, 1, pages.map(({ text }) => text).join('\n\n'));
-	site.bench.finish();
-});
+		await loseCurio(site);
+		assert.equal(await sentByMesh(), 2);
+		assert.deepEqual(await site.curio.wallet.alerts(), [], "the fees leave the sender above Curio's minimum");
+		const pages = notifications(site).filter(({ severity }) => severity === 'critical');
+		assert.equal(pages.length, 1, pages.map(({ text }) => text).join('\n\n'));
+		site.bench.finish();
+	},
+);

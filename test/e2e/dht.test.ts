@@ -9,12 +9,13 @@ import { test } from 'node:test';
 import { addressFile } from '../../src/node/base/home/address-file.ts';
 import { cli } from '../support/cli.ts';
 import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { LONG } from '../support/sweep.ts';
 import { withholdOption } from '../support/withhold-holdings.ts';
 
 const MINER = 1100;
 const SECTORS = [0, 1, 2, 3, 4, 5];
 
-test('without gossiped holdings, a prover streams from the holders that it found in the DHT', async (t) => {
+test('without gossiped holdings, a prover streams from the holders that it found in the DHT', LONG, async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1], 3: [2, 3], 5: [4, 5] } }]);
 	const { cluster } = bench;
 	const oldPath = await bench.storage('old', { [MINER]: SECTORS });

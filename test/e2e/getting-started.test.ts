@@ -118,7 +118,7 @@ test('the first guide lands a proof, and another one although its prover is kill
 	for (const line of install.join('').trim().split('\n')) assert.ok(needOf(line.replace(/ +#.*/, '')), line);
 });
 
-test('a node climbs from evaluate over watching and shadowing to standby, and lands a proof', async (t) => {
+test('a node climbs from evaluate over watching and shadowing to standby, and lands a proof', LONG, async (t) => {
 	const { home, started, chain, type, shows, mineTo, land } = await startChain(t);
 	// No system proves here, so evaluate would wait for the reads of deadline 0.
 	await mineTo(33);
@@ -144,7 +144,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	assert.equal((await chain.stats()).acceptedPartitions, 1);
 });
 
-test('an attached node on the embedded chain gets a sender and lands a proof, without an RPC call', async (t) => {
+test('an attached node on the embedded chain gets a sender and lands a proof, without an RPC call', LONG, async (t) => {
 	const { started, chain, type, mineTo, land } = await startChain(t);
 	await type(`${started.attach} --listen 127.0.0.1:0`);
 	await type('sed -i s/:9820/:0/ ~/.poster-node/config.toml');

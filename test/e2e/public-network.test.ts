@@ -14,6 +14,7 @@ import { blocksOf } from '../support/guides.ts';
 import { landProofs, TWO_MINERS } from '../support/landed-proofs.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 import { page } from '../support/pages.ts';
+import { LONG } from '../support/sweep.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const [, , VERIFY, PROVE_SMALL, PROVE_LARGE, CHECK_GPU] = blocksOf(page('guides/public-network'), 'sh');
@@ -46,7 +47,7 @@ async function publicEndpoint(t, chain) {
 	return Object.assign(endpoint, { url: `${server.url}/rpc/v1` });
 }
 
-test('the check on a public network', async (t) => {
+test('the check on a public network', LONG, async (t) => {
 	const bench = await MeshBench.start(t, TWO_MINERS);
 	const { chain } = bench.cluster;
 	await landProofs(bench);

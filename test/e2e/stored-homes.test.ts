@@ -17,7 +17,6 @@ import {
 	RELEASE_0_8,
 	RELEASE_0_9,
 	RELEASE_0_10,
-	RELEASE_0_11,
 	RELEASE_0_12,
 	RELEASE_0_13,
 	RELEASE_0_14,
@@ -31,8 +30,8 @@ import { SWEPT, sweep } from '../support/sweep.ts';
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 
-/** Together, these homes have nearly every kind of data that the test checks. Only the gate starts the others. */
-const SAMPLE = [RELEASE_0_12, RELEASE_0_11, RELEASE_0_8, RELEASE_0_2];
+/** CI checks the data of these homes, and the gate that of the others. release.test.ts starts most of them too. */
+const SAMPLE = [RELEASE_0_12, RELEASE_0_2];
 /** The homes of 0.13, 0.14 and 0.16 have only the records that those releases added. release.test.ts starts them. */
 const HOMES = [...new Set([...SAMPLE, ...RELEASES])].filter(
 	(release) => ![RELEASE_0_13, RELEASE_0_14, RELEASE_0_16].includes(release),

@@ -10,11 +10,12 @@ import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { descendants } from '../support/descendants.ts';
 import { FullNodeProxy } from '../support/fakes/full-node-proxy.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { LONG } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 
 const HELD_PROVER = join(import.meta.dirname, '../support/fakes/held-prover.ts');
 
-test('evaluate on a busy machine', async (t) => {
+test('evaluate on a busy machine', LONG, async (t) => {
 	const bench = await MeshBench.start(t, [{ id: 1000, deadlines: { 1: [0, 1], 20: [2, 3] } }]);
 	const fullNode = await FullNodeProxy.open(bench.cluster.chain.started.url, () => false);
 	const user = await mkdtemp(join(bench.folder, 'user-'));

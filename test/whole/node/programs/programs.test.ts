@@ -143,7 +143,7 @@ const SETUPS: readonly Setup[] = [
 	{ caller: 'damocles', name: 'a base fee of 6 nanoFIL', arrange: baseFee(6), follow: raiseCaps, endsUnknown: true },
 ];
 
-for (const setup of sweep(4, SETUPS)) {
+for (const setup of sweep(2, SETUPS)) {
 	const title = `${setup.caller} with ${setup.name}`;
 	const isHarmful = 'follow' in setup;
 	test(`${title} is ${isHarmful ? 'at risk, and loses' : 'safe, and keeps its'} power`, SWEPT, async () => {

@@ -24,7 +24,7 @@ function beside(caller: CallerKind, ...others: MachineLayout[]): Promise<World> 
 	return startHealthy([WATCHER, ...others], { caller, miners, epochMs: 4_000 });
 }
 
-for (const [caller, place, severity, state] of sweep(2, [
+for (const [caller, place, severity, state] of sweep(1, [
 	['lotus', 'first', 'critical', 'at-risk'],
 	['lotus', 'second', 'warning', 'safe'],
 	['curio', 'first', 'warning', 'safe'],

@@ -42,7 +42,7 @@ async function expectInTenMinutes(t: TestContext, world: World, expected: string
 	return notification;
 }
 
-for (const [caller, mode, fault, text] of sweep(3, [
+for (const [caller, mode, fault, text] of sweep(1, [
 	['curio', 'standby', 'caller-killed', /Curio does not answer.*Start Curio on curio\.invalid.*mines no blocks/s],
 	['lotus', 'watch', 'caller-killed', /lotus-miner does not answer.*128 GiB of power/s],
 	['damocles', 'shadow', 'caller-killed', /Damocles does not answer/],
