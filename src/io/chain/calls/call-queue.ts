@@ -114,9 +114,10 @@ export class CallQueue {
 
 	/** Takes each attempt that a server has turned away. With `obeysRetryAfter`, that header holds up every call. */
 	noteFailure(method: Method, error: PosterError, obeysRetryAfter = false): void {
-		const inRow = (this.#failuresInRow.get(method) ?? 0) + 1;
+		// After a pause the count starts again, so that a load balancer with few live daemons still gets enough attempts.
+		const inRow = ((this.#failuresInRow.get(method) ?? 0) + 1) % FAILURES_IN_ROW;
 		this.#failuresInRow.set(method, inRow);
-		if (!isRateLimited(error) && inRow < FAILURES_IN_ROW) return;
+		if (!isRateLimited(error) && inRow > 0) return;
 		if (isNeeded(method)) {
 			this.#refused.add(method);
 			this.#gapMs = Math.max(GAP.firstMs, this.#gapMs);

@@ -13,12 +13,13 @@
  *
  * Example: a daemon behind a load balancer dies, and half of the calls succeed only when they are repeated. After a
  * minute the full node is degraded. More daemons die, so that long runs of probes fail, and it is down until the next
- * answer. Once an outage outlasts the time since the one before, it is unfit until five minutes pass without any.
+ * answer. An outage looks like no restart if some calls got through in it, or if it outlasts the time since the one
+ * before. The full node is then unfit until five minutes pass without any.
  */
 import type { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { behind, failing, flaky, isRateLimited, isUnreachable, slow, throttled } from '../rpc/errors.ts';
+import { behind, failing, flaky, isRateLimited, isTurnedAway, isUnreachable, slow, throttled } from '../rpc/errors.ts';
 import { isNeeded, isProbe, type Method } from '../rpc/methods.ts';
 
 /** If half of all calls fail, one probe in 65,000 begins so long a run of failures. */
@@ -59,14 +60,14 @@ interface Streak {
 export class FullNodeHealth {
 	readonly #url: string;
 	readonly #clock: Clock;
-	#hasAnswered = false;
+	#answeredAt: number | undefined;
 	#latencyMs = 0;
-	/** The last failed attempt of a probe, and how many have failed since one was answered. */
-	#failedProbe: Streak | undefined;
-	/** Defined while it is down. Only a probe's answer ends that. */
-	#outage: Sighting | undefined;
-	/** The last outage that has ended, and whether the full node had hardly worked since the one before. */
-	#lastOutage: (Sighting & { readonly isRepeated: boolean }) | undefined;
+	/** The last failed attempt of a probe, how many have failed since one was answered, and when the first began. */
+	#failedProbe: (Streak & { readonly since: number }) | undefined;
+	/** Defined while it is down, with the time of its first failure. Only a probe's answer ends that. */
+	#outage: (Sighting & { readonly hadAnswers: boolean }) | undefined;
+	/** The last outage that has ended, and whether it looked like no restart. */
+	#lastOutage: (Sighting & { readonly isChronic: boolean }) | undefined;
 	/** The latest call that was slow, refused by a rate limit, or answered only when it was repeated. */
 	#trouble: (Sighting & { readonly times: number }) | undefined;
 	/** A call that timed out here and then succeeded elsewhere. A node that hangs on state calls may answer probes. */
@@ -93,12 +94,11 @@ export class FullNodeHealth {
 		if (this.#wrongNetwork) return { state: 'down', error: this.#wrongNetwork };
 		if (this.#outage) {
 			const { error, at } = this.#outage;
-			if (!isUnreachable(error) || lastOutage?.isRepeated) return { state: 'down', error: failing(this.#url, error) };
+			if (!isUnreachable(error) || lastOutage?.isChronic) return { state: 'down', error: failing(this.#url, error) };
 			const hangs = error.code === 'chain-timeout' || error.meta['httpStatus'] !== undefined;
-			const hungMs = this.#clock.now() - at + Number(error.meta['timeoutMs'] ?? 0);
-			return { state: 'down', error, ...(hangs && { hungMs }) };
+			return { state: 'down', error, ...(hangs && { hungMs: this.#clock.now() - at }) };
 		}
-		const unfitness = lastOutage?.isRepeated
+		const unfitness = lastOutage?.isChronic
 			? failing(this.#url, lastOutage.error)
 			: (this.#missingMethods ?? this.#lag ?? this.#refusedToken?.error);
 		if (unfitness) return { state: 'unfit', error: unfitness };
@@ -117,7 +117,7 @@ export class FullNodeHealth {
 	}
 
 	get hasAnswered(): boolean {
-		return this.#hasAnswered;
+		return this.#answeredAt !== undefined;
 	}
 
 	/** The time that the last probe took. */
@@ -144,23 +144,25 @@ export class FullNodeHealth {
 
 	/** `failure` is the error of the call's previous attempt, if it had one. */
 	noteAnswer(method: Method, ms: number, failure: PosterError | undefined): void {
-		this.#hasAnswered = true;
+		this.#answeredAt = this.#clock.now();
 		this.#backoffUntil.delete(method);
 		if (this.#refusedToken?.method === method) this.#refusedToken = undefined;
 		if (failure) this.#noteTrouble(flaky(this.#url, failure));
 		if (!isProbe(method)) return;
 		if (ms >= SLOW_MS) this.#noteTrouble(slow(this.#url, `took ${Math.round(ms / 1000)} s to answer ${method}`));
 		this.#latencyMs = ms;
-		// Beside another full node, a slow failure is not repeated here. Only the next probe shows that it was random.
-		if (this.#failedProbe && !this.#outage) this.#noteTrouble(flaky(this.#url, this.#failedProbe.error));
+		// Only the next answer shows that a probe's failure was random, or that a proxy's outage was short.
+		const failed = this.#failedProbe?.error;
+		if (failed && (!this.#outage || isTurnedAway(failed))) this.#noteTrouble(flaky(this.#url, failed));
 		this.#failedProbe = undefined;
 		if (this.#outage === undefined) return;
-		const { error, at: began } = this.#outage;
+		const { error, at: began, hadAnswers } = this.#outage;
 		const now = this.#clock.now();
-		const last = this.#recent(this.#lastOutage, UNFIT_MS);
+		const last = this.#lastOutage;
 		// A proof needs little time, so it lands between short freezes.
-		const hasHardlyWorked = last !== undefined && (last.isRepeated || began - last.at < now - began);
-		this.#lastOutage = { error, at: now, isRepeated: hasHardlyWorked && this.#lastingTrouble !== undefined };
+		const isSoonAgain =
+			last !== undefined && began - last.at < (last.isChronic ? UNFIT_MS : Math.min(now - began, UNFIT_MS));
+		this.#lastOutage = { error, at: now, isChronic: (hadAnswers || isSoonAgain) && this.#lastingTrouble !== undefined };
 		this.#outage = undefined;
 		// It may have hung because it was going down.
 		this.#hang = undefined;
@@ -168,6 +170,7 @@ export class FullNodeHealth {
 
 	/** Takes each failed attempt. `shutMs` is the time for which the full node has refused every call. */
 	noteFailure(method: Method, error: PosterError, shutMs: number): void {
+		const now = this.#clock.now();
 		let isDown = false;
 		if (isRateLimited(error)) {
 			this.#noteTrouble(throttled(this.#url, error));
@@ -175,10 +178,15 @@ export class FullNodeHealth {
 		} else if (error.code === 'chain-permission') {
 			if (isNeeded(method)) this.#refusedToken = { method, error };
 		} else if (isProbe(method)) {
-			this.#failedProbe = { error, inRow: (this.#failedProbe?.inRow ?? 0) + 1 };
+			const { inRow = 0, since = now - Number(error.meta['timeoutMs'] ?? 0) } = this.#failedProbe ?? {};
+			this.#failedProbe = { error, inRow: inRow + 1, since };
 			isDown = this.#failedProbe.inRow >= DOWN_FAILURES || error.code === 'chain-timeout';
 		}
-		if (isDown) this.#outage = { error, at: this.#outage?.at ?? this.#clock.now() };
+		if (!isDown) return;
+		const at = this.#outage?.at ?? this.#failedProbe?.since ?? now;
+		// A probe that hung may time out after the end of a freeze, when other calls are answered again.
+		const hadAnswers = error.code !== 'chain-timeout' && (this.#answeredAt ?? at) - at >= TROUBLE.apartMs;
+		this.#outage = { error, at, hadAnswers };
 	}
 
 	noteGivenUp(method: Method): void {

@@ -56,7 +56,7 @@ for (const status of [429, 503]) {
 		assert.equal(clock.now(), before);
 		const { status: outcome, ms } = await refused;
 		assert.deepEqual([outcome, ms <= 2_000], ['rejected', true]);
-		assert.partialDeepStrictEqual(await run(proving.nextNonce('f1')), { status: 'rejected', ms: 0 });
+		assert.ok((await run(proving.nextNonce('f1'))).ms <= 500, 'the next call hardly waits');
 	});
 }
 
