@@ -5,8 +5,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { access, constants, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { expected } from '../../domain/errors.ts';
-import { loadConfig, missingParameters } from '../../node/entry/config.ts';
+import { expected, type PosterError } from '../../domain/errors.ts';
+import { type Config, loadConfig, missingParameters } from '../../node/entry/config.ts';
 import { type Home, isWithin, lockHolder } from '../../node/entry/home.ts';
 import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/entry/reports.ts';
 import { loadServiceConfig } from '../home/configured-paths.ts';
@@ -23,14 +23,16 @@ import {
 import { needsOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';
 
-/**
- * As `checkService`, but loads the config itself. The unit may set FULLNODE_API_INFO, which this process lacks, so the
- * second try uses a placeholder URL. The check of the config reports any other error.
- */
-export async function* checkRunningService(home: Home, file: string): AsyncGenerator<Finding> {
-	const config = await loadServiceConfig(file)
+/** The unit may set FULLNODE_API_INFO, which this process lacks, so the second try uses a placeholder URL. */
+export function loadAsService(file: string): Promise<Config | PosterError> {
+	return loadServiceConfig(file)
 		.catch(() => loadConfig(file, { chain: { url: 'http://unused.invalid' } }))
 		.catch(expected);
+}
+
+/** As `checkService`, but loads the config itself. The check of the config reports an error of that. */
+export async function* checkRunningService(home: Home, file: string): AsyncGenerator<Finding> {
+	const config = await loadAsService(file);
 	if (!(config instanceof Error)) yield* checkService({ home, config }, file);
 }
 
