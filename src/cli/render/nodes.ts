@@ -52,8 +52,9 @@ const engineColumns: readonly Column<EngineLine>[] = [
 	textColumn('Why', ({ reason, fix }) => (fix === null ? reason : { text: reason, style: 'yellow' })),
 ];
 
-function stateCell({ state, joining }: NodeRow): Cell {
-	return joining ? { text: 'joining', style: 'yellow' } : { text: state, style: STATE_STYLE[state] };
+function stateCell({ state, joining, drained }: NodeRow): Cell {
+	if (joining || drained) return { text: joining ? 'joining' : 'drained', style: 'yellow' };
+	return { text: state, style: STATE_STYLE[state] };
 }
 
 export function engineText({ engine, kernels, arithmetic }: NodeEngine): string {
@@ -75,7 +76,9 @@ export function renderNodes({ nodes }: NodesReport, { all }: Scope = {}): string
 /** Members that are alike share a row. Those that are not up come first. */
 function summary(nodes: readonly NodeRow[]): readonly string[] {
 	const ordered = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
-	const rows = groupRows(ordered, (row) => [row.state, row.joining, row.site, row.version, rolesText(row)].join());
+	const rows = groupRows(ordered, (row) =>
+		[row.state, row.joining, row.drained, row.site, row.version, rolesText(row)].join(),
+	);
 	const slow = engineLines(nodes).filter(({ fix }) => fix !== null);
 	const warnings = groupRows(slow, ({ reason }) => reason).map((lines) => {
 		const names = nodesText(lines.map(({ node }) => node));

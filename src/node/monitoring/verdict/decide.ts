@@ -148,7 +148,7 @@ export function decide(situation: Situation, miner: ActorId, context: DecisionCo
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		...(path.isIndependent() && { independent: true }),
 		causes: causes.map(({ id }) => id),
-		warnings: path.incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
+		warnings: path.incidents.filter((one) => !causes.includes(one) && !isUnusedStorage(path, one)).map(({ id }) => id),
 	};
 	return {
 		verdict,
@@ -196,6 +196,13 @@ function severitiesOf({ path, checks, hiding, doubts, stopsAllProofs, uncovered 
 		return isCoverKnown ? 'warning' : null;
 	};
 	return new Map(path.incidents.map((incident) => [incident.id, severityOf(incident)]));
+}
+
+/** The roster usually lets a storage node serve every miner. Its outage is no warning for those without sectors there. */
+function isUnusedStorage({ situation, summary }: MinerPath, { code, node }: Incident): boolean {
+	if (code !== 'member-down' || summary === undefined || summary.atRisk > 0) return false;
+	const { roles = [] } = situation.members.find(({ name }) => name === node) ?? {};
+	return roles.join() === 'storage' && !summary.paths.some((one) => one.node === node && one.sectors > 0);
 }
 
 /** Without a full node our epoch stops, but the chain goes on. The time left must then run down by the clock. */

@@ -29,7 +29,9 @@ export interface Connections {
 	readonly fullNodes: readonly (Connection & { readonly url: string })[];
 }
 
-export function connectionsOf(members: readonly Member[], incidents: readonly Incident[]): Connections {
+export function connectionsOf(members: readonly Member[], listed: readonly Incident[]): Connections {
+	// A fault that comes and goes stays listed while the connection works.
+	const incidents = listed.filter(({ isPaused }) => !isPaused);
 	// An incident's subject is the adapter's name or the full node's URL. But those with `memberCodes` name only the
 	// member, and concern all of its connections of that kind.
 	const stateOf = ({ name: node, state }: Member, subject: string, memberCodes: readonly string[] = []): Connection => {

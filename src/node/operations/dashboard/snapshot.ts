@@ -177,6 +177,9 @@ function barOf(row: ClaimRow, { claims, takeovers, recorded }: Reports): Partiti
 	// A member without a role for the miner gets no proofs, and only the history knows the skips of the miner software.
 	const past = recorded({ ...row, close });
 	const [holder, backup] = row.holders;
+	const node = result?.prover ?? holder?.name ?? past?.prover ?? null;
+	// The member that took over may have lost its lease since, or given it back.
+	const takenFrom = node === null || takeovers.get(work) === node ? null : (takeovers.get(work) ?? null);
 	return {
 		work,
 		kind,
@@ -186,9 +189,9 @@ function barOf(row: ClaimRow, { claims, takeovers, recorded }: Reports): Partiti
 		phase,
 		leftMs,
 		close,
-		node: result?.prover ?? holder?.name ?? past?.prover ?? null,
+		node,
 		backup: backup?.name ?? null,
-		takenFrom: takeovers.get(work) ?? null,
+		takenFrom,
 		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
 		permille: holder?.permille ?? 0,
 		skipped: (past === undefined ? result?.skipped : shownSkips(past)) ?? 0,

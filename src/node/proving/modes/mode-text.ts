@@ -26,7 +26,7 @@ export function modeText(row: ModeRow): ModeText {
 	if (row.lacksChainNode)
 		return { name: mode, note: 'which has no effect without a chain node', text: 'The mesh proves only on request.' };
 	if (senderRefused !== undefined && !sendsNothing(mode)) {
-		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow.';
+		const next = borrowed ? '' : ' In an emergency, set the mode again with --borrow, which needs a working full node.';
 		const text = senderRefused.replace(/\.?$/, '.') + next;
 		return { name: mode, note: 'but the mesh cannot send now', needsAction: true, text };
 	}

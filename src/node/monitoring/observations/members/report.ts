@@ -12,6 +12,8 @@ export interface NodeRow {
 	readonly state: 'up' | 'draining' | 'down';
 	/** Set if it is `down` because it has never run. */
 	readonly joining?: true;
+	/** Set if it is `down` because `stop --drain` has stopped it. */
+	readonly drained?: true;
 	/** Effective roles: granted by the roster and, as far as known, configured. */
 	readonly roles: readonly Role[];
 	/** Set for a prover that proves only WinningPoSt. `roles` and `configuredRoles` then lack `prover`. */

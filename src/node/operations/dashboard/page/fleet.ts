@@ -109,7 +109,8 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	const table = html`<div class="scroll fleet" tabindex="0" role="group" aria-label="Fleet table"><table>
 		<thead><tr>${heads}</tr></thead><tbody>${rows}</tbody>
 	</table></div>`;
-	return card('Miners', tally(sorted.map(({ verdict }) => stateText(verdict))), [rows.length > 0 && table, more]);
+	const counts = tally(sorted.map(({ verdict }) => stateText(verdict)));
+	return card('Miners', sorted[0]?.verdict.isOld ? `Last seen: ${counts}` : counts, [rows.length > 0 && table, more]);
 }
 
 function needsAttention({ state, cause, despite }: ShownVerdict): boolean {

@@ -8,11 +8,12 @@ import { card, empty, FEW_ROWS, moreButton, pollNote, table, tag, tally, useFold
 import { usePoll } from './poll.ts';
 
 const PATHS_REFRESH_MS = 10_000;
-const TONES = { up: 'ok', draining: 'warning', joining: 'warning', down: 'critical' };
+const TONES = { up: 'ok', draining: 'warning', drained: 'warning', joining: 'warning', down: 'critical' };
 
 type Node = Snapshot['nodes'][number];
 
-const stateOf = ({ state, joining }: Node): keyof typeof TONES => (joining ? 'joining' : state);
+const stateOf = ({ state, joining, drained }: Node): keyof typeof TONES =>
+	(joining && 'joining') || (drained && 'drained') || state;
 export const isDown = (node: Node): boolean => stateOf(node) === 'down';
 
 export function Nodes({ nodes, notifiers }: Snapshot): VNode {
@@ -100,8 +101,8 @@ export function pathTable(
 		Sectors: ({ sectors }) => number(sectors),
 		'Read time': (path) => (path.speed && !faultOf(path, nodes) ? `${number(path.speed.readMs)} ms` : null),
 		'Lost if the node fails': (path) => {
-			// The counts are those of readable sectors. A node that is down has already lost its own.
-			if (faultOf(path, nodes) === 'node down') return null;
+			// The counts are those of readable sectors. A path that cannot be read has already lost its own.
+			if (faultOf(path, nodes) !== undefined) return null;
 			const { node } = path;
 			// Both map a node's name to a number of sectors.
 			const counts = miners.flatMap(({ lostWith, alsoLostWithMachine = {} }) => [lostWith, alsoLostWithMachine]);

@@ -17,14 +17,15 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return only === undefined || others.length > 0 ? null : card('Miners', null, minerFacts(only, snapshot));
 }
 
-export function stateText({ state, requestsOnly, awaitsRequest, isOld }: ShownVerdict): string {
-	const text = state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state.replace('-', ' ');
-	return isOld ? `was ${text}` : text;
+export function stateText({ state, requestsOnly, awaitsRequest }: ShownVerdict): string {
+	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state.replace('-', ' ');
 }
 
 export function verdictTag(verdict: ShownVerdict): ComponentChildren {
-	const tone = verdict.isOld ? 'unknown' : TONES[verdict.state];
-	return [tag(tone, stateText(verdict)), verdict.despite && [' ', tag('critical', 'critical alarm')]];
+	const state = verdict.isOld
+		? tag('unknown', `was ${stateText(verdict)}`)
+		: tag(TONES[verdict.state], stateText(verdict));
+	return [state, verdict.despite && [' ', tag('critical', 'critical alarm')]];
 }
 
 export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
@@ -46,7 +47,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 			${verdict.despite && html`<p>${verdict.despite}. This does not threaten the next deadline.</p>`}
 			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
 			${mode && html`<p><b>Mode:</b> ${modeTitle(mode)}. ${withCode(mode.text)}</p>`}
-			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(evidenceAgeMs)}.</p>`}
+			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(Math.max(evidenceAgeMs, 1000))}.</p>`}
 		</div>
 		<dl>
 			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), rawPower)}

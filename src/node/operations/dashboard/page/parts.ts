@@ -8,10 +8,9 @@ import type { Polled } from './poll.ts';
 /** A table with more rows than this is folded. */
 export const FEW_ROWS = 6;
 /**
- * A command between backticks. A path can contain backticks too, but those stand inside a word, or inside the quotes
- * of a command.
+ * One of our commands between backticks. Any other backticks may belong to a path, so they stay in the text.
  */
-const COMMAND = /(?<=^|[\s(])`((?:'[^']*'|\\.|[^`'\\])+)`(?=$|[\s.,:;)])/;
+const COMMAND = /(?<=^|[\s(])`((?:sudo|poster-node)(?:'[^']*'|\\.|[^`'\\])+)`(?=$|[\s.,:;)])/;
 
 export function card(title: string, aside: ComponentChildren, body: ComponentChildren): VNode {
 	return html`<section class="card" aria-label=${title}>

@@ -75,4 +75,6 @@ test('an adapter that has not registered is connecting, until it has an alarm', 
 	const stateWith = (...incidents) => connectionsOf(members, incidents).adapters[0].state;
 	assert.equal(stateWith(), 'connecting');
 	assert.equal(stateWith({ code: 'adapter-disconnected', subject: 'lotus-winning/x', nodes: ['a'] }), 'failing');
+	// A fault that comes and goes stays listed between its failures.
+	assert.equal(stateWith({ subject: 'lotus-winning/x', nodes: ['a'], isPaused: true }), 'connecting');
 });
