@@ -68,6 +68,8 @@ export function openDeadline(info: DeadlineInfo): DeadlineInfo {
 export interface DeadlineState {
 	/** Partitions proven in the deadline that is open now. Emptied at close, or one tipset later after a null round. */
 	readonly postSubmissions: Bitfield;
+	/** The unverified proofs of its last window. Each successful dispute removes one. Absent if the full node omits it. */
+	readonly disputableProofs?: number;
 }
 
 export interface PartitionState {

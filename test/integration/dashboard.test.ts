@@ -2,23 +2,26 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/whole/steps/deadline-steps.ts';
-import { inject } from '../sim/whole/steps/monitored.ts';
+import { after, test } from 'node:test';
+import { alarmsOf, claimsOf, epochsOf, incidentsOf, TIMING, untilLanded } from '../sim/whole/steps/deadline-steps.ts';
+import { complete, inject, minersOf, PROVER, startHealthy, storage } from '../sim/whole/steps/monitored.ts';
 import { World } from '../sim/whole/world.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
-import { tunnel } from '../support/dashboard-tunnel.ts';
+import { assertLossCause, tunnel } from '../support/dashboard-tunnel.ts';
 
 const MINER = 1100;
-const MARKUP = '<img src=`x` onerror=alert(1)>';
+const MARKUP = '<img src=x `b` onerror=alert(1)>';
 const LONG_NAME = `prover-${'n'.repeat(56)}`;
 
+const browser = needsBrowser.skip ? undefined : await launchBrowser();
+after(() => browser?.close());
+
 test('the dashboard follows a mesh', needsBrowser, async (t) => {
-	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4, 6, 7] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };
+	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4, 6, 7, 8, 9] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };
 	using world = await World.create({
 		...TIMING,
 		proveMs: 6 * TIMING.epochMs,
-		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5], 11: [6, 7] } }],
+		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5], 11: [6, 7], 13: [8], 15: [9] } }],
 		machines: [
 			{ name: 'viewer', roles: ['bootstrap'] },
 			{ name: 'main', roles: ['chain', 'submitter', 'storage'], disks },
@@ -29,7 +32,6 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 	const [viewer, main, ...provers] = world.machines;
 	await viewer.start();
 	const { url, act } = await tunnel(t, world, viewer);
-	await using browser = await launchBrowser();
 	const { page, problems } = await openPage(browser, url);
 	// Some browsers block the storage of sites.
 	await page.addInitScript(() => Object.defineProperty(window, 'localStorage', { get: () => new URL('') }));
@@ -69,7 +71,7 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await section('Miners')
 			.getByText(/Sender pays for(over a year|[\d.]+ days)/)
 			.waitFor();
-		assert.match(await section('Miners').textContent(), /f01100 safe.*Tested within the last.*Quality-adjusted256 GiB/);
+		assert.match(await section('Miners').textContent(), /f01100 safe.*Tested within the last.*Quality-adjusted320 GiB/);
 		// The time is that to the challenge, and not to the close.
 		const [, minutes, seconds] = /Proving starts in(\d+)m(?: (\d+)s)?/.exec(
 			await page.locator('dl').first().textContent(),
@@ -92,6 +94,17 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await page.getByText('Provingnowf01100 deadline 3 closes in').waitFor();
 		await screenshot(page, 'takeover');
 		await fitsPhone('takeover-phone');
+	});
+
+	await t.test('a partition that nobody holds was taken over by nobody', async () => {
+		const successor = provers.find(({ isRunning }) => isRunning);
+		await act(async () => {
+			successor.kill();
+			await world.until('the lease ends', async () => (await claimsOf(viewer))[0].holders.length === 0);
+		});
+		await section('Open partitions').getByText('1 waiting').waitFor();
+		assert.doesNotMatch(await section('Open partitions').textContent(), /took over/);
+		await act(() => successor.start());
 	});
 
 	await t.test('the page plots the history, and works by keyboard, in the dark and on a phone', async () => {
@@ -133,6 +146,11 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await page.getByRole('heading', { name: MARKUP }).waitFor();
 		assert.equal(await page.locator('img').count(), 0);
 		await section('Alarms').locator('code', { hasText: MARKUP }).first().waitFor();
+		await section('Alarms').getByText(`${MARKUP} has no sealed/`).waitFor();
+		// The path has no read time, and nothing more to lose.
+		await section('Storage coverage')
+			.getByText(/^mainunavailable.*––$/)
+			.waitFor();
 		await section('Alarms')
 			.getByText(/^acknowledged for/)
 			.first()
@@ -167,7 +185,7 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 			await world.warpTo(epochsOf(11).challenge);
 			await world.runTo(epochsOf(11).close + 20);
 			for (const prover of provers) await prover.start();
-			await world.epochs(10);
+			await world.epochs(20);
 			return JSON.parse((await viewer.cli('history', '--json')).stdout);
 		});
 		await section('Last 24 hours').getByText('4 deadlines · 2 on chain · 1 with skips · 1 missed').waitFor();
@@ -186,6 +204,47 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 			await screenshot(page, `past-${deadline}`);
 		}
 		await fitsPhone('past-phone');
+	});
+
+	await t.test('a miss without a full node, and one without the chain node, have their causes', async () => {
+		for (const [deadline, fault] of [
+			[13, `full-node-killed ${world.chain.fullNodes[0].host.split('.')[0]}`],
+			[15, 'chain-killed main'],
+		]) {
+			await act(async () => {
+				await world.warpTo(epochsOf(deadline).challenge - 10);
+				const repair = await inject(world, fault);
+				await world.runTo(epochsOf(deadline).close + 2);
+				await repair();
+				await world.epochs(10);
+			});
+		}
+		await assertLossCause({ page, act, world }, viewer, 13, /^A member has no working full node: main\.$/);
+		await assertLossCause({ page, act, world }, viewer, 15, /^A member is down: main\.$/);
+	});
+
+	await t.test('the nearest cutoff comes first, and a restart changes neither an age nor a cause', async () => {
+		const faulty = async () => (await incidentsOf(viewer, 'sectors-faulty'))[0];
+		const [before, later] = await act(async () => {
+			const known = await faulty();
+			for (const machine of [viewer, main]) await machine.stop();
+			for (const machine of [viewer, main]) await machine.start();
+			return [known, await world.until('the alarm returns', faulty)];
+		});
+		assert.equal(later.sinceWallMs, before.sinceWallMs);
+		for (const { detail, fix } of [before, later]) {
+			assert.match(detail, /next cutoff for recoveries, that of deadline 9,/);
+			assert.match(fix, /--deadline 9 --faulty/);
+		}
+		await page.reload();
+		await section('Alarms')
+			.getByText(/storage-unavailable · open for \d\dm/)
+			.waitFor();
+		await assertLossCause({ page, act, world }, main, 11, /^A member is down: prover-/);
+		await section('Last 24 hours')
+			.getByRole('row', { name: /Sectors are faulty.*still open/ })
+			.waitFor();
+		await screenshot(page, 'restarted');
 	});
 
 	await t.test(
@@ -216,5 +275,49 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await page.goto(new URL(url).origin);
 		await verdict('This link has no valid token');
 	});
+	await page.close();
+	assert.deepEqual(problems, []);
+});
+
+test('the dashboard of several miners marks only what a fault concerns', needsBrowser, async (t) => {
+	using world = await startHealthy([complete('main', [1000, 1001]), storage('mirror', [1001]), PROVER], {
+		miners: minersOf(1000, 1001),
+	});
+	const { url, act } = await tunnel(t, world, world.machine('main'));
+	const { page, problems } = await openPage(browser, url);
+	const section = (name) => page.getByRole('region', { name, exact: true });
+
+	await t.test('a stopped storage node marks the miners that have sectors there', async () => {
+		await act(async () => {
+			await world.machine('mirror').stop();
+			await world.until('the alarm', async () => (await incidentsOf(world.machine('main'), 'member-down'))[0]);
+		});
+		await section('Miners')
+			.getByText(/^f01001safe–1active/)
+			.waitFor();
+		await section('Miners')
+			.getByText(/^f01000safe–0active/)
+			.waitFor();
+	});
+
+	await t.test('a drained node does not look like a crash', async () => {
+		await act(async () => {
+			await world.machine('prover').post('/drain', {});
+			await world.epochs(20);
+		});
+		await section('Nodes')
+			.getByText(/^proverdrained/)
+			.waitFor();
+		await section('Alarms')
+			.getByRole('heading', { name: 'A member was drained and is still stopped: prover' })
+			.waitFor();
+		await screenshot(page, 'drained');
+	});
+
+	await t.test('a disconnected page counts the miners as last seen', async () => {
+		await act(() => world.machine('main').stop());
+		await section('Miners').getByText('Last seen: 2 safe').waitFor();
+	});
+	await page.close();
 	assert.deepEqual(problems, []);
 });

@@ -62,7 +62,7 @@ test('the page of a fleet', needsBrowser, async (t) => {
 		manyFaults(t, browser),
 	);
 	await t.test('the strips, the plots and their list lead to a past deadline', (t) => pastLosses(t, browser));
-	await t.test('it shows modes, adapters, GPUs, draining and joining members, and 600 partitions', (t) =>
+	await t.test('it shows adapters, GPUs, draining and joining members, and 600 partitions', (t) =>
 		busySite(t, browser),
 	);
 });
@@ -204,28 +204,17 @@ async function manyFaults(t, browser) {
 async function pastLosses(t, browser) {
 	const noProof = { prover: null, signer: null, message: null, stepMs: null, proveMs: null, skipped: null };
 	const notLanded = { marginMs: null, gasUsed: null, fee: null };
-	const { page, section, rows } = await openFleet(t, browser, ({ history }) => {
+	const { page, section } = await openFleet(t, browser, ({ history }) => {
 		const missed = pastRow('f01007', 20, { partition: 1, outcome: 'missed', ...noProof, ...notLanded });
-		history.add(missed);
+		history.add({ ...missed, cause: 'A member is down: prover-3.' });
 		history.add(pastRow('f01021', 9, { partition: 1, outcome: 'posted', postedSkips: 3, leadMs: 90_000 }));
-		const { wallMs } = missed;
-		const event = { kind: 'incident', severity: 'critical', miners: [], wallMs, endWallMs: wallMs + HOUR_MS };
-		history.events.add({ ...event, id: 'a', code: 'member-down', summary: 'A member is down: prover-3' });
-		for (const [id, name, cause] of [
-			['b', 'f01007 deadline 28', 'member-down'],
-			['c', 'f01007 deadline 29', 'chain-lost'],
-		])
-			history.events.add({ ...event, id, code: 'deadline-missed', summary: `A deadline was missed: ${name}`, cause });
 	});
 	await section('Last 24 hours')
 		.getByText('40 miners: 1,920 deadlines · 1,918 on chain · 1 with skips · 1 missed')
 		.waitFor();
 	assert.equal(await section('Last 24 hours').getByRole('toolbar').count(), 2);
 	const miss = section('Deadline 28 of f01007, close at epoch -1,200');
-	const showsMiss = async () => {
-		await miss.getByText('Cause: A member is down: prover-3').waitFor();
-		assert.doesNotMatch(await miss.textContent(), /deadline 29/);
-	};
+	const showsMiss = () => miss.getByText('Cause: A member is down: prover-3').waitFor();
 
 	const cell = page.getByRole('button', { name: /^Deadline 28 .* 1 partition missed/ });
 	await cell.press('Enter');
@@ -242,10 +231,7 @@ async function pastLosses(t, browser) {
 	await showsMiss();
 
 	await section('History').getByRole('button', { name: 'f01021 deadline 39' }).click();
-	await page.getByText('outside the mesh').waitFor();
-	const [landed, posted] = await rows('Deadline 39 of f01021, close at epoch -540');
-	assert.match(landed, /landed0of 2,349prover-1chain-1bafy.*5sfind 0s, open 0\.9s, transfer 4s.*3mverify.*FIL25M gas/);
-	assert.match(posted, /posted3of 2,349prover-11m 30s earlieroutside the mesh/);
+	await section('Deadline 39 of f01021, close at epoch -540').getByText('outside the mesh').waitFor();
 }
 
 async function busySite(t, browser) {
@@ -282,13 +268,8 @@ async function busySite(t, browser) {
 	await partitions.getByRole('button', { name: 'Show all 600' }).click();
 	assert.equal(await partitions.getByText('proving 40%').count(), 588);
 	await section('Miners').getByRole('button', { name: 'Show all 40' }).click();
-	for (const [miner, mode] of [
-		['f01001', 'standby. The mesh sends what'],
-		['f01002', 'shadow. The mesh sends nothing'],
-	]) {
-		await section('Miners').getByRole('button', { name: miner }).click();
-		await section(miner).getByText(mode).waitFor();
-	}
+	await section('Miners').getByRole('button', { name: 'f01002' }).click();
+	await section('f01002').getByRole('toolbar').waitFor();
 	await page.setViewportSize({ width: 390, height: 664 });
 	await page.waitForFunction(() => document.documentElement.scrollWidth === 390);
 	const { width } = await section('f01002').getByRole('toolbar').getByRole('button').first().boundingBox();

@@ -55,7 +55,6 @@ export async function serveFleet(folder, days) {
 		}),
 		summaries: () => summaries,
 		history,
-		incidents: () => situation.incidents,
 		blocks: () => blocks,
 	});
 	const update = () => {

@@ -1,9 +1,18 @@
 /** The table and the CSV of `poster-node history`. */
 
-import { gatherMs, type HistoryReport, type HistoryRow, type PastEvent, shownSkips } from '../../node/entry/reports.ts';
+import {
+	gatherMs,
+	type HistoryReport,
+	type HistoryRow,
+	lossText,
+	type PastEvent,
+	shownSkips,
+} from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
+import { groupRows } from './fleet.ts';
 import { type Column, numberColumn, renderTable, textColumn } from './table.ts';
 
 const OUTCOME_STYLE = { proven: 'cyan', missed: 'red', posted: 'green', landed: 'green' } as const;
@@ -13,7 +22,9 @@ const columns: readonly Column<HistoryRow>[] = [
 	textColumn('Time (UTC)', ({ wallMs }) => dateText(wallMs).slice(5, -3)),
 	textColumn('Miner', ({ miner }) => miner),
 	numberColumn('Dl/Part', (row) => (row.kind === 'post' ? `${row.deadline}/${row.partition}` : row.kind)),
-	textColumn('Outcome', ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] })),
+	textColumn('Outcome', ({ outcome, isDisputed }) =>
+		isDisputed ? { text: 'disputed', style: 'red' } : { text: outcome, style: OUTCOME_STYLE[outcome] },
+	),
 	textColumn('Prover', ({ prover }) => prover ?? '-'),
 	textColumn('Signer', ({ signer }) => signer ?? '-'),
 	numberColumn('Read', (row) => time(gatherMs(row))),
@@ -28,7 +39,9 @@ const messageColumn: Column<HistoryRow> = textColumn('Message', (row) => row.mes
 
 const eventColumns: readonly Column<PastEvent>[] = [
 	textColumn('Time (UTC)', ({ wallMs }) => dateText(wallMs).slice(5, -3)),
-	numberColumn('Lasted', (one) => (one.kind === 'incident' ? duration(one.endWallMs - one.wallMs) : '-')),
+	numberColumn('Lasted', (one) =>
+		one.kind === 'incident' || one.endWallMs > one.wallMs ? duration(one.endWallMs - one.wallMs) : '-',
+	),
 	textColumn('Event', eventText),
 ];
 
@@ -58,15 +71,28 @@ const csvColumns: CsvColumns<HistoryRow> = {
 	lead_ms: (row) => row.leadMs,
 	work: (row) => row.work,
 	posted_skips: (row) => row.postedSkips,
+	cause: lossText,
 };
 
 export function renderHistory(report: HistoryReport): string {
 	const { events = [] } = report;
-	return partitionsText(report) + (events.length === 0 ? '' : `\n\n${renderTable(eventColumns, events)}`);
+	const eventTable = events.length === 0 ? '' : renderTable(eventColumns, events);
+	return [partitionsText(report), causeLines(report.rows).join('\n'), eventTable].filter(Boolean).join('\n\n');
+}
+
+/** One line for each deadline that has lost sectors, or several if its partitions had different causes. */
+function causeLines(rows: readonly HistoryRow[]): string[] {
+	return groupRows(rows.filter(lossText), (row) => `${row.miner}/${row.close}/${lossText(row)}`).map((all) => {
+		const [{ wallMs, miner, deadline }] = all;
+		const partitions = `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
+		return safeText(
+			`${dateText(wallMs).slice(5, -3)}  ${miner} deadline ${deadline}, ${partitions}: ${lossText(all[0])}`,
+		);
+	});
 }
 
 function eventText({ kind, code, id, summary, sectors, cause }: PastEvent): string {
-	const notes = kind === 'incident' ? [] : [id];
+	const notes = kind === 'incident' || kind === 'node-stopped' ? [] : [id];
 	if (sectors !== undefined) notes.push(countOf(sectors, 'sector'));
 	if (cause !== undefined) notes.push(`caused by ${cause}`);
 	return `${summary}${notes.length === 0 ? '' : ` (${notes.join(', ')})`} [${code ?? kind}]`;

@@ -107,9 +107,10 @@ export function deadlineInfoToJson(info: DeadlineInfo): JsonObject {
 
 export function deadlinesFromJson(value: unknown, path = 'deadlines'): readonly DeadlineState[] {
 	return readList(value, path).map((deadline, i) => {
-		const { PostSubmissions } = readObject(deadline, `${path}[${i}]`);
+		const { PostSubmissions, DisputableProofCount: count } = readObject(deadline, `${path}[${i}]`);
 		return {
 			postSubmissions: readBitfield(PostSubmissions, `${path}[${i}].PostSubmissions`),
+			...(typeof count === 'number' && { disputableProofs: count }),
 		};
 	});
 }

@@ -4,6 +4,7 @@
  *
  * This file also hands a few facts back to an earlier stage: whether a fault was retested, the operator's acks and
  * mutes, and this node's receivers. docs/development/architecture.md says why, under "Where monitoring turns back".
+ * The journal hands back the starts that the incidents had in the previous run.
  *
  * While nobody reads a member's results, its passes end after the alarms (demand.ts).
  *
@@ -21,6 +22,7 @@ import type { Needs } from '../base/node-base.ts';
 import { overloadPauseMs, routinePauseMs } from '../base/runtime/pace.ts';
 import { attachedPrograms } from '../programs/index.ts';
 import type { RequestSlots } from '../proving/requests/request-slots.ts';
+import type { Start } from './alarms/describe.ts';
 import { type Incident, isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms, type MeshStatus } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
@@ -28,6 +30,7 @@ import { StallRelay } from './alarms/relay.ts';
 import { DeadMan } from './dead-man.ts';
 import { type Demand, OPEN_INCIDENTS } from './demand.ts';
 import type { Alerts, AlertsReport, Status } from './notifications/alerts.ts';
+import { startJournal } from './notifications/journal.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
 import type { Verdict } from './verdict/api.ts';
 import { Judge } from './verdict/judge.ts';
@@ -38,7 +41,7 @@ import { isRetested } from './verdict/retested.ts';
 import { ShortfallWatch } from './verdict/shortfalls.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
-interface MonitoringNeeds extends NotificationNeeds, Needs<'mesh' | 'config'> {
+interface MonitoringNeeds extends NotificationNeeds, Needs<'mesh' | 'config' | 'hub' | 'store' | 'stack'> {
 	readonly demand: Demand;
 	readonly shortfalls: RequestSlots['shortfalls'];
 }
@@ -100,9 +103,11 @@ function startStages(
 	// A removed member is disconnected before it gets the new roster, so its own copy still lists it.
 	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self) && !node.mesh.isRefused();
 	const observe = observations(node, observers, state);
-	const meshAlarms = new MeshAlarms({ self, clock, values });
+	const journal = startJournal(node, observers.history);
+	const earlierStarts = (): readonly Start[] => journal.earlierStarts();
+	const meshAlarms = new MeshAlarms({ self, clock, values, earlierStarts });
 	const relay = new StallRelay(node, () => alerts.notified());
-	const judge = new Judge(node);
+	const judge = new Judge({ ...node, earlierStarts });
 	const verdicts = new PacedJudge(judge, node, (mesh) => ({
 		...situation(mesh.incidents),
 		inRoster: isInRoster(),
@@ -145,7 +150,7 @@ function startStages(
 		mesh = updateAlarms();
 		if (demand.isResting) {
 			meshAlarms.excuseMuted(alerts.silences.apply(mesh));
-			alerts.rest();
+			journal.update(mesh.incidents, true);
 			deadMan.judged();
 			deadMan.notified();
 			return;
@@ -154,6 +159,7 @@ function startStages(
 		status = { ...mesh, ...judgment };
 		meshAlarms.excuseMuted(alerts.silences.apply(status));
 		deadMan.judged();
+		journal.update(alerts.report().incidents);
 		notify();
 	};
 	// True if the next pass must run soon even without a change. In a large mesh, a member that only stores sectors or

@@ -92,7 +92,7 @@ export function isolated(self: NodeId, { absences, everSeen }: Absent, { peers }
  * The alarm of a member that is down, unless it has left the roster. It is critical if a miner has no other node for
  * one of the member's roles. The sectors that only this member stores get their own alarm, `sectors-at-risk`.
  */
-export function memberDown(id: NodeId, self: NodeId, roster: Roster, absent: Absent): Alarm[] {
+export function memberDown(id: NodeId, self: NodeId, roster: Roster, absent: Absent, isDrained = false): Alarm[] {
 	const member = roster.peers.find((peer) => peer.id === id);
 	if (member === undefined) return [];
 	const running = roster.peers.filter((peer) => !absent.down.has(peer.id));
@@ -113,7 +113,12 @@ export function memberDown(id: NodeId, self: NodeId, roster: Roster, absent: Abs
 			miner: unserved.map(({ miner }) => miner).join(),
 		}),
 	};
-	return [{ code: 'member-down', subject: id, facts: { ...facts, ...siteFacts(member, self, roster, absent) } }];
+	const drainFacts = {
+		title: 'A member was drained and is still stopped',
+		reason: `\`poster-node stop --drain\` has stopped it${first ? `, and ${facts.reason}` : ''}.`,
+	};
+	const cause = isDrained ? drainFacts : siteFacts(member, self, roster, absent);
+	return [{ code: 'member-down', subject: id, facts: { ...facts, ...cause } }];
 }
 
 /**

@@ -158,7 +158,7 @@ const isFoundByTwoChecks: Relation = (effect, cause, delays) => {
 
 /** One check has raised the same alarm twice, as for two disks of a server. */
 const isRepeatedFinding: Relation = (effect, cause, delays) => {
-	// After a restart, old and new losses seem to have begun together. Their severity still tells them apart.
+	// After a long stop, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
 	// Only a root can take in others of its code. Otherwise a chain of close failures would join distant ones.
 	if (cause.causedBy !== undefined) return false;

@@ -5,11 +5,13 @@
  * landed.
  *
  * Example: nobody is proving a partition 20 epochs before its close, so `deadline-at-risk` says "No proof exists yet."
- * The alarm ends when the proof lands, or when `deadline-missed` replaces it a few epochs after the close.
+ * From the close on, it says that the deadline was missed. It ends when the proof lands, or when
+ * `deadline-missed` replaces it a few epochs after the close.
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -61,10 +63,12 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 		const { work, miner, deadline, partition, posted, result } = item;
 		const hasLanded = posted || status.hasJustLanded?.(work);
 		if (hasLanded || missed.has(work)) continue;
-		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
+		const noProof =
+			item.epochsLeft > 0 ? 'No proof exists yet.' : 'No proof was on chain at the close, and the mesh had none.';
+		const reason = result === null ? noProof : 'The proof has not landed.';
 		// If the miner software should send the proof, what is known about its delay replaces that reason.
 		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
-		const { isStopped = false, ...softwareFacts } = finding ?? {};
+		const { isStopped = false, closedReason, ...softwareFacts } = finding ?? {};
 		// If the mesh will send the proof in time, no power is at risk. Miner software that has stopped still gets a
 		// warning, unless its outage already has an alarm.
 		const willMeshSend = status.isOnSchedule?.(item) === true;
@@ -79,11 +83,22 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 			facts: {
 				...place,
 				reason,
-				...softwareFacts,
+				...(item.epochsLeft > 0 ? softwareFacts : closedFacts(closedReason ?? finding?.reason ?? reason, finding)),
 				...(hasNothingToProve && UNREADABLE_PARTITION),
 				...(willMeshSend && { severity: 'warning' }),
 			},
 		});
 	}
 	return all;
+}
+
+/** After the close, no step can save the deadline, so the finding's advice no longer applies. */
+function closedFacts(reason: string, finding: Explanation['finding'] | undefined): Alarm['facts'] {
+	return {
+		title: TEXTS['deadline-missed'].title,
+		reason,
+		advice: 'Repair the cause before the next deadline. `poster-node deadlines` shows when that is.',
+		...(finding?.component && { component: finding.component }),
+		...(finding?.graceEpochs && { graceEpochs: finding.graceEpochs }),
+	};
 }

@@ -38,7 +38,7 @@ export const incidentFields = z.object({
 	fix: fixText,
 	/** The same fix for all miners, if it names one in a command that accepts several. */
 	fleetFix: fixText.optional(),
-	/** When it began, as far as its reporter knows. A restart of the reporter can reset it. */
+	/** When it began, as far as its reporter knows. */
 	sinceWallMs: wallMs,
 	/** The addresses of the affected miners. If absent, every miner that the incident's nodes serve. */
 	miners: z.array(text).max(limits.rosterMiners).optional(),

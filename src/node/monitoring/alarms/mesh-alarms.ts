@@ -68,6 +68,8 @@ export interface MeshAlarmsOptions {
 	readonly self: NodeId;
 	readonly clock: Clock;
 	readonly values: Pick<SharedValues, 'publishPages' | 'list'>;
+	/** The starts of the incidents that were open when this node last stopped. */
+	readonly earlierStarts?: () => readonly Start[];
 }
 
 /** The result of the alarms stage. */
@@ -195,7 +197,7 @@ export class MeshAlarms {
 		this.#recurrence.excuse(incidents.filter(({ silenced }) => silenced?.kind === 'mute'));
 	}
 
-	/** Gives this node's incidents the starts that another member has seen. */
+	/** Gives this node's incidents the starts that another member, or an earlier run, has seen. */
 	backdate(starts: readonly Start[]): void {
 		this.#own = keepStarts(this.#own, starts);
 	}
@@ -207,7 +209,9 @@ export class MeshAlarms {
 		const { absences, down, impending } = absent;
 		const wallMs = clock.wallMs();
 		const describe = (alarms: Alarm[]): Incident[] => incidentsOf(alarms, nameOf(self), nameOf, wallMs, setupOf);
-		const downAlarm = (id: NodeId): Alarm[] => memberDown(id, self, roster, absent);
+		const isDrained = (id: NodeId): boolean =>
+			values.list(PROFILE).some((one) => one.author === id && one.value.draining);
+		const downAlarm = (id: NodeId): Alarm[] => memberDown(id, self, roster, absent, isDrained(id));
 		// The verdict stage adds its own alarms. They must not come back to it as input.
 		const raised = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
 		// The durations of the absences are left out, because they change at every pass.
@@ -219,16 +223,17 @@ export class MeshAlarms {
 			this.#impending = describe(impending.flatMap(downAlarm));
 			this.#lastInputs = inputs;
 		}
+		this.backdate(this.#options.earlierStarts?.() ?? []);
 		// If the clock was set back, a start would lie in the future.
 		this.#own = this.#own.map((one) => (one.sinceWallMs > wallMs ? { ...one, sinceWallMs: wallMs } : one));
 	}
 
-	/** An incident that begins, ends or changes its severity is published at once. A new count waits for up to 30 s. */
+	/** A start, an end, or a new severity or title is published at once. A new count waits for up to 30 s. */
 	#publish(report: Report): void {
 		const { clock, values } = this.#options;
 		const shared = report.incidents.filter((incident) => !rowOf(incident)?.isUnshared);
 		const incidents = truncateFairly(shared, (all) => pagesOf(all, report.absent).slice(0, REPORT_PAGES).flat());
-		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
+		const key = [report.starting, report.absent, ...incidents.map((one) => one.id + one.severity + one.summary)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < INCIDENT_UPDATE_MS) return;
 		this.#published = { key, atMs: clock.now() };
 		// Every release reads each page as a report of its own, so only the first may count its author as a notifier.

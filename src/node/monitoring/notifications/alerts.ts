@@ -34,7 +34,6 @@ import type { Needs } from '../../base/node-base.ts';
 import { type Incident, isNotifiable } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import type { Judgment } from '../verdict/judge.ts';
-import { Journal, type JournalPorts } from './journal.ts';
 import { type Notification, withVerdicts } from './notification.ts';
 import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
@@ -45,7 +44,7 @@ import { Silences } from './silences.ts';
 /** What the earlier stages have found. */
 export type Status = MeshStatus & Judgment;
 
-export interface AlertsOptions extends Needs<'clock' | 'metrics' | 'alarms'>, JournalPorts {
+export interface AlertsOptions extends Needs<'clock' | 'log' | 'metrics' | 'alarms'> {
 	readonly self: NodeId;
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
@@ -89,7 +88,6 @@ interface Channel {
 export class Alerts {
 	readonly silences: Silences;
 	readonly #options: AlertsOptions;
-	#journal: Journal;
 	#channels: readonly Channel[] = [];
 	#config: AlertsOptions['config'];
 	/** When the next heartbeat is due. A new heartbeat URL resets it, so that it is called at once. */
@@ -99,7 +97,6 @@ export class Alerts {
 		const { self, clock, values, receivers } = options;
 		this.#options = options;
 		this.#config = options.config;
-		this.#journal = new Journal(options);
 		this.silences = new Silences(values, clock, options.log);
 		this.configure(options.config, receivers);
 		// Receipts mark this node as a sender. Retract those of receivers that left the config while the node was stopped.
@@ -210,16 +207,10 @@ export class Alerts {
 		return this.#channels.some(({ notifier }) => notifier?.isBusy ?? isHeartbeatNear);
 	}
 
-	/** Replaces `notify` while the node rests. It will not see the open incidents end, so it must not date their ends. */
-	rest(): void {
-		this.#journal = new Journal(this.#options);
-	}
-
 	/** Call this after each pass of the earlier stages. Calls may overlap, so that a slow receiver delays no other. */
 	async notify(): Promise<void> {
 		const { clock, latest, maySend } = this.#options;
 		const mesh = { ...latest(), incidents: this.report().incidents };
-		this.#journal.update(mesh.incidents);
 		// Every member republishes each change of a silence. To keep those few, only members with a receiver make changes,
 		// unless the mesh has no such member.
 		const maintainsSilences = this.notified().length > 0 || mesh.notifiers.length === 0;

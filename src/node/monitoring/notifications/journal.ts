@@ -1,68 +1,178 @@
 /**
- * Reports the start and the end of each incident to the log and to `/events`, from which the history takes it.
+ * Follows each incident from its start to its end. It reports both to the log and to `/events`, and gives the history
+ * the open and the ended ones. The open ones are stored, so that they keep their start and their cause through a restart.
  *
- * Invariant: the end reports the worst that the incident has been, whether or not it was silenced or sent.
+ * Invariant: an entry has the worst that its incident has been, whether or not it was silenced or sent.
  *
- * Example: an incident begins with 3 sectors, grows to 20, and shrinks to 1 before it ends. `incident-began` has 3
- * sectors, and `incident-ended` has 20.
+ * Example: an incident begins with 3 sectors at 10:00 and grows to 20. The node restarts, and then finds 1 sector. The
+ * incident still dates from 10:00, and the history gets it with 20 sectors.
  */
+import { z } from 'zod';
+import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { expected } from '../../../domain/errors.ts';
+import { wallMs as wallTime } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';
+import { historyPauseMs } from '../../base/runtime/pace.ts';
+import type { Start } from '../alarms/describe.ts';
+import { isEvent } from '../alarms/faults.ts';
 import { sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
+import type { EventLog } from '../observations/history/events.ts';
+import type { History } from '../observations/history/history.ts';
+import { MOST_DEADLINES, NODE_STOPPED, PastEvent } from '../observations/history/past-event.ts';
+import { read, writeOf } from '../observations/history/table.ts';
 
-export type JournalPorts = Needs<'log'> & { readonly hub: Pick<EventHub, 'emit'> };
+/** It is not under `history/`, because a backup must not have it: the node has run on since then. */
+const KEY = 'journal/open';
+const Stored = z.object({ wallMs: wallTime, open: z.array(PastEvent) });
 
-interface Entry {
-	readonly incident: Incident;
-	/** True if the incident has ever been critical. */
-	readonly isCritical: boolean;
-	/** The most sectors that it has affected at once. */
-	readonly sectors: number;
-	/** The code of its last known cause. */
-	readonly cause: string | undefined;
+/** An unchanged list is stored this often, so that the next run knows about when this one has ended. */
+const SAVE_MS = 30_000;
+/** The checks have this long after a start to find an incident of the previous run again. Otherwise it has ended. */
+const RESUME_MS = 600_000;
+/** After a longer stop, the same alarm may well be another outage. */
+const LONGEST_STOP_MS = 3_600_000;
+
+export type JournalPorts = Needs<'log' | 'clock' | 'store'> & { readonly hub: Pick<EventHub, 'emit'> };
+
+export function startJournal(
+	node: JournalPorts & Needs<'config' | 'core' | 'roster' | 'tasks' | 'stack'>,
+	{ events }: History,
+): Journal {
+	const { core, tasks } = node;
+	const journal = new Journal(node, events);
+	const load = async (): Promise<void> => {
+		const stop = await journal.load().catch(expected);
+		// If the only member is stopped, nobody raises an alarm that could explain the deadlines of that time.
+		const isLong = stop !== undefined && !(stop instanceof Error) && stop.endWallMs - stop.wallMs > 3 * SAVE_MS;
+		if (!isLong || node.config.chain === undefined) return;
+		const name = core.nameOf(core.self);
+		const id = `${name}/${stop.wallMs}`;
+		events.add({ ...stop, kind: NODE_STOPPED, id, summary: `${name} was not running`, miners: [], nodes: [name] });
+	};
+	const loaded = tasks.run('journal', load);
+	const save = (): Promise<void> => loaded.then(() => journal.save());
+	tasks.every('journal/save', () => historyPauseMs(node), save);
+	node.stack.defer(save);
+	return journal;
 }
 
 export class Journal {
 	readonly #ports: JournalPorts;
+	readonly #events: EventLog;
 	/** The incidents of the last update, by id. */
-	#open = new Map<string, Entry>();
+	#open = new Map<string, PastEvent>();
+	/** The incidents of the previous run that this one has not found yet, by id. Each ends when it was last seen. */
+	#previous = new Map<string, PastEvent>();
+	/** When `#previous` was loaded. */
+	#loadedWallMs: number | undefined;
+	#saved = { key: '', wallMs: 0 };
 
-	constructor(ports: JournalPorts) {
+	constructor(ports: JournalPorts, events: EventLog) {
 		this.#ports = ports;
+		this.#events = events;
 	}
 
-	update(incidents: readonly Incident[]): void {
+	/** Returns the time in which this node was not running, unless this is its first run. Call it before `save`. */
+	async load(): Promise<{ readonly wallMs: number; readonly endWallMs: number } | undefined> {
+		const stored = read(Stored, await this.#ports.store.get(KEY));
+		this.#loadedWallMs = this.#ports.clock.wallMs();
+		this.#previous = new Map(stored?.open.map((entry) => [entry.id, entry]));
+		return stored && { wallMs: stored.wallMs, endWallMs: this.#loadedWallMs };
+	}
+
+	/** The starts that this node's incidents had in the previous run. A miss is dated by its deadline instead. */
+	earlierStarts(): Start[] {
+		const oldestMs = (this.#loadedWallMs ?? 0) - LONGEST_STOP_MS;
+		return [...this.#previous.values()]
+			.filter(({ code = '', endWallMs }) => endWallMs >= oldestMs && !isEvent({ code }))
+			.map(({ id, wallMs }) => ({ id, sinceWallMs: wallMs }));
+	}
+
+	/** A resting node lacks the verdict's incidents, and does not see the others end in time. So it reports nothing. */
+	update(incidents: readonly Incident[], isResting = false): void {
+		const now = this.#ports.clock.wallMs();
 		const before = this.#open;
-		const entryOf = (incident: Incident): Entry => {
-			const previous = before.get(incident.id);
-			const cause = incidents.find(({ id, code }) => id === incident.causedBy && code !== incident.code);
-			return {
-				incident,
-				isCritical: incident.severity === 'critical' || previous?.isCritical === true,
-				sectors: Math.max(sectorsOf([incident]), previous?.sectors ?? 0),
-				cause: cause?.code ?? previous?.cause,
-			};
-		};
-		this.#open = new Map(incidents.map((incident) => [incident.id, entryOf(incident)]));
+		this.#open = new Map();
+		for (const incident of incidents) {
+			const { id } = incident;
+			const previous = this.#previous.get(id);
+			const isResumed = previous !== undefined && incident.sinceWallMs <= previous.endWallMs;
+			if (isResumed) this.#previous.delete(id);
+			this.#open.set(id, entryOf(incident, incidents, isResumed ? previous : before.get(id), now));
+		}
+		if (now - (this.#loadedWallMs ?? now) > RESUME_MS) {
+			for (const entry of this.#previous.values()) if (!isResting) this.#events.add(entry);
+			this.#previous.clear();
+		}
+		this.#events.open = this.#entries(Infinity);
+		if (isResting) return;
 		for (const [id, entry] of this.#open) if (!before.has(id)) this.#report('began', entry);
-		for (const [id, entry] of before) if (!this.#open.has(id)) this.#report('ended', entry);
+		for (const [id, entry] of before) {
+			if (this.#open.has(id)) continue;
+			this.#report('ended', entry);
+			this.#events.add({ ...entry, endWallMs: now });
+		}
 	}
 
-	#report(what: 'began' | 'ended', { incident, isCritical, sectors, cause }: Entry): void {
-		const { id, code, miners = [], nodes, sinceWallMs } = incident;
-		const summary = headline(incident);
+	/** Calls must not overlap. After an error of the store, which has its own alarm, the next call tries again. */
+	async save(): Promise<void> {
+		const { clock, store } = this.#ports;
+		const wallMs = clock.wallMs();
+		const open = this.#entries(wallMs);
+		const key = open.map(({ id, cause, summary }) => id + cause + summary).join();
+		if (key === this.#saved.key && Math.abs(wallMs - this.#saved.wallMs) < SAVE_MS) return;
+		// An incident that has ended must be in the stored history before it leaves the stored list.
+		const write = (): Promise<void> => store.write([writeOf(KEY, { wallMs, open })]);
+		const error = await this.#events.save().then(write).catch(expected);
+		if (error === undefined) this.#saved = { key, wallMs };
+	}
+
+	/** The previous run's entries, and then the open ones with this end. */
+	#entries(endWallMs: number): PastEvent[] {
+		return [...this.#previous.values(), ...this.#open.values().map((entry) => ({ ...entry, endWallMs }))];
+	}
+
+	#report(what: 'began' | 'ended', entry: PastEvent): void {
+		const { id, code = '', severity = '', summary, miners, nodes, wallMs, sectors, cause } = entry;
 		this.#ports.log.info({ incident: code, summary }, `an incident ${what}: ${summary}`);
 		this.#ports.hub.emit(`incident-${what}`, {
 			id,
 			code,
-			severity: isCritical ? 'critical' : 'warning',
+			severity,
 			summary,
 			miners: miners.join(),
 			nodes: nodes.join(),
-			sinceWallMs,
-			...(sectors > 0 && { sectors }),
-			...(cause !== undefined && { cause }),
+			sinceWallMs: wallMs,
+			...(sectors && { sectors }),
+			...(cause && { cause }),
 		});
 	}
+}
+
+function entryOf(incident: Incident, all: readonly Incident[], earlier: PastEvent | undefined, now: number): PastEvent {
+	const { id, code, nodes, miners = [], deadline, causedBy } = incident;
+	const summary = headline(incident);
+	// After the close there is nothing new to learn about a deadline, and after a restart its alarm knows less.
+	const isClosed = incident.summary === TEXTS['deadline-missed'].title && earlier?.summary === summary;
+	const detail = (isClosed && earlier.detail) || incident.detail;
+	const root = causedBy === undefined ? undefined : all.find((one) => one.id === causedBy && one.code !== code);
+	const cause = root?.code ?? earlier?.cause;
+	const sectors = Math.max(sectorsOf([incident]), earlier?.sectors ?? 0);
+	const otherDeadlines = earlier?.deadlines?.filter((one) => one !== deadline) ?? [];
+	return {
+		kind: 'incident',
+		id,
+		code,
+		severity: earlier?.severity === 'critical' ? 'critical' : incident.severity,
+		summary,
+		miners,
+		nodes,
+		wallMs: Math.min(Math.round(incident.sinceWallMs), now),
+		endWallMs: now,
+		...(sectors > 0 && { sectors }),
+		...(cause && { cause }),
+		...(deadline !== undefined && { deadlines: [...otherDeadlines, deadline].slice(-MOST_DEADLINES), detail }),
+	};
 }

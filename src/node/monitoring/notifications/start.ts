@@ -20,7 +20,6 @@ export type NotificationNeeds = Needs<
 	| 'values'
 	| 'queries'
 	| 'control'
-	| 'hub'
 >;
 
 export function receiversOf({ core, clock, http, tasks }: NotificationNeeds, config: Config['alerts']): Receiver[] {

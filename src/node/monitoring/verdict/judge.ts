@@ -15,6 +15,7 @@ import { explain } from '../alarms/causes.ts';
 import type { Delays } from '../alarms/delays.ts';
 import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
+import type { MeshAlarmsOptions } from '../alarms/mesh-alarms.ts';
 import { withGrace } from '../alarms/urgency.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, type DecisionContext, decide } from './decide.ts';
@@ -42,6 +43,8 @@ export interface Judgment {
 
 export type OpenIncident = Pick<Incident, 'id' | 'code' | 'subject' | 'sinceWallMs'>;
 
+type JudgePorts = Needs<'clock' | 'alarms' | 'metrics'> & Pick<MeshAlarmsOptions, 'earlierStarts'>;
+
 interface UnknownSince {
 	/** When the miner began to lack evidence, for any cause. */
 	readonly sinceMs: number;
@@ -50,7 +53,7 @@ interface UnknownSince {
 }
 
 export class Judge {
-	readonly #ports: Needs<'clock' | 'alarms' | 'metrics'>;
+	readonly #ports: JudgePorts;
 	readonly #plan = new PlanWatch();
 	/** The previous judgment. Each call of `judge` reads it and then replaces it. */
 	#last: Judgment = { verdicts: [], incidents: [], stakesOf: () => undefined };
@@ -61,7 +64,7 @@ export class Judge {
 	/** After a rest, the incidents that were open elsewhere. The next judgment takes their starts. */
 	#inherited: readonly OpenIncident[] = [];
 
-	constructor(ports: Needs<'clock' | 'alarms' | 'metrics'>) {
+	constructor(ports: JudgePorts) {
 		this.#ports = ports;
 	}
 
@@ -137,7 +140,8 @@ export class Judge {
 		this.#ports.alarms.replace(code, byMiner);
 		const alarms = [...byMiner].map(([miner, facts]): Alarm => alarmOf(code, miner, facts));
 		const reporter = members.find(({ self }) => self)?.name ?? 'this node';
-		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), [...this.#last.incidents, ...this.#inherited]);
+		const starts = [...this.#last.incidents, ...this.#inherited, ...(this.#ports.earlierStarts?.() ?? [])];
+		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), starts);
 	}
 
 	/** Updates `#unknownSince`, and returns an alarm for each miner that has lacked evidence for too long. */

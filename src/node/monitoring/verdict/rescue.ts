@@ -71,7 +71,7 @@ function leavesItToStandby(path: MinerPath, signer: Signer): boolean {
 /** True if the fault will make the miner software miss a proof, or skip sectors that the mesh can read. */
 function makesSoftwareMiss(path: MinerPath, cause: Incident, stopping: readonly Incident[]): boolean {
 	// Fee debt stops no proof, and a past loss does not show that anything is still broken.
-	if (risksNoPower(cause) || outlastsCause(cause)) return false;
+	if (risksNoPower(cause) || outlastsCause(cause) || isAboutClosedDeadline(path, cause)) return false;
 	const skipsSectors = cause.component === 'sectors' && path.situation.hasSkipped(path.miner);
 	// An adapter is the member through which the miner software requests its proofs from the mesh. While that member is
 	// down, the other provers work, but get no request.
@@ -80,6 +80,15 @@ function makesSoftwareMiss(path: MinerPath, cause: Incident, stopping: readonly 
 	// An alarm with `graceEpochs` looks like a restart of the miner software, which may not be back in time.
 	const mayBeRestarting = cause.graceEpochs !== undefined;
 	return skipsSectors || stopsAdapter || mayBeRestarting || stopping.includes(cause);
+}
+
+/** `deadline-at-risk` lasts a few epochs beyond the close. The summary then has that deadline's next window. */
+function isAboutClosedDeadline(
+	{ summary, situation: { epoch } }: MinerPath,
+	{ code, deadline = -1 }: Incident,
+): boolean {
+	const window = code === 'deadline-at-risk' ? summary?.deadlines[deadline] : undefined;
+	return window !== undefined && (epoch >= window.close || epoch < window.challenge);
 }
 
 /**
@@ -122,7 +131,7 @@ function placeOf({ situation }: MinerPath, signer: Signer): Pick<RescueState, 'm
 function openProofs(path: MinerPath): Pick<RescueState, 'proofs' | 'isLate'> {
 	const { situation, miner, summary } = path;
 	const open = summary?.deadlines[summary.currentDeadline];
-	if (open === undefined || open.provenPartitions >= open.duePartitions) return {};
+	if (open === undefined || open.close <= situation.epoch || open.provenPartitions >= open.duePartitions) return {};
 	// A partition on chain needs no rescue. To be safe, we assume that it is among those that the mesh has proven.
 	// For example, with 3 partitions, 1 on chain and 2 proven by the mesh, 1 of 2 is ready.
 	const due = open.duePartitions - open.provenPartitions;

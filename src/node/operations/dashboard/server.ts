@@ -16,7 +16,6 @@ import { limits } from '../../../domain/limits.ts';
 import { hostPort, parseListen } from '../../../miner-protocols/listen.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { History } from '../../monitoring/observations/history/history.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { fleetPaths } from '../../monitoring/observations/sectors/reports/fleet-paths.ts';
@@ -49,7 +48,6 @@ export interface DashboardOptions extends Needs<'clock' | 'log' | 'http'> {
 	/** Rejects if no chain node answers. */
 	readonly deadline: (miner: ActorId, index: DeadlineIndex) => Promise<DeadlineReport>;
 	readonly history: History;
-	readonly incidents: () => readonly Incident[];
 	readonly blocks: Blocks;
 }
 
@@ -96,7 +94,7 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 }
 
 function dashboardApp(
-	{ clock, core, log, beforeRead, reports, summaries, deadline, history, incidents, blocks }: DashboardOptions,
+	{ clock, core, log, beforeRead, reports, summaries, deadline, history, blocks }: DashboardOptions,
 	token: string,
 ): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
@@ -165,7 +163,8 @@ function dashboardApp(
 	app.get('/api/past/:miner/:close', (context) => {
 		const { miner, close } = context.req.param();
 		const rows = history.report({ miner }).rows.filter((row) => row.kind === 'post' && row.close === Number(close));
-		return context.json(pastDetailOf(rows, history.events.list({ miner }), incidents(), core.longEpochMs()));
+		const now = { wallMs: clock.wallMs(), epoch: core.epoch(), epochMs: core.longEpochMs() };
+		return context.json(pastDetailOf(rows, history.events, now));
 	});
 	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {
 		const { miner, index } = context.req.param();

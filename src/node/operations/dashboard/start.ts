@@ -61,7 +61,6 @@ export async function startDashboard(
 		summaries: () => health.summaries(),
 		deadline: (miner, index) => readDeadline(health, chooseMiner(minerIds(node.roster()), miner), index),
 		history,
-		incidents: () => alerts.report().incidents,
 		blocks: monitors.blocks,
 	};
 	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));

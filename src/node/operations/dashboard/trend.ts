@@ -1,5 +1,10 @@
 /** Reduces the history to the points of the margin and gas plots, and to the deadlines that lost sectors. */
-import { type HistoryReport, type HistoryRow, skipsOnChain } from '../../monitoring/observations/history/row.ts';
+import {
+	type HistoryReport,
+	type HistoryRow,
+	lossText,
+	skipsOnChain,
+} from '../../monitoring/observations/history/row.ts';
 import { type PastDeadline, pastDeadlines, type Window } from './past.ts';
 
 /** Points per series in a dashboard plot. */
@@ -35,10 +40,7 @@ export function trendOf({ rows, ...totals }: HistoryReport, epoch: number): Tren
 	const intervalMs = ((posts.at(-1)?.wallMs ?? 0) - fromMs + 1) / DASHBOARD_POINTS;
 	const intervals = Map.groupBy(posts, ({ wallMs }) => Math.floor((wallMs - fromMs) / intervalMs));
 	const points = [...intervals.values()].map(pointOf);
-	const troubles = pastDeadlines(
-		posts.filter((row) => isMissed(row) || skipsOnChain(row) > 0),
-		epoch,
-	);
+	const troubles = pastDeadlines(posts.filter(lossText), epoch);
 	return {
 		...totals,
 		feeFil: rows.reduce((sum, { fee }) => sum + Number(fee), 0) / 1e18,

@@ -49,6 +49,7 @@ test('a submitted partition shows in the state of its deadline', () => {
 	assert.equal(deadlines.length, 48);
 	assert.deepEqual([...(deadlines[1]?.postSubmissions ?? [])], [0]);
 	assert.deepEqual([...(deadlines[0]?.postSubmissions ?? [])], []);
+	assert.equal(deadlines[0]?.disputableProofs, 0);
 });
 
 test('a replica dates from its activation, or from the update that replaced it', () => {

@@ -1,6 +1,6 @@
 /**
- * Feeds the events of `poster-node history` (events.ts). `onEvent` records recoveries, messages that failed on chain
- * and incidents that have ended. `save` records the members that have left the roster. Their names are remembered,
+ * Feeds the events of `poster-node history` (events.ts). `onEvent` records recoveries and messages that failed on
+ * chain. `save` records the members that have left the roster. Their names are remembered,
  * because a proof that they made may still get a row.
  *
  * Invariant: a removal is stored before the member's name leaves the stored list, so a crash cannot lose both.
@@ -59,7 +59,6 @@ export class EventSources {
 		}
 		// Only a message that the chain has executed has an exit code.
 		if (type === 'submission-refused' && facts['exit'] !== undefined) this.#addFailedMessage(wallMs, facts);
-		if (type === 'incident-ended') this.#addIncident(wallMs, facts);
 	}
 
 	/** Records the members that have left the roster, and then stores the events and the current names. */
@@ -90,13 +89,6 @@ export class EventSources {
 			kind === 'post' && 'partition' in item ? `proof of partition ${item.partition}` : 'recovery declaration';
 		const summary = `The ${content} for ${miner} deadline ${item.deadline} failed on chain at epoch ${height} with exit code ${exit}`;
 		this.#add({ kind: 'message-failed', id: cid, wallMs, endWallMs: wallMs, summary, miners: [miner], nodes: [] });
-	}
-
-	/** In the facts, `miners` and `nodes` are comma-separated lists. */
-	#addIncident(endWallMs: number, { sinceWallMs, miners, nodes, ...rest }: ControlEvent['facts']): void {
-		const wallMs = Math.min(Number(sinceWallMs), endWallMs);
-		const split = (names: unknown): string[] => String(names).split(',').filter(Boolean);
-		this.#add({ ...rest, kind: 'incident', wallMs, endWallMs, miners: split(miners), nodes: split(nodes) });
 	}
 
 	#add(fields: object): void {

@@ -23,6 +23,8 @@ export interface EventChanges {
 }
 
 export class EventLog {
+	/** The incidents that the journal has not added yet. One that is known to be open ends at Infinity. */
+	open: readonly PastEvent[] = [];
 	readonly #store: Store;
 	readonly #clock: Clock;
 	/** The events by store key, in the order of their change numbers. */
@@ -58,7 +60,8 @@ export class EventLog {
 		const all = [incoming, ...same.map(([, { event }]) => event)];
 		const sectors = Math.max(...all.map((event) => event.sectors ?? 0));
 		const merged: PastEvent = {
-			...(all.find(({ severity }) => severity === 'critical') ?? incoming),
+			// A member of release 0.16 reports no deadlines, so the fields that one report lacks come from the others.
+			...Object.assign({}, ...all, all.find(({ severity }) => severity === 'critical') ?? incoming),
 			wallMs: Math.min(...all.map((event) => event.wallMs)),
 			endWallMs: Math.max(...all.map((event) => event.endWallMs)),
 			...(sectors > 0 && { sectors }),
@@ -76,6 +79,12 @@ export class EventLog {
 			.filter(({ miners }) => miner === undefined || miners.length === 0 || miners.includes(miner))
 			.sort((a, b) => a.wallMs - b.wallMs);
 		return events.slice(Math.max(0, events.length - limit));
+	}
+
+	/** The ended events and the open ones. */
+	all(): PastEvent[] {
+		const ended = this.list().filter((event) => !this.open.some((open) => isSame(open, event)));
+		return [...ended, ...this.open];
 	}
 
 	get lastChange(): number {

@@ -3,12 +3,16 @@ import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
 import { shownText as text, wallMs } from '../../../base/messaging/bounds.ts';
 
+/** The kind of event for the time in which a chain node was not running. */
+export const NODE_STOPPED = 'node-stopped';
+export const MOST_DEADLINES = 48;
+
 export const PastEvent = z.object({
-	/** `incident`, `recovery`, `message-failed` or `member-removed`. A later release may add others. */
+	/** `incident`, `recovery`, `message-failed`, `member-removed` or `node-stopped`. A later release may add others. */
 	kind: text,
 	/** The incident's id, the message's CID or the member's peer id. */
 	id: text,
-	/** When the event began and ended. The two differ only for an incident. */
+	/** When the event began and ended. The two differ only for an incident and a stop. */
 	wallMs,
 	endWallMs: wallMs,
 	summary: text,
@@ -21,5 +25,8 @@ export const PastEvent = z.object({
 	severity: text.optional(),
 	sectors: z.number().optional(),
 	cause: text.optional(),
+	/** For an incident that threatened particular deadlines: their indexes, and what it said about the last of them. */
+	deadlines: z.array(z.number()).max(MOST_DEADLINES).optional(),
+	detail: text.optional(),
 });
 export type PastEvent = Readonly<z.infer<typeof PastEvent>>;

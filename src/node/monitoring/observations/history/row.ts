@@ -9,6 +9,7 @@
  * order, they merge into a row that says `landed` and has both.
  */
 import { z } from 'zod';
+import { shownText } from '../../../base/messaging/bounds.ts';
 import type { PastEvent } from './past-event.ts';
 
 /**
@@ -42,6 +43,10 @@ export const HistoryRow = z.object({
 	postedSkips: count.exactOptional(),
 	/** Set if an outage of the miner software has delayed the proof that made the row `posted`. */
 	isAfterOutage: z.boolean().exactOptional(),
+	/** Why it was missed, or why its proof on chain has skipped sectors. A chain node adds it soon after the loss. */
+	cause: shownText.exactOptional(),
+	/** Set if its proof on chain was invalid, and a dispute has made its sectors faulty. */
+	isDisputed: z.boolean().exactOptional(),
 	/** Member names. */
 	prover: text.nullable(),
 	signer: text.nullable(),
@@ -103,8 +108,10 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 		value !== null && winner[field as keyof HistoryRow] === null;
 	const added = isSameProof ? Object.entries(loser).filter(fillsGap) : [];
 	// These describe the proof on chain, so they hold whichever proof the mesh has made.
-	for (const field of ['postedSkips', 'isAfterOutage'] as const)
+	for (const field of ['postedSkips', 'isAfterOutage', 'isDisputed'] as const)
 		if (winner[field] === undefined && loser[field] !== undefined) added.push([field, loser[field]]);
+	// The cause of a miss does not explain the skips of a proof that turns out to have landed.
+	if (outcomeGain === 0 && winner.cause === undefined && loser.cause !== undefined) added.push(['cause', loser.cause]);
 	const wallMs = Math.min(known.wallMs, other.wallMs);
 	if (added.length === 0 && wallMs === winner.wallMs) return winner;
 	return { ...winner, ...Object.fromEntries(added), wallMs };
@@ -122,6 +129,16 @@ export function shownSkips({ kind, outcome, skipped, postedSkips }: HistoryRow):
 	// The miner software leaves the sectors that it skips out of its request. So 0 would mislead, and is shown as
 	// unknown.
 	return kind === 'request' ? skipped || null : skipped;
+}
+
+/** Why the partition has lost power. Undefined if it has lost none. */
+export function lossText(row: HistoryRow): string | undefined {
+	if (row.isDisputed) {
+		const sender = row.outcome === 'landed' ? "The mesh's proof" : 'The proof, which came from outside the mesh,';
+		return `${sender} was invalid. Somebody disputed it, so the sectors became faulty and the miner was fined.`;
+	}
+	if (row.kind !== 'post' || (row.outcome !== 'missed' && skipsOnChain(row) === 0)) return undefined;
+	return row.cause ?? 'No chain node has recorded the cause yet.';
 }
 
 /** The sectors that the partition's proof on chain has skipped. A proof that has not landed costs none. */

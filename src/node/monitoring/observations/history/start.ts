@@ -1,6 +1,6 @@
 /**
  * Wires and starts the history, and serves `GET /history`. Rows come from this node's core (observer.ts), from other
- * members (replication.ts) and from closed deadlines on chain (miss-audit.ts).
+ * members (replication.ts) and from closed deadlines on chain (miss-audit.ts). loss-notes.ts adds why they lost sectors.
  */
 import { ReadableStream as NodeStream } from 'node:stream/web';
 import type { Context } from 'hono';
@@ -17,8 +17,10 @@ import { historyPauseMs } from '../../../base/runtime/pace.ts';
 import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts';
 import type { Task } from '../../../base/runtime/tasks.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
+import type { Health } from '../sectors/api.ts';
 import { EventSources } from './event-sources.ts';
 import { History } from './history.ts';
+import { LossNotes } from './loss-notes.ts';
 import { type AuditedChain, MissAudit } from './miss-audit.ts';
 import { OutcomeObserver } from './observer.ts';
 import {
@@ -54,6 +56,7 @@ export function startHistory(
 		| 'alarms'
 	>,
 	members: MemberDirectory,
+	health: Pick<Health, 'state'>,
 	chain?: AuditedChain,
 ): History {
 	const { clock, log, roster, core, tasks, queries, stack } = node;
@@ -63,6 +66,7 @@ export function startHistory(
 	const eventCursors = new Map<NodeId, number>();
 	const observer = new OutcomeObserver(core, clock, history, (id) => eventFeed.nameOf(id));
 	const audit = chain && new MissAudit(node, chain, history);
+	const losses = chain && new LossNotes(node, history, health);
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
 	let loading: Promise<void> | undefined;
@@ -113,7 +117,9 @@ export function startHistory(
 	const exchange: Task = async (signal) => {
 		await replicator.run(signal);
 		// The audit runs after the fetch, so that it does not report a miss that another member has already reported.
-		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
+		if (!core.hasSynced(true)) return;
+		await audit?.run(signal).catch(warn);
+		losses?.run();
 	};
 
 	// Separate tasks, so that a slow peer delays neither saving nor shutdown.

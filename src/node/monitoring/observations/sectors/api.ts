@@ -58,6 +58,8 @@ export type DeadlineTimes = Readonly<z.infer<typeof DeadlineTimes>>;
 export interface DeadlineSectors extends DeadlineTimes {
 	/** The same array is reused while its sectors do not change, so a caller can detect a change with `!==`. */
 	readonly partitions: readonly PartitionState[];
+	/** The partitions that a dispute has made faulty since the deadline last closed (chain/disputes.ts). */
+	readonly disputed?: readonly number[] | undefined;
 	/** Partitions proven in the open window. */
 	readonly proven: Bitfield;
 }

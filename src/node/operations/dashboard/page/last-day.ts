@@ -9,10 +9,22 @@ import { usePoll } from './poll.ts';
 import { type Cell, legend, strip } from './strip.ts';
 
 const REFRESH_MS = 5_000;
-const LEGEND = { ok: 'on chain', warning: 'with skips', critical: 'missed', busy: 'not final yet' };
-const TONES = { 'on-chain': 'ok', skips: 'warning', missed: 'critical', unsettled: 'busy' } as const;
+const LEGEND = {
+	ok: 'on chain',
+	warning: 'with skips',
+	critical: 'missed',
+	takeover: 'disputed',
+	busy: 'not final yet',
+};
+const TONES = {
+	'on-chain': 'ok',
+	skips: 'warning',
+	missed: 'critical',
+	disputed: 'takeover',
+	unsettled: 'busy',
+} as const;
 
-const hasLoss = ({ missed, skipped }: PastDeadline): boolean => missed + skipped > 0;
+const hasLoss = ({ missed, disputed, skipped }: PastDeadline): boolean => missed + disputed + skipped > 0;
 
 export function LastDay(): VNode | null {
 	const polled = usePoll('api/last-day', REFRESH_MS);
@@ -59,9 +71,10 @@ function summary(deadlines: readonly PastDeadline[]): string {
 	return `${count(deadlines.length, 'deadline')} · ${parts.join(' · ')}`;
 }
 
-export function outcomeText({ outcome, missed, skipped }: PastDeadline): string {
+export function outcomeText({ outcome, missed, disputed, skipped }: PastDeadline): string {
 	const losses = [
 		missed > 0 && `${count(missed, 'partition')} missed`,
+		disputed > 0 && `${count(disputed, 'partition')} disputed`,
 		skipped > 0 && `${count(skipped, 'sector')} skipped`,
 	];
 	return losses.filter(Boolean).join(', ') || LEGEND[TONES[outcome]];

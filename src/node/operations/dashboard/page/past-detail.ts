@@ -4,7 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import type { PastDetail, Window } from '../api.ts';
 import { compact, duration, number, utc } from './format.ts';
 import { Panel } from './panel.ts';
-import { empty, pollNote, table, tag, useFirst } from './parts.ts';
+import { empty, pollNote, table, tag, useFirst, withCode } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 type Row = PastDetail['rows'][number];
@@ -18,11 +18,11 @@ export function pastPanel({ miner, deadline, close }: Window, onClose: () => voi
 	return html`<${Panel} key=${title} title=${title} close=${onClose}><${Outcomes} ...${{ miner, close }} /><//>`;
 }
 
-const hasLoss = ({ outcome, skips }: Row): boolean => outcome === 'missed' || Boolean(skips);
+const hasLoss = ({ outcome, skips, isDisputed }: Row): boolean => outcome === 'missed' || Boolean(skips || isDisputed);
 
 export function Outcomes({ miner, close }: Omit<Window, 'deadline'>): ComponentChildren {
 	const polled = usePoll(`api/past/${miner}/${close}`, REFRESH_MS);
-	const { rows = [], events = [], cause } = polled.data ?? {};
+	const { rows = [], events = [], causes = [] } = polled.data ?? {};
 	const [someRows, moreRows] = useFirst(rows, 10, hasLoss);
 	const [someEvents, moreEvents] = useFirst(events, 5, ({ severity }) => severity === 'critical');
 	if (rows.length === 0) return pollNote(polled) ?? empty('The history has no proof and no miss for it.');
@@ -35,7 +35,7 @@ export function Outcomes({ miner, close }: Omit<Window, 'deadline'>): ComponentC
 	});
 	return [
 		pollNote(polled),
-		rows.some(hasLoss) && html`<p><b>Cause:</b> ${cause ?? 'no alarm was linked to this loss'}</p>`,
+		causes.map((cause) => html`<p><b>Cause:</b> ${withCode(cause)}</p>`),
 		outcomeTable(someRows),
 		moreRows,
 		eventTable,
@@ -46,7 +46,7 @@ export function Outcomes({ miner, close }: Omit<Window, 'deadline'>): ComponentC
 function outcomeTable(rows: readonly Row[]): VNode | null {
 	return table('Outcomes', rows, {
 		Partition: ({ partition, wallMs }) => withNote(html`<b>${partition}</b>`, utc(wallMs).slice('2026-'.length)),
-		Outcome: ({ outcome }) => tag(TONES[outcome], outcome),
+		Outcome: ({ outcome, isDisputed }) => (isDisputed ? tag('critical', 'disputed') : tag(TONES[outcome], outcome)),
 		Skips: ({ skips, sectors }) =>
 			withNote(skips ? tag('warning', number(skips)) : (skips ?? '–'), `of ${number(sectors)}`),
 		Prover: ({ prover, leadMs }) =>

@@ -54,7 +54,7 @@ export function Plots({ theme, partitions }: { theme: string; partitions: readon
 	const troubleTable = table('Deadlines with losses', shown, {
 		Deadline: link,
 		Time: ({ wallMs }) => utc(wallMs),
-		Loss: (past) => tag(past.missed > 0 ? 'critical' : 'warning', outcomeText(past)),
+		Loss: (past) => tag(past.outcome === 'skips' ? 'warning' : 'critical', outcomeText(past)),
 	});
 	const listed = `These are the newest ${troubles.length} of ${number(troubleCount)} deadlines with losses.`;
 	return card('History', ranges, [

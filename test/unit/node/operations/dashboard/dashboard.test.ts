@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { History } from '../../../../../src/node/monitoring/observations/history/history.ts';
 import { bannerOf } from '../../../../../src/node/operations/dashboard/banner.ts';
-import { pastDeadlines, pastDetailOf } from '../../../../../src/node/operations/dashboard/past.ts';
+import { pastDeadlines } from '../../../../../src/node/operations/dashboard/past.ts';
 import { serveDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
 import { DASHBOARD_POINTS, trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -112,21 +112,6 @@ test('a deadline has the worst outcome of its partitions, and only skips on chai
 	// It closes at epoch 60, and another partition may still turn out to be missed.
 	assert.equal(outcomeOf([{}], 62), 'unsettled');
 	assert.equal(outcomeOf([{ kind: 'request' }]), undefined);
-});
-
-test('a miss is blamed on the members that were down at its close, and not on those before or after', () => {
-	const MINUTE_MS = 60_000;
-	const row = historyRow(0, { outcome: 'missed', wallMs: 100 * MINUTE_MS });
-	const event = (code, summary, from, to, cause) => {
-		return { code, summary, cause, severity: 'critical', wallMs: from * MINUTE_MS, endWallMs: to * MINUTE_MS };
-	};
-	const events = [
-		event('member-down', 'before', 65, 70),
-		event('member-down', 'during', 75, 110),
-		event('deadline-missed', `${row.miner} deadline ${row.deadline}`, 100, 130, 'member-down'),
-		event('member-down', 'after', 120, 125),
-	];
-	assert.equal(pastDetailOf([row], events, [], 30_000).cause, 'during');
 });
 
 test("data needs the token, a tunnel's Host header works, and only the page's files are served", async (t) => {

@@ -75,6 +75,8 @@ export interface Progress {
 export interface Finding extends Diagnosis {
 	/** Replaces the title of the alarm. */
 	readonly title?: string;
+	/** Replaces a `reason` that is no longer true after the close. */
+	readonly closedReason?: string;
 	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
 	/** Set if unreadable sectors are at fault, and not the program. */
@@ -232,6 +234,7 @@ function provenElsewhere(progress: Progress, affected: readonly Unproven[]): Fin
 	return {
 		title: `${program.name} is late with a proof`,
 		reason: `${program.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
+		closedReason: `${program.name} did not send ${proofs} for ${deadline}.`,
 		// A program that gives up, or has dropped a partition from its batch, must be made to try again after the repair.
 		advice: withRetry(progress, affected, program.sendAgain ? check : program.noMessageAdvice, retry),
 		isStopped: false,

@@ -128,6 +128,8 @@ export function unindexedAlarm(
 	};
 }
 
+const DISPUTE_ADVICE =
+	'Before the next deadline, test the prover that made the invalid proof: its GPU, memory and parameter files. `poster-node history` shows whether the mesh or another program sent it.';
 const OLDER_LOSSES = 'The faults without a usable copy are older, and `poster-node sectors --no-holder` lists them.';
 
 /**
@@ -140,12 +142,13 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const describedFaults = hasUndeclared ? faults.latest : faults.faulty;
 	const { miner, faulty, recovering, sectorSize } = summary;
 	const areAllDeclared = faulty === recovering;
-	const { deadline, epochsLeft } = areAllDeclared
-		? nextRecoveryProof(summary)
-		: nextCutoff(summary, state, describedFaults);
+	const awaiting = byNextCutoff(summary);
+	const { deadline, epochsLeft } = awaiting[0] ?? nextRecoveryProof(summary);
 	const first = Iterator.from(describedFaults).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
-	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	const next = areAllDeclared
+		? `Deadline ${deadline} closes`
+		: `The next cutoff for recoveries, that of deadline ${deadline}, is`;
 	const lost = lostIn(summary);
 	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
 	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
@@ -158,11 +161,17 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		return forbiddenPathFix(situation) ?? UNSEEN_FAULT;
 	};
 	const fix = chooseFix();
-	// The deadline with the next cutoff may have only good sectors, so that its `check` would find nothing to repair.
-	const withLostFile = summary.deadlines.find(
-		(one) => lostIn(one) > 0 && hasFaultAmong(state, one.index, describedFaults),
+	const disputed = state.deadlines.filter((one) => one.disputed?.length).map(({ index }) => index);
+	const hasLostFile = (index: number): boolean => lostIn(summary.deadlines[index] as DeadlineSummary) > 0;
+	const hasLatestFault = (index: number): boolean => hasFaultAmong(state, index, describedFaults);
+	// A dispute says nothing against the files.
+	const suspects = (areAllDeclared ? [deadline] : awaiting.map((one) => one.deadline)).filter(
+		(index) => hasLostFile(index) || !disputed.includes(index),
 	);
-	const hasOnlyOlderLosses = lost > 0 && withLostFile === undefined;
+	const hasOnlyOlderLosses = lost > 0 && !suspects.filter(hasLostFile).some(hasLatestFault);
+	// The deadline with the next cutoff may have only good sectors, so that its `check` would find nothing to repair.
+	const firstSuspects = suspects.filter(hasOnlyOlderLosses ? hasLatestFault : hasLostFile);
+	const checkOrder = [...new Set([...firstSuspects, ...suspects])];
 	const declarationAdvice = softwareProves(situation.mode)
 		? 'The mesh declares recoveries only in active mode, so make your miner software declare the good ones before the cutoff. If it is late, `poster-node alerts` shows how.'
 		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
@@ -170,17 +179,21 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		code: 'sectors-faulty',
 		subject: miner,
 		facts: {
-			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${terminationText(faults)} ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			...(disputed.length > 0 && { title: 'Sectors are faulty after a dispute' }),
+			reason: `${disputeText(disputed)}${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${terminationText(faults)} ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
 			...(!hasUndeclared && { severity: 'warning' }),
 			...fix,
 			advice: areAllDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: [fix?.advice, declarationAdvice, hasOnlyOlderLosses && OLDER_LOSSES].filter(Boolean).join(' '),
+				: [disputed.length > 0 && DISPUTE_ADVICE, fix?.advice, declarationAdvice, hasOnlyOlderLosses && OLDER_LOSSES]
+						.filter(Boolean)
+						.join(' '),
 			miner,
 			sectors,
 			count: faulty,
 			recovering,
-			deadlineToCheck: withLostFile?.index ?? deadline,
+			deadlineToCheck: checkOrder[0] ?? deadline,
+			checkOrder: checkOrder.join(),
 			node: copy?.node ?? 'unknown',
 			path: copy?.path ?? 'unknown',
 			powerBytes: faulty * sectorSize,
@@ -205,14 +218,20 @@ function nextRecoveryProof(summary: MinerSummary): TimeLeft {
 	return soonest(summary, hasFaults, ({ close }) => close);
 }
 
-/** The next cutoff for declaring one of these faulty sectors recovered. */
-function nextCutoff(summary: MinerSummary, state: MinerState, sectors: Faults['latest']): TimeLeft {
-	const { epoch, provingPeriod } = summary;
-	const needsDeclaration = (one: DeadlineSummary): boolean =>
-		one.faulty > one.recovering && hasFaultAmong(state, one.index, sectors);
-	const cutoffOf = ({ faultCutoff }: DeadlineSummary): number =>
-		faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod);
-	return soonest(summary, needsDeclaration, cutoffOf);
+/** The deadlines with faults that are not declared recovered. The one whose cutoff for that is nearest comes first. */
+function byNextCutoff({ deadlines, epoch, provingPeriod }: MinerSummary): TimeLeft[] {
+	return deadlines
+		.filter(({ faulty, recovering }) => faulty > recovering)
+		.map(({ index, faultCutoff }) => ({
+			deadline: index,
+			epochsLeft: faultCutoff - epoch + (epoch < faultCutoff ? 0 : provingPeriod),
+		}))
+		.sort((a, b) => a.epochsLeft - b.epochsLeft);
+}
+
+function disputeText(deadlines: readonly number[]): string {
+	if (deadlines.length === 0) return '';
+	return `Somebody has disputed an invalid proof of deadline ${deadlines.join(', ')}, and the miner was fined. `;
 }
 
 function terminationText({ faulty, termination }: Faults): string {

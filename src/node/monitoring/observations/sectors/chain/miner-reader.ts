@@ -17,6 +17,7 @@ import { requireKnownProofType } from '../../../../../domain/proof.ts';
 import type { Chain } from '../../../../../ports/chain.ts';
 import { deadlineAfter } from '../../../../proving/chain/due-deadlines.ts';
 import type { DeadlineTimes, MinerState } from '../api.ts';
+import { disputedPartitions } from './disputes.ts';
 
 /** Deadlines and partitions that are read again per epoch, besides the open and just closed deadlines. */
 const HEALTH_DEADLINES_PER_EPOCH = 6;
@@ -30,6 +31,9 @@ interface Reading {
 	 */
 	readonly cronEpoch: number;
 	readonly partitions: readonly PartitionState[];
+	readonly lastClose: number;
+	/** The partitions that were disputed since that close. Undefined if the full node could not tell. */
+	readonly disputed: readonly number[] | undefined;
 }
 
 export class MinerReader {
@@ -77,16 +81,22 @@ export class MinerReader {
 			const isDue = fresh || hasLostPower || predatesClose || index === current.index || oldest.has(index);
 			if (!isDue) continue;
 			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
-			this.#readings.delete(index);
 			// Callers detect a change by the array's identity, so an unchanged deadline keeps its array.
 			const kept = previous && isSamePartitions(previous.partitions, partitions) ? previous.partitions : partitions;
-			this.#readings.set(index, { at: head, cronEpoch: this.#cronEpoch, partitions: kept });
+			const lastClose = close - provingPeriod;
+			const known = kept === previous?.partitions && lastClose === previous.lastClose ? previous.disputed : undefined;
+			const window = { miner, deadline: deadlineIndex(index), close: lastClose, partitions };
+			const read = known ?? (await disputedPartitions(chain, window, head).catch(expected));
+			const disputed = read instanceof Error ? undefined : read;
+			this.#readings.delete(index);
+			this.#readings.set(index, { at: head, cronEpoch: this.#cronEpoch, partitions: kept, lastClose, disputed });
 		}
 
 		const posts = this.#readings.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
 		const deadlines = times.map((time) => ({
 			...time,
 			partitions: this.#readings.get(time.index)?.partitions ?? [],
+			disputed: this.#readings.get(time.index)?.disputed,
 			// A deadline that closed in a null round still lists its proofs, so only those of the open deadline count.
 			proven: (time.index === current.index ? posts[time.index]?.postSubmissions : undefined) ?? Bitfield.empty,
 		}));

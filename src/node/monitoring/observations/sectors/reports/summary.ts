@@ -19,7 +19,7 @@ export function summarize(
 	extras: Pick<MinerSummary, 'precheck' | 'qualityAdjustedBytes'>,
 ): MinerSummary {
 	const deadlines = all.map(
-		({ partitions, proven, ...times }): DeadlineSummary => ({
+		({ partitions, proven, disputed: _disputed, ...times }): DeadlineSummary => ({
 			...times,
 			partitions: partitions.length,
 			duePartitions: partitions.filter(hasSectorsToProve).length,

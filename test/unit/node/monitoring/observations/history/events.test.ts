@@ -33,9 +33,9 @@ async function open(store = new MemoryStore(), names = ['a', 'b']) {
 }
 
 test('an incident that has ended and a recovery show in the history, also after a restart', async () => {
-	const { store, clock, sources } = await open();
+	const { store, clock, sources, events: log } = await open();
 	const hub = { emit: (type, facts) => sources.onEvent({ type, facts, wallMs: clock.wallMs() }) };
-	const journal = new Journal({ log: silentLog, hub });
+	const journal = new Journal({ log: silentLog, hub, clock, store }, log);
 	for (const count of [19, 3]) {
 		journal.update(
 			incidentsOf([{ code: 'sectors-faulty', subject: 'f01000', facts: { miner: 'f01000', count } }], 'a', String, 0),
@@ -56,6 +56,35 @@ test('an incident that has ended and a recovery show in the history, also after 
 	);
 	assert.equal(events.list().length, 2);
 	assert.deepEqual(events.list({ miner: 'f01001' }), []);
+});
+
+test('an open incident keeps its start through a restart, and ends at its last sighting if it stays away', async () => {
+	const { store, clock, events } = await open();
+	const run = async () => {
+		const journal = new Journal({ log: silentLog, hub: { emit() {} }, clock, store }, events);
+		await journal.load();
+		return journal;
+	};
+	const alarm = { code: 'fee-debt', subject: 'f01000', facts: { miner: 'f01000', reason: '', advice: '' } };
+	const incidents = incidentsOf([alarm], 'a', String, 0);
+	const first = await run();
+	first.update(incidents);
+	clock.advance(60_000);
+	await first.save();
+	clock.advance(3_600_000);
+	assert.deepEqual((await run()).earlierStarts(), [{ id: incidents[0].id, sinceWallMs: 0 }]);
+	clock.advance(1);
+	const late = await run();
+	assert.deepEqual(late.earlierStarts(), []);
+	for (const [waitMs, ended] of [
+		[600_000, []],
+		[1, [[0, 60_000]]],
+	]) {
+		clock.advance(waitMs);
+		late.update([]);
+		assert.deepEqual(spans(events), ended);
+		assert.equal(events.all().length, 1);
+	}
 });
 
 test('a message that failed on chain shows once, and one that the mpool refused does not', async () => {

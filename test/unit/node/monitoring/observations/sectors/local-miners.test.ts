@@ -88,6 +88,20 @@ test('the fix for new faults with good files checks those, and also leads to the
 	assert.match(await fixAfter(60), /`poster-node sectors --no-holder`.*check --miner f01000 --deadline 0 --faulty/);
 });
 
+test('faults that come one after the other get the nearest cutoff, and a fix for every deadline', async () => {
+	const deadlines = { 0: [partition([10])], 1: [partition([11])], 2: [partition([12])] };
+	const miners = localMiners(deadlines, [holder('s1', a)]);
+	await miners.pass(10);
+	let alarms = [];
+	for (const index of [0, 1, 2]) {
+		deadlines[index] = [partition([10 + index], [10 + index])];
+		alarms = await miners.pass(60);
+	}
+	const [{ fix, detail }] = incidentsOf(alarms, 'chain', String, 0);
+	assert.match(detail, /next cutoff for recoveries, that of deadline 0,/);
+	assert.match(fix, /--deadline 0 --faulty.*the other deadlines: 1, 2\./);
+});
+
 test('one query returns the faulty sectors of all deadlines', async () => {
 	const miners = localMiners({ 1: [partition([1]), partition([2, 3], [3])], 5: [partition([4], [4])] });
 	await miners.pass(1);
