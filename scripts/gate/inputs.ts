@@ -57,7 +57,9 @@ export function hashInputs(stage: Stage & Inputs, root = REPOSITORY): string | u
 	const files = inputsOf(stage, root).toSorted();
 	if (files.length === 0) return undefined;
 	const rust = spawnSync('rustc', ['--version'], { encoding: 'utf8' }).stdout;
-	const variables = Object.entries(process.env).filter(([name]) => TEST_VARIABLE.test(name));
+	const variables = Object.keys(process.env)
+		.filter((name) => TEST_VARIABLE.test(name))
+		.map((name) => `${name}=${process.env[name]}`);
 	const digest = createHash('sha256').update(JSON.stringify([process.version, rust, variables.sort()]));
 	for (const file of files) {
 		digest.update(JSON.stringify([file, statOf(root, file)?.mode, hash('sha256', readFileSync(join(root, file)))]));
