@@ -29,7 +29,7 @@ export const [OPEN, CLOSE] = [20, 80];
 /** A deadline has this many partitions for each prover. They are also one batch of lotus-miner or Damocles. */
 export const PARTITIONS_PER_PROVER = 3;
 /** The time of one proof in the mesh. With `in-margin`, the last one ends inside the safety margin. */
-export const PROOF_EPOCHS = { easy: 4, medium: 10, tight: 22, 'in-margin': 24, overloaded: 30 };
+const PROOF_EPOCHS = { easy: 4, medium: 10, tight: 22, 'in-margin': 24, overloaded: 30 };
 /** When the miner software's own prover ends a deadline. A slow one ends after standby's usual time. */
 export const OWN_END_EPOCH = { 'own-fast': 26, 'own-slow': 64, 'own-too-slow': 90 };
 
@@ -69,6 +69,15 @@ export function cellOf(name: string): Cell | undefined {
 		if (!values.includes(cell[key])) return undefined;
 	}
 	return nameOf(cell) === name ? cell : undefined;
+}
+
+/**
+ * Attached lotus-miner and Damocles ask for one batch at a time, so two provers need four rounds instead of three. Their
+ * proofs are shorter by as much, which gives a load the same end in every cell.
+ */
+export function proofEpochsOf({ step, program, load, provers }: Cell): number {
+	const hasFourRounds = STEPS[step].mode === 'watch' && program !== 'curio' && provers !== undefined;
+	return PROOF_EPOCHS[load] * (hasFourRounds ? 3 / 4 : 1);
 }
 
 /** When the mesh would have the last proof if nothing failed. Attached software asks for them at its own time. */

@@ -1,5 +1,5 @@
 /**
- * Lists the cells of the table: one for each step, failure and moment, and two short lists.
+ * Lists the cells of the table: one for each step, failure and moment, and three short lists.
  *
  * A cell's circumstances are drawn from a hash of its step, failure and moment, so a new step or failure renames no other
  * cell. cells.test.ts checks that the table has each pair of values.
@@ -34,6 +34,12 @@ const FOUND_CELLS = [
 	'taken-over/full-node-limits-all/-3/random-429/lotus/easy',
 	'taken-over/full-node-limits-all/-3/rate-429/lotus/easy/fallback-refuses-token',
 	'taken-over/full-node-limits-all/-3/rate-503/lotus/easy',
+];
+
+/** Each of these shows a loss that the manual admits. */
+const ADMITTED_CELLS = [
+	'sending-first/submitter-dies/22/sole-submitter/lotus/medium/own-slow/two-provers',
+	'taken-over/submitter-dies/20/sole-submitter/lotus/easy',
 ];
 
 /** These have the pairs of values that the draw misses. */
@@ -94,5 +100,5 @@ export function allCells(): string[] {
 			.filter((failure) => canFail(step, failure))
 			.flatMap((failure) => MOMENTS.flatMap((moment) => draw(step, failure, moment) ?? [])),
 	);
-	return [...new Set([...FOUND_CELLS, ...PAIR_CELLS, ...drawn.map(nameOf)])];
+	return [...new Set([...FOUND_CELLS, ...ADMITTED_CELLS, ...PAIR_CELLS, ...drawn.map(nameOf)])];
 }

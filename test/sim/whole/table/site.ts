@@ -4,7 +4,7 @@
  */
 import { type Layout, type MachineLayout, range } from '../layout.ts';
 import { EPOCH_MS } from '../operator/draw.ts';
-import { type Cell, PARTITIONS_PER_PROVER, PROOF_EPOCHS } from './cell.ts';
+import { type Cell, PARTITIONS_PER_PROVER, proofEpochsOf } from './cell.ts';
 import { FAILURES } from './failures.ts';
 import { STEPS } from './steps.ts';
 
@@ -26,9 +26,9 @@ export function layoutOf(cell: Cell): Layout {
 		caller: cell.program,
 		miners: [{ id: MINER, mode, partitionSectors, deadlines }],
 		machines: machinesOf(cell, provers, Object.values(deadlines).flat()),
-		proveMs: PROOF_EPOCHS[cell.load] * EPOCH_MS,
+		proveMs: proofEpochsOf(cell) * EPOCH_MS,
 		pollMs: 1_000,
-		startEpoch: CHALLENGE - SETTLE_EPOCHS - PROOF_EPOCHS[cell.load] - epochs,
+		startEpoch: CHALLENGE - SETTLE_EPOCHS - Math.ceil(proofEpochsOf(cell)) - epochs,
 	};
 }
 
