@@ -1,9 +1,8 @@
 /**
  * In standby mode, both the mesh and the miner software prove a partition, and the chain keeps only the first proof. So
- * it matters when the mesh sends. `standbyEpoch` in the core chooses one of three turns, and can end the last one's
- * wait earlier.
+ * it matters when the mesh sends. `standbyEpoch` in the core chooses one of three turns.
  *
- * Example: a deadline opens at epoch 100 and closes at 160. By default, the turns begin at 101, 140 and 157.
+ * Example: a deadline opens at epoch 100 and closes at 160. By default, the turns begin at 101, at 140, and by 157.
  */
 import { CHAIN_TIMING } from './chain-timing.ts';
 import { limits } from './limits.ts';
@@ -38,8 +37,31 @@ export function standbyEpochsOf(setting: MinerMode, old: OldWindowPost['state'] 
 export function standbySendEpoch(
 	{ open, close }: { readonly open: number; readonly close: number },
 	beforeCloseEpochs: number,
-	turn: StandbyTurn,
+	turn: Exclude<StandbyTurn, 'last'>,
 ): number {
-	if (turn === 'first') return open + 1;
-	return close - (turn === 'usual' ? beforeCloseEpochs : limits.lastEpochs);
+	return turn === 'first' ? open + 1 : close - beforeCloseEpochs;
+}
+
+/** A cautious count of the calls that one message waits for. Each also waits for those of the message before it. */
+const CALLS_PER_MESSAGE = 6;
+/** A cautious rate for one sender whose full node answers at once. */
+const MESSAGES_PER_EPOCH = 8;
+
+interface FullNodePace {
+	readonly isSlow?: boolean;
+	readonly answerMs?: number;
+}
+
+/** How many epochs before the close the first of these messages must start, so that the last one still lands. */
+export function sendingEpochs({ isSlow, answerMs = 0 }: FullNodePace, messages: number): number {
+	const measured = Math.max((CALLS_PER_MESSAGE * answerMs) / CHAIN_TIMING.epochMs, 1 / MESSAGES_PER_EPOCH);
+	// A degraded full node may answer quickly, and lose its time on refused calls.
+	const each = isSlow ? limits.slowMessageEpochs : Math.min(measured, limits.slowMessageEpochs);
+	return limits.lastEpochs + Math.floor(each * messages);
+}
+
+/** The `--before-close` that a deadline needs at least. On a degraded full node, that includes the time for repeats. */
+export function leastStandbyEpochs(pace: FullNodePace, partitions: number): number {
+	const repeatEpochs = pace.isSlow ? limits.hurryEpochs - limits.lastEpochs : 0;
+	return Math.min(sendingEpochs(pace, partitions) + repeatEpochs, CHAIN_TIMING.challengeWindow - 1);
 }

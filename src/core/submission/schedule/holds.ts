@@ -1,6 +1,6 @@
 /**
  * A proof that skips sectors is held in the hope of a better one (proofs/skips.ts). This file ends that wait early if
- * fees make it dangerous, or if standby must land the proof before the miner software lands a worse one.
+ * fees or the time of its messages make it dangerous, or if standby must land the proof before a worse one.
  *
  * Invariant: a proof is held only while the fee limit and the balance would pay twice the present price for it.
  *
@@ -9,24 +9,28 @@
  */
 
 import { findShortfall } from '../../../domain/fees.ts';
+import { epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ChainView } from '../../api.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { awaitedSkips, type Hold, hasManySkips, holdOf } from '../../proofs/index.ts';
+import { isEpochReached } from '../../runtime/index.ts';
 import { gasAtStake } from '../content/fallback.ts';
 import { firstSeen, pendingMessages } from '../messages.ts';
 import type { Uses } from '../state.ts';
-import { goesFirst, type StandbyContext, standbyEpoch } from './modes.ts';
+import { goesFirst, latestStart, type StandbyContext, standbyEpoch } from './modes.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
 export function currentHold(state: StandbyContext, view: ChainView | undefined, partition: Partition): Hold | null {
 	const isSlow = view !== undefined && isLandingSlow(state, view);
-	const hold = holdOf(state, partition, isSlow, standbyEpoch(state, partition, view));
+	const modeEpoch = standbyEpoch(state, partition, view);
+	const hold = holdOf(state, partition, isSlow, modeEpoch);
 	if (hold === null || view === undefined) return hold;
 	// Waiting for a few sectors could cost the hundreds that the software skips. A proof with many skips is still held:
 	// we do not know when the software has read the sectors, so its proof may be the better one.
 	if (goesFirst(state, partition, view) && !hasManySkips(partition, awaitedSkips(state, partition))) return null;
-	return isPriceEscaping(state, view, partition) ? null : hold;
+	const until = epoch(Math.min(hold.until, Math.max(modeEpoch, latestStart(state, partition, view))));
+	return isEpochReached(state, until) || isPriceEscaping(state, view, partition) ? null : { ...hold, until };
 }
 
 /**

@@ -7,6 +7,7 @@ import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../../domain/message.ts';
+import { leastStandbyEpochs } from '../../../domain/standby.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { LastingError } from '../../../ports/lasting-error.ts';
@@ -36,15 +37,18 @@ export class PendingPosts {
 	 * `sharedMpool` is the mpool that all miners share, unless that read failed.
 	 */
 	async read(
-		{ miner, epoch, challenges, isSlow }: ChainView,
+		view: ChainView,
 		beforeCloseEpochs: number,
 		head: TipSet,
 		sharedMpool?: readonly SignedMessage[],
 	): Promise<Bitfield | undefined> {
+		const { miner, epoch, challenges, isSlow } = view;
 		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
-		// On a slow full node, standby may begin sooner, and its newest view may be several epochs old.
-		if (open === undefined || (!isSlow && epoch < open.challenge.close - beforeCloseEpochs - 1)) return undefined;
+		if (open === undefined) return undefined;
 		const { close } = open.challenge;
+		const sendEpoch = close - Math.max(beforeCloseEpochs, leastStandbyEpochs(view, open.due.length));
+		// On a slow full node, the newest view may be several epochs old.
+		if (!isSlow && epoch < sendEpoch - 1) return undefined;
 		try {
 			const messages = sharedMpool ?? (await this.#chain.pending([minerAddress(miner)]));
 			const pending = Bitfield.of((await proofsInMpool(this.#chain, messages, open.challenge, head)).keys());

@@ -219,3 +219,32 @@ test('a proof that may lack many healthy sectors does not go first', () => {
 	bench.prove(0, Bitfield.of([1]));
 	assert.deepEqual(of(see(bench, close - limits.lastEpochs - 1, view), 'prepare'), []);
 });
+
+/** The epochs before the close at which a partition is first prepared. The first one skips so many of its 200 sectors. */
+function firstStart(skips: number, change, proven = [0, 1]): number | undefined {
+	const bench = new SubmitBench();
+	for (const partition of proven) bench.prove(partition, Bitfield.of(partition === 0 ? [1, 2, 3].slice(0, skips) : []));
+	for (const partition of bench.state.partitions.values()) partition.item = { ...partition.item, sectorCount: 200 };
+	for (let epoch = NOW; epoch < close; epoch++)
+		if (of(see(bench, epoch, change), 'prepare').length > 0) return close - epoch;
+}
+
+test('a batch that lacks a few sectors goes at the usual time, and one that lacks more goes last', () => {
+	assert.deepEqual([firstStart(2, software(3)), firstStart(3, software(3))], [15, limits.lastEpochs]);
+});
+
+test('a few sectors wait longer only for software that has been so late within the last day', () => {
+	const starts = [40, 19, 18, 10, 1].map((marginEpochs) => firstStart(2, software(3, { marginEpochs })));
+	assert.deepEqual(starts, [15, 15, 14, 6, limits.lastEpochs]);
+});
+
+test("an active miner's batch waits beyond the safety margin only for software that has landed within the last day", () => {
+	const start = (more) =>
+		firstStart(0, { ...software(3, more), oldWindowPost: 'may-send', mode: { mode: 'active' } }, [0]);
+	assert.deepEqual([start({}), start({ marginEpochs: 50 })], [limits.marginEpochs, limits.lastEpochs]);
+});
+
+test('the last turn leaves each message the time that the full node needs for it', () => {
+	const starts = [100, 2_500, 5_000, 60_000].map((answerMs) => firstStart(3, { ...software(3), answerMs }));
+	assert.deepEqual(starts, [3, 4, 5, 7]);
+});

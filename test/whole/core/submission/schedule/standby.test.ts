@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, range } from '../../../../sim/whole/layout.ts';
+import { rememberLandings } from '../../../../sim/whole/operator/proof-times.ts';
 import { epochsOf, incidentsOf, metricOf, TIMING } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { complete } from '../../../../sim/whole/steps/monitored.ts';
 import { World } from '../../../../sim/whole/world.ts';
@@ -20,6 +21,7 @@ async function standBy(
 	unread: number[],
 	softwareEpochs: number,
 	partitionSectors = 2,
+	wasAsSlow = false,
 ): Promise<World> {
 	const sectors = range(partitionSectors * partitions);
 	const read = sectors.filter((sector) => !unread.includes(sector));
@@ -34,6 +36,7 @@ async function standBy(
 		],
 	});
 	world.machine('one').hardware.proveMs = TIMING.epochMs;
+	if (wasAsSlow) await rememberLandings(world, softwareEpochs);
 	await world.machine('one').start();
 	return world;
 }
@@ -136,13 +139,18 @@ test('a proof that goes first is not held for a few missing sectors', async () =
 	assert.deepEqual(world.chain.faults(MINER), [0]);
 });
 
-test('a slow lotus-miner keeps a few sectors that only the mesh cannot read', async () => {
-	using world = await standBy('lotus', 1, [], 70, 100);
-	world.machine('one').disks[0].write(MINER, [0], 'denied');
-	world.callers[0].ownsFiles = true;
-	await world.runTo(close - 3);
-	assert.deepEqual([postedOf(world), world.chain.faults(MINER)], [[0], []]);
-});
+for (const [what, wasAsSlow, faults] of [
+	['keeps a sector that only the mesh cannot read, if it was as slow yesterday', true, []],
+	['does not keep a proof waiting for one sector, if it has never been so slow', false, [0]],
+] as const) {
+	test(`a slow lotus-miner ${what}`, async () => {
+		using world = await standBy('lotus', 1, [], 70, 100, wasAsSlow);
+		world.machine('one').disks[0].write(MINER, [0], 'denied');
+		world.callers[0].ownsFiles = true;
+		await world.runTo(close - 3);
+		assert.deepEqual([postedOf(world), world.chain.faults(MINER)], [[0], faults]);
+	});
+}
 
 // lotus-miner sends partitions 0 to 2 in one message, and 3 in another. The mesh cannot read `denied`, and lotus-miner
 // skips `skipped` for a reason that no probe shows.

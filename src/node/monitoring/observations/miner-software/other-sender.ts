@@ -1,0 +1,60 @@
+/**
+ * Remembers the proofs of a miner that the mesh did not send. They show that another program sends, whatever its
+ * settings say (old-window-post.ts), and how late it can be (core/submission/schedule/modes.ts). Each chain node takes
+ * them from its history, and publishes a note for the other members.
+ *
+ * Invariant: a proof of the other program shows that it sends, but a proof of the mesh never shows that it has stopped.
+ * The mesh may simply have been first. So a landing counts for a week.
+ *
+ * Example: lotus-miner lands the deadline that closes at epoch 160 in epoch 145. The note has `close: 160` for a week,
+ * and `marginEpochs: 15` for a day.
+ */
+import { z } from 'zod';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { PROVING_PERIOD_EPOCHS } from '../../../../domain/chain-timing.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
+import type { HistoryRow } from '../history/row.ts';
+import { noteType } from './miner-notes.ts';
+
+const MEMORY_EPOCHS = 7 * PROVING_PERIOD_EPOCHS;
+
+const OtherSender = z.object({
+	/** The close of the last deadline in which the other program has landed a proof. */
+	close: z.int().optional(),
+	/** The fewest epochs that it has left before a close within the last day. */
+	marginEpochs: z.int().optional(),
+	/** The mesh has landed a deadline since `close`. */
+	isMeshLatest: z.boolean(),
+});
+export type OtherSender = z.infer<typeof OtherSender>;
+
+/** A dead member cannot forget a landing, so its note expires. */
+export const OTHER_SENDERS: ValueType<OtherSender> = {
+	...noteType('other-sender', OtherSender),
+	epochs: limits.retentionEpochs,
+};
+
+export function otherSenderNotes(values: Pick<SharedValues, 'list'>, miner: ActorId): OtherSender[] {
+	return values.list(OTHER_SENDERS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+}
+
+/** Reads the rows once, and answers for any miner. */
+export function landingsIn(rows: readonly HistoryRow[], epoch: number): (miner: ActorId) => OtherSender {
+	const recent = rows.filter(({ kind, close }) => kind === 'post' && close > epoch - MEMORY_EPOCHS);
+	const byMiner = Map.groupBy(recent, ({ miner }) => miner);
+	return (miner) => {
+		const ofMiner = byMiner.get(minerAddress(miner)) ?? [];
+		// A `posted` row has a margin only if a node saw the proof land, and knew no message of the mesh for it.
+		const others = ofMiner.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
+		const lastClose = others.reduce((last, { close }) => Math.max(last, close), -Infinity);
+		// A proof that an outage has delayed says nothing about the usual time.
+		const usual = others.filter(({ close, isAfterOutage }) => close > epoch - PROVING_PERIOD_EPOCHS && !isAfterOutage);
+		return {
+			...(others.length > 0 && { close: lastClose }),
+			...(usual.length > 0 && { marginEpochs: Math.min(...usual.flatMap((row) => row.marginEpochs ?? [])) }),
+			isMeshLatest: ofMiner.some(({ outcome, close }) => outcome === 'landed' && close > lastClose),
+		};
+	};
+}

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { landingsIn } from '../../../../../../src/node/monitoring/observations/miner-software/other-sender.ts';
+
+const DAY = 2880;
+const NOW = 10 * DAY;
+const row = (age: number, outcome: string, marginEpochs: number | null, more = {}) => ({
+	...{ kind: 'post', miner: 'f01000', close: NOW - age, outcome, marginEpochs },
+	...more,
+});
+const noteOf = (...rows) => landingsIn(rows, NOW)(1000);
+
+test("another program's landing counts for a week, and its margin for a day", () => {
+	assert.deepEqual(
+		[DAY - 1, DAY, 7 * DAY - 1, 7 * DAY]
+			.map((age) => noteOf(row(age, 'posted', 15)))
+			.map((one) => [one.close, one.marginEpochs]),
+		[
+			[NOW - DAY + 1, 15],
+			[NOW - DAY, undefined],
+			[NOW - 7 * DAY + 1, undefined],
+			[undefined, undefined],
+		],
+	);
+});
+
+test('the margin is that of the latest proof which no outage has delayed', () => {
+	const rows = [row(60, 'posted', 40), row(120, 'posted', 15), row(180, 'posted', 2, { isAfterOutage: true })];
+	assert.equal(noteOf(...rows).marginEpochs, 15);
+});
+
+test('a proof that may be ours, or is for another miner, shows no other sender', () => {
+	const rows = [row(60, 'posted', null), row(60, 'landed', 9), row(60, 'posted', 9, { miner: 'f01001' })];
+	assert.deepEqual(noteOf(...rows), { isMeshLatest: true });
+});
+
+test('the mesh is the latest sender only with a later deadline than the other program', () => {
+	const isLatest = (age: number) => noteOf(row(60, 'posted', 40), row(age, 'landed', 50)).isMeshLatest;
+	assert.deepEqual([120, 60, 0].map(isLatest), [false, false, true]);
+});
