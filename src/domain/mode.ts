@@ -22,16 +22,26 @@ export type MinerMode = (
 	readonly earlierEpochs?: number | undefined;
 };
 
-/** Whether the miner software may still send a miner's WindowPoSt. Without a [[miner_software]] entry, it is `unrecorded`. */
+/**
+ * Whether the miner software may still send a miner's WindowPoSt. It is `unrecorded` if the miner has no
+ * [[miner_software]] entry, and the mesh has not seen another program land its proofs.
+ */
 export interface OldWindowPost {
 	readonly state: 'may-send' | 'off' | 'unrecorded';
 	/** With `may-send`: why it does not count as off, and what to do about that. */
 	readonly missing?: string;
+	/** Set if the mesh has landed the latest proofs, and nothing shows that the software would send the next. */
+	readonly isUnseen?: true;
 }
 
-/** True if the miner is active while its software may still send. A rescue is no change-over, because it must not wait. */
-export function isChangeOver(setting: MinerMode, old: OldWindowPost['state'] | undefined): boolean {
-	return setting.mode === 'active' && setting.rescuedFrom === undefined && old === 'may-send';
+/** True if the miner software may land proofs, and with them its skips. The core, the verdict and the plans all ask this. */
+export function softwareMaySend(mode: MinerMode['mode'], old: OldWindowPost['state'] | undefined): boolean {
+	return mode !== 'active' || old === 'may-send';
+}
+
+/** True if the miner is active while its software may still send. So is a rescued one, because its software may return. */
+export function isChangeOver({ mode }: MinerMode, old: OldWindowPost['state'] | undefined): boolean {
+	return mode === 'active' && softwareMaySend(mode, old);
 }
 
 /** True for the modes in which only another system submits. They need no sender. */

@@ -5,6 +5,7 @@
  *
  * Invariant: the WindowPoSt counts as off only on evidence from the running process. A refused token, a cordon, or a
  * file that the process may not have read is none. The last evidence holds while that process or our node is down.
+ * Without an entry, the software counts as sending if the mesh has seen its proofs land (other-sender.ts).
  *
  * Example: the operator sets DisableWindowPoSt in lotus-miner's config.toml. The state stays `may-send` until
  * lotus-miner has started after that edit.
@@ -19,10 +20,14 @@ import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
+import { otherSenderNotes } from './other-sender.ts';
 import { MACHINES, type SharedMachine } from './probes/machines.ts';
 import { machineKey } from './skips/skipped-stores.ts';
 
 type Values = Pick<SharedValues, 'list'>;
+
+const NO_ENTRY =
+	'Another program has landed proofs of this miner. Add its [[miner_software]] entry, so that the mesh can check its WindowPoSt.';
 
 /** For the proving path, which an error of monitoring must not stop. After one, the software counts as still sending. */
 export function oldWindowPostLookup(
@@ -40,6 +45,22 @@ export function oldWindowPostLookup(
 
 /** It uses only what the members publish, so they all agree. */
 export function oldWindowPostOf(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
+	const settings = bySettings(values, members, miner);
+	const notes = otherSenderNotes(values, miner);
+	const isUnseen = notes.some(({ isMeshLatest }) => isMeshLatest) && !isKnownOn(values, members, miner);
+	const missing =
+		settings.state === 'unrecorded' && notes.some(({ close }) => close !== undefined) ? NO_ENTRY : settings.missing;
+	return { ...settings, ...(missing && { state: 'may-send', missing }), ...(isUnseen && { isUnseen }) };
+}
+
+/** True if the program's config, or one of its machines, says that its WindowPoSt is on. */
+export function isKnownOn(values: Values, members: readonly Member[], miner: ActorId): boolean {
+	if (findSoftware(members, setupsIn(values), miner).setup.isOff === false) return true;
+	const clusters = values.list(MACHINES).flatMap(({ value }) => value.filter(({ miners }) => miners.includes(miner)));
+	return clusters.some(({ machines }) => machines.some(({ isOff }) => isOff === false));
+}
+
+function bySettings(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
 	const entries = members.flatMap(({ profile }) => profile?.software ?? []);
 	const recorded = new Set(entries.flatMap(({ program, miners }) => (miners.includes(miner) ? program : [])));
 	const missingFor = (kind: ProgramKind): string | undefined =>

@@ -4,10 +4,10 @@
  * them from its history, and publishes a note for the other members.
  *
  * Invariant: a proof of the other program shows that it sends, but a proof of the mesh never shows that it has stopped.
- * The mesh may simply have been first. So a landing counts for a week.
+ * The mesh may simply have been first. So a landing counts for as long as the history has it.
  *
- * Example: lotus-miner lands the deadline that closes at epoch 160 in epoch 145. The note has `close: 160` for a week,
- * and `marginEpochs: 15` for a day.
+ * Example: lotus-miner lands the deadline that closes at epoch 160 in epoch 145. The note has `close: 160`, and for a
+ * day also `marginEpochs: 15`.
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -17,8 +17,6 @@ import { limits } from '../../../../domain/limits.ts';
 import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
 import type { HistoryRow } from '../history/row.ts';
 import { noteType } from './miner-notes.ts';
-
-const MEMORY_EPOCHS = 7 * PROVING_PERIOD_EPOCHS;
 
 const OtherSender = z.object({
 	/** The close of the last deadline in which the other program has landed a proof. */
@@ -42,8 +40,8 @@ export function otherSenderNotes(values: Pick<SharedValues, 'list'>, miner: Acto
 
 /** Reads the rows once, and answers for any miner. */
 export function landingsIn(rows: readonly HistoryRow[], epoch: number): (miner: ActorId) => OtherSender {
-	const recent = rows.filter(({ kind, close }) => kind === 'post' && close > epoch - MEMORY_EPOCHS);
-	const byMiner = Map.groupBy(recent, ({ miner }) => miner);
+	const posts = rows.filter(({ kind }) => kind === 'post');
+	const byMiner = Map.groupBy(posts, ({ miner }) => miner);
 	return (miner) => {
 		const ofMiner = byMiner.get(minerAddress(miner)) ?? [];
 		// A `posted` row has a margin only if a node saw the proof land, and knew no message of the mesh for it.

@@ -3,7 +3,7 @@
  */
 
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
-import type { MinerMode, OldWindowPost } from '../../../../domain/mode.ts';
+import { type MinerMode, type OldWindowPost, softwareMaySend } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
@@ -64,7 +64,7 @@ export function isSubmitting(situation: Situation, miner: ActorId): boolean {
 
 /** True if the miner software may land proofs, and with them its skips. In active mode that lasts until a take-over ends. */
 export function softwareSends(situation: Situation, miner: ActorId): boolean {
-	return situation.modeOf(miner) !== 'active' || situation.oldWindowPost(miner) === 'may-send';
+	return softwareMaySend(situation.modeOf(miner), situation.oldWindowPost(miner));
 }
 
 /** True if no chain node follows the miner, so the mesh knows neither its deadlines nor its sectors. */

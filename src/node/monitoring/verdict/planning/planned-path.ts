@@ -20,7 +20,7 @@ import { type ProvingSoftware, startEpochsOf } from '../../observations/miner-so
 import { softwareOf } from '../miner-software.ts';
 import type { Check } from '../path/checks.ts';
 import { MinerPath } from '../path/miner-path.ts';
-import { isSubmitting, type Situation } from '../path/situation.ts';
+import { isSubmitting, type Situation, softwareSends } from '../path/situation.ts';
 
 import { signersOf } from '../signers.ts';
 import { type Absence, NO_ABSENCE } from './absence.ts';
@@ -57,15 +57,14 @@ export class PlannedPath extends MinerPath {
 	}
 
 	/**
-	 * True if the miner software may send proofs during the absence, or right after it. Planned work needs evidence
-	 * that its WindowPoSt is off. Even that is not enough if the operator asks to restart the software itself, and it
-	 * cannot start safely. The way back begins with such a restart.
+	 * True if the miner software may send proofs during the absence, or right after it. Even after a take-over it
+	 * may, if the operator asks to restart it and it cannot start safely. The way back begins with such a restart.
 	 */
 	softwareMaySend(): boolean {
 		const { situation, miner, absence } = this;
 		const { losesAllProvers, isStopped } = absence.software(miner);
 		const isUnsafeRestart = absence.members.length === 0 && losesAllProvers && !isStopped;
-		return situation.modeOf(miner) !== 'active' || situation.oldWindowPost(miner) !== 'off' || isUnsafeRestart;
+		return softwareSends(situation, miner) || isUnsafeRestart;
 	}
 
 	usesSlots(): boolean {

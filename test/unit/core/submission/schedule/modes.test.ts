@@ -154,12 +154,16 @@ test('after a gap in our own probes, only a whole batch goes first', () => {
 	assert.deepEqual([submitter([0])(NOW, unwatched), submitter([0, 1])(NOW, unwatched)], [[], [0]]);
 });
 
-test('a change-over waits for the whole batch, and a rescue or a finished take-over does not', () => {
+test('a change-over and a rescue wait for the whole batch, and a finished take-over does not', () => {
 	const active = (oldWindowPost, more = {}) => ({ ...software(3), oldWindowPost, mode: { mode: 'active', ...more } });
-	assert.deepEqual(submitter([0, 1])(NOW, active('may-send')), [0]);
-	assert.deepEqual(submitter([0])(NOW, active('may-send')), []);
-	for (const view of [active('may-send', { rescuedFrom: 'shadow' }), active('off'), active('unrecorded')])
-		assert.deepEqual(submitter([0])(NOW, view), [0]);
+	for (const view of [active('may-send'), active('may-send', { rescuedFrom: 'shadow' })])
+		assert.deepEqual([submitter([0])(NOW, view), submitter([0, 1])(NOW, view)], [[], [0]]);
+	for (const view of [active('off'), active('unrecorded')]) assert.deepEqual(submitter([0])(NOW, view), [0]);
+});
+
+test('only a rescue overtakes a message in the mpool at once', () => {
+	const pending = (more) => ({ ...standby([0, 1]), oldWindowPost: 'may-send', mode: { mode: 'active', ...more } });
+	assert.deepEqual([submitter()(NOW, pending({})), submitter()(NOW, pending({ rescuedFrom: 'shadow' }))], [[], [0]]);
 });
 
 test('an unproven neighbour holds a proof back, unless the mesh will prove it in time and can read it', () => {

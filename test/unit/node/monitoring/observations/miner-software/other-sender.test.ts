@@ -10,18 +10,12 @@ const row = (age: number, outcome: string, marginEpochs: number | null, more = {
 });
 const noteOf = (...rows) => landingsIn(rows, NOW)(1000);
 
-test("another program's landing counts for a week, and its margin for a day", () => {
-	assert.deepEqual(
-		[DAY - 1, DAY, 7 * DAY - 1, 7 * DAY]
-			.map((age) => noteOf(row(age, 'posted', 15)))
-			.map((one) => [one.close, one.marginEpochs]),
-		[
-			[NOW - DAY + 1, 15],
-			[NOW - DAY, undefined],
-			[NOW - 7 * DAY + 1, undefined],
-			[undefined, undefined],
-		],
-	);
+test("another program's landing is remembered, and its margin counts for a day", () => {
+	const notes = [DAY - 1, DAY].map((age) => noteOf(row(age, 'posted', 15)));
+	assert.deepEqual(notes, [
+		{ close: NOW - DAY + 1, marginEpochs: 15, isMeshLatest: false },
+		{ close: NOW - DAY, isMeshLatest: false },
+	]);
 });
 
 test('the margin is that of the latest proof which no outage has delayed', () => {

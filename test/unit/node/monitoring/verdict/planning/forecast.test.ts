@@ -105,7 +105,8 @@ test('attached software gets its proofs only from the time at which it asks', ()
 test('a server with sectors in every deadline gets a window', async () => {
 	const active = situationOf([everyDeadline(1000), everyDeadline(2000, 30)], [prover('a', 2.5)]);
 	assert.deepEqual(await windowOf(takenOver(active), { node: 'store' }, 40), [5, 95]);
-	assert.deepEqual(await windowOf(active, { node: 'store' }, 1), [25, 29], 'unknown software may still send');
+	assert.deepEqual(await windowOf(active, { node: 'store' }, 40), [5, 95], 'no other sender was ever seen');
+	assert.deepEqual(await windowOf({ ...active, oldWindowPost: () => 'may-send' }, { node: 'store' }, 1), [25, 29]);
 	const watched = beside('lotus', situationOf([everyDeadline(1000)], []), { landing: 25 });
 	assert.deepEqual(await windowOf(watched, { node: 'store' }), [25, 59]);
 });
