@@ -1,6 +1,6 @@
 /** The file system calls for an operator's paths. Their arguments and results can pass between processes. */
 import type { Stats } from 'node:fs';
-import { access, lstat, mkdir, open, readdir, readFile, realpath, rm, stat, statfs } from 'node:fs/promises';
+import { access, lstat, mkdir, open, readdir, readFile, readlink, realpath, rm, stat, statfs } from 'node:fs/promises';
 
 export interface FileInfo extends Pick<Stats, 'size' | 'mode' | 'ino' | 'ctimeMs' | 'mtimeMs'> {
 	readonly kind: 'file' | 'directory' | 'other';
@@ -13,6 +13,7 @@ export const CALLS = {
 	access: (path: string, mode?: number) => access(path, mode),
 	readdir: (path: string) => readdir(path),
 	realpath: (path: string): Promise<string> => realpath(path),
+	readlink: (path: string): Promise<string> => readlink(path),
 	readFile: (path: string): Promise<Buffer> => readFile(path),
 	/** Creates the parents too. Only the node's user may enter a new folder. */
 	mkdir: (path: string) => mkdir(path, { recursive: true, mode: 0o700 }).then(() => undefined),

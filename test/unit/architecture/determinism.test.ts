@@ -15,7 +15,6 @@ const ALLOWED: Readonly<Record<string, string>> = {
 	'node/operations/dashboard/page/poll.ts': 'runs in the browser',
 	'node/operations/dashboard/server.ts': 'a secret',
 	'node/programs/curio/adapter/server.ts': 'opens a real port',
-	'node/programs/curio/discovery/hosts.ts': '`init`, before a node runs',
 	'node/programs/lotus-miner/adapter/registration.ts': 'a session id',
 	'node/programs/lotus-miner/adapter/rpc-server.ts': 'only a type',
 	'node/programs/lotus-miner/adapter/worker.ts': 'a session id',

@@ -21,6 +21,8 @@ export interface ApiAnswer {
 	readonly miners?: readonly ActorId[];
 	/** Changes with each start of its process. We only compare it, so a wrong clock does no harm. Absent if it does not tell. */
 	readonly session?: string | undefined;
+	/** Its address in `Program.listMachines`, which may differ from the one at which we reach it. */
+	readonly listedAs?: string | undefined;
 	/** Why it can do nothing at all. */
 	readonly problem?: Problem;
 	/** Why it makes no WindowPoSt, although it runs. */

@@ -44,6 +44,8 @@ export interface Program {
 	 * Absent if it has no such machines.
 	 */
 	readStores?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | null>;
+	/** Asks one machine for the `host:port` of all in its cluster. Undefined if it does not tell. */
+	listMachines?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | undefined>;
 	/** Why it cannot make this kind of proof without the mesh, if that is for lack of a worker. */
 	missingWorker?(setup: ProgramSetup, kind: 'window' | 'winning'): Problem | undefined;
 	/**

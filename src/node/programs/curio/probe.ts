@@ -10,7 +10,7 @@ import { withLogin } from './login.ts';
  * `StartupTime` serves as the machine's session, whose change shows a restart. A machine writes it before its API
  * listens, and again if its miners change (cmd/curio/tasks/tasks.go:499).
  */
-const Info = CurioInfo.omit({ HostPort: true }).extend({ StartupTime: z.object({ Time: z.string() }).optional() });
+const Info = CurioInfo.partial({ HostPort: true }).extend({ StartupTime: z.object({ Time: z.string() }).optional() });
 const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
 
 /** `Info` does nothing but read the machine's row, so it fails only without the database (curio cmd/curio/rpc/rpc.go:392). */
@@ -26,7 +26,14 @@ export const probeCurio: ProbeApi = async (target, http, signal) => {
 	const { host } = new URL(target.label);
 	const session = info.StartupTime?.Time;
 	const isOff = !info.Tasks.includes('WdPost');
-	const work = { session, isOff, miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
+	const work = {
+		session,
+		listedAs: info.HostPort,
+		// Every machine has some task. The list is empty if it has failed to write its details (tasks.go:754).
+		...(info.Tasks.length > 0 && { isOff }),
+		miners: info.Miners.map(parseMiner),
+		minesBlocks: info.Tasks.includes('WinPost'),
+	};
 	if (isOff) {
 		const reason = `Curio on ${host} lacks the task WdPost.`;
 		const advice = `Give Curio on ${host} a layer with EnableWindowPost, and restart it.`;

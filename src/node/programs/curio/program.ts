@@ -21,6 +21,7 @@ import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.ts';
 import { adapter } from './adapter/open.ts';
 import { discovery } from './discovery/index.ts';
+import { listMachines } from './hosts.ts';
 import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { probeCurio } from './probe.ts';
 import { senderSteps } from './sender-steps.ts';
@@ -37,6 +38,7 @@ export const curio: KnownProgram = {
 	exampleApi: 'api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt, or stores sectors',
 	probe: probeCurio,
 	readStores,
+	listMachines,
 	// A cordon does not help: Curio forgets it after ten minutes without the machine (harmony/resources/resources.go).
 	withoutProving: 'without the layer that sets EnableWindowPost',
 	// By default, it alerts for a control address with 5 FIL or less (`balanceCheck` in alertmanager/alerts.go).

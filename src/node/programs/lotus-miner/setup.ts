@@ -19,7 +19,6 @@ import { limits } from '../../../domain/limits.ts';
 import { parseFil, parseMiner } from '../../../input/values.ts';
 import { RpcClient, type RpcTarget } from '../../../miner-protocols/rpc-client.ts';
 import { lowerKeys, minerStores } from '../../../miner-protocols/storage/store-paths.ts';
-import { mounts } from '../../../mounts/index.ts';
 import type { Config } from '../../base/config/config.ts';
 import { lotusPaths } from '../../base/config/load/storage-files.ts';
 import { minerSoftwareOf } from '../../base/config/resolve/miner-software.ts';
@@ -36,6 +35,7 @@ import {
 	setupsIn,
 } from '../common/setup.ts';
 import { shareLocalStores, shareWorkers, workerListOf } from '../common/workers.ts';
+import { lastChangeMs } from './config-age.ts';
 import { LotusIndex } from './sector-index.ts';
 import { findWorkers } from './worker-list.ts';
 import { readWorkers, type Workers } from './workers.ts';
@@ -212,12 +212,11 @@ class SetupReader {
 
 	/**
 	 * True if config.toml has not changed since the process started. Lotus notes that time before it reads the file
-	 * (node/builder.go:172,311), and its machine's clock gives both times. A renamed file keeps its mtime, so we use ctime.
+	 * (node/builder.go:172,311), and its machine's clock gives both times.
 	 */
 	async #hasStartedWithConfig(signal: AbortSignal): Promise<boolean> {
 		const startTime = await this.#rpc.call('StartTime', [], z.string(), signal);
-		const { ctimeMs } = await mounts.stat(join(this.#repo as string, 'config.toml'));
-		return ctimeMs <= Date.parse(startTime);
+		return (await lastChangeMs(join(this.#repo as string, 'config.toml'))) <= Date.parse(startTime);
 	}
 
 	/** Without an admin token, only its storage.json shows that lotus-miner has taken over the store of a worker. */

@@ -5,11 +5,12 @@
  *
  * Invariant: the WindowPoSt counts as off only on evidence from the running process. A refused token, a cordon, or a
  * file that the process may not have read is none. The last evidence holds while that process or our node is down.
- * Without an entry, the software counts as sending if the mesh has seen its proofs land (other-sender.ts).
+ * A proof that the mesh did not send outweighs every setting, and also counts without an entry (other-sender.ts).
  *
  * Example: the operator sets DisableWindowPoSt in lotus-miner's config.toml. The state stays `may-send` until
  * lotus-miner has started after that edit.
  */
+import { CHAIN_TIMING } from '../../../../domain/chain-timing.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { OldWindowPost } from '../../../../domain/mode.ts';
 import type { ProgramKind } from '../../../../domain/program-kinds.ts';
@@ -20,14 +21,17 @@ import { setupsIn, unreadText } from '../../../programs/common/setup.ts';
 import { PROGRAMS } from '../../../programs/index.ts';
 import type { Member, MemberDirectory } from '../members/members.ts';
 import { findSoftware } from './find-software.ts';
-import { otherSenderNotes } from './other-sender.ts';
-import { MACHINES, type SharedMachine } from './probes/machines.ts';
+import { type OtherSender, otherSenderNotes } from './other-sender.ts';
+import { MACHINES, probedMachines, type SharedMachine, type SoftwareMachine } from './probes/machines.ts';
 import { machineKey } from './skips/skipped-stores.ts';
 
 type Values = Pick<SharedValues, 'list'>;
 
 const NO_ENTRY =
 	'Another program has landed proofs of this miner. Add its [[miner_software]] entry, so that the mesh can check its WindowPoSt.';
+
+const STILL_LANDS =
+	'Another program has landed a proof, although the settings say that WindowPoSt is off. Look for a further instance of your miner software, or a variable that overrides its config. Then restart that software.';
 
 /** For the proving path, which an error of monitoring must not stop. After one, the software counts as still sending. */
 export function oldWindowPostLookup(
@@ -48,16 +52,31 @@ export function oldWindowPostOf(values: Values, members: readonly Member[], mine
 	const settings = bySettings(values, members, miner);
 	const notes = otherSenderNotes(values, miner);
 	const isUnseen = notes.some(({ isMeshLatest }) => isMeshLatest) && !isKnownOn(values, members, miner);
-	const missing =
-		settings.state === 'unrecorded' && notes.some(({ close }) => close !== undefined) ? NO_ENTRY : settings.missing;
+	const missing = settings.missing ?? missingOnChain(settings, notes, () => probedMachines(values, members, miner));
 	return { ...settings, ...(missing && { state: 'may-send', missing }), ...(isUnseen && { isUnseen }) };
+}
+
+/** A landed proof outweighs the settings. If they say "off", it counts until that software's next restart. */
+function missingOnChain(
+	{ state }: OldWindowPost,
+	notes: readonly OtherSender[],
+	machines: () => readonly SoftwareMachine[],
+): string | undefined {
+	if (state === 'unrecorded') return notes.some(({ close }) => close !== undefined) ? NO_ENTRY : undefined;
+	const hasLanded = ({ close = -Infinity, offEpoch = Infinity }: OtherSender): boolean => {
+		// A proof of a deadline that was already open may have been on its way.
+		const open = close - CHAIN_TIMING.challengeWindow;
+		return open > offEpoch && machines().every(({ failedEpoch }) => open > (failedEpoch ?? -Infinity));
+	};
+	return notes.some(hasLanded) ? STILL_LANDS : undefined;
 }
 
 /** True if the program's config, or one of its machines, says that its WindowPoSt is on. */
 export function isKnownOn(values: Values, members: readonly Member[], miner: ActorId): boolean {
 	if (findSoftware(members, setupsIn(values), miner).setup.isOff === false) return true;
 	const clusters = values.list(MACHINES).flatMap(({ value }) => value.filter(({ miners }) => miners.includes(miner)));
-	return clusters.some(({ machines }) => machines.some(({ isOff }) => isOff === false));
+	const machines = clusters.flatMap((cluster) => cluster.machines).flatMap((one) => [one, ...(one.unrecorded ?? [])]);
+	return machines.some(({ isOff }) => isOff === false);
 }
 
 function bySettings(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
@@ -102,23 +121,32 @@ function missingInMachines(
 		return namedBy === undefined ? [] : ofMiner.map((cluster) => ({ ...cluster, namedBy }));
 	});
 	const reports = clusters.flatMap(({ machines, namedBy }) => machines.map((machine) => ({ ...machine, namedBy })));
-	// A member of release 0.15 names neither the program nor the tasks, and it may be the only one that knows a machine.
+	// A value that release 0.15 has stored names neither the program nor the tasks.
 	if (reports.length === 0 || clusters.some(({ program }) => program === undefined)) return unconfirmed(name);
+	// A member that is down, or that cannot reach the machine, knows only an earlier answer.
+	const latest = (all: typeof reports): typeof reports => {
+		const fresh = all.filter(({ isUp, namedBy }) => isUp && namedBy.state !== 'down');
+		return fresh.length > 0 ? fresh : all;
+	};
+	const unrecorded = latest(reports.filter((one) => one.unrecorded))
+		.flatMap((one) => one.unrecorded ?? [])
+		.filter(({ address }) => !reports.some((one) => one.address === address));
+	const answers = [
+		...Map.groupBy(reports, machineKey).values().map(latest),
+		...Map.groupBy(unrecorded, ({ address }) => address).values(),
+	];
 	const on: string[] = [];
 	const unknown: string[] = [];
-	for (const all of Map.groupBy(reports, machineKey).values()) {
-		// A member that is down, or that cannot reach the machine, knows only an earlier answer.
-		const fresh = all.filter(({ isUp, namedBy }) => isUp && namedBy.state !== 'down');
-		const best = fresh.length > 0 ? fresh : all;
+	for (const all of answers) {
 		const { address } = all[0] as SharedMachine;
-		if (best.some(({ isOff }) => isOff === false)) on.push(address);
-		else if (!best.some(({ isOff }) => isOff)) unknown.push(address);
+		if (all.some(({ isOff }) => isOff === false)) on.push(address);
+		else if (!all.some(({ isOff }) => isOff)) unknown.push(address);
 	}
 	if (on.length > 0) return `${name} still has its WindowPoSt on, on ${listText(on, 'machines')}. ${takeOverAdvice}`;
 	if (unknown.length === 0) return undefined;
-	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, or remove a retired machine from [[miner_software]].`;
+	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, or make [[miner_software]] name its present machines.`;
 }
 
 function unconfirmed(name: string): string {
-	return `${name} has not confirmed that its WindowPoSt is off. Each member with its [[miner_software]] entry must run release 0.16 or later, and reach its api.`;
+	return `${name} has not confirmed that its WindowPoSt is off. A member with its [[miner_software]] entry must reach its api.`;
 }

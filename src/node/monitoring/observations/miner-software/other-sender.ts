@@ -25,6 +25,10 @@ const OtherSender = z.object({
 	marginEpochs: z.int().optional(),
 	/** The mesh has landed a deadline since `close`. */
 	isMeshLatest: z.boolean(),
+	/** Since when the settings have said that the software's WindowPoSt is off. */
+	offEpoch: z.int().optional(),
+	/** Since when the miner's take-over has been unfinished. */
+	changeOverEpoch: z.int().optional(),
 });
 export type OtherSender = z.infer<typeof OtherSender>;
 

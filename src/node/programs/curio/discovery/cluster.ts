@@ -17,10 +17,10 @@ import type { Search } from '../../common/discovery.ts';
 import type { Endpoint, Findings } from '../../common/findings.ts';
 import { requireOtherListener } from '../../common/listeners.ts';
 import { type MinerProcess, serversOf, settingOf } from '../../common/processes.ts';
+import { listMachines } from '../hosts.ts';
 import { CurioInfo } from '../info.ts';
 import { GET_BASE_LAYER } from '../login.ts';
 import { readStores } from '../stores.ts';
-import { listCurioHosts } from './hosts.ts';
 
 export const SAVE_LAYER = `Save Curio's settings with \`${GET_BASE_LAYER}\`, and add --from base.toml.`;
 const NAME_ADDRESS =
@@ -140,7 +140,7 @@ async function askMachine(address: string, token: string | undefined): Promise<M
 
 /** A machine that this one cannot reach is left out, because the node would report it as dead for good. */
 async function otherMachines(first: Machine, findings: Findings): Promise<Machine[]> {
-	const listed = await listCurioHosts(first.target.href);
+	const listed = await listMachines(first.target, { post }, new AbortController().signal);
 	if (listed === undefined) {
 		findings.notes.push(
 			'Curio did not list its machines, so the others are not watched. Add them to miner_software.api in config.toml.',

@@ -23,6 +23,7 @@ import { MinerNotes, noteType } from '../miner-notes.ts';
 import { outageOf } from '../probes/outages.ts';
 import { meshPosts, type Watched } from './activity.ts';
 import { type RescueSources, RescueWatch } from './rescue-watch.ts';
+import { takeOverAlarms } from './take-over-watch.ts';
 
 /** After a rescue, the messages of active mode can still be on their way for this long. The operator knows about those. */
 const MODE_CHANGE_EPOCHS = 3;
@@ -41,8 +42,8 @@ const Outage = z.object({
 type Outage = z.infer<typeof Outage>;
 
 export class StandbyWatch {
-	readonly #node: Needs<'core' | 'values' | 'alarms'>;
-	/** A rescue raises the same alarm. */
+	readonly #node: RescueSources & Needs<'alarms'>;
+	/** A rescue raises the same alarm, and so does an unfinished take-over. */
 	readonly #rescues: RescueWatch;
 	/** One entry for each miner with the alarm. It is written at the mesh's first message. */
 	readonly #outages: MinerNotes<Outage>;
@@ -71,7 +72,10 @@ export class StandbyWatch {
 		for (const one of watched) if (one.view.mode?.mode === 'standby') this.#check(one, one.view.mode.beforeCloseEpochs);
 		const alarms = [...this.#outages.list()].map(([miner, outage]) => outageFacts(miner, outage, watched));
 		const outages = alarms.map((facts) => [facts.miner, facts] as const);
-		this.#node.alarms.replace('standby-sending', new Map([...outages, ...this.#rescues.update()]));
+		this.#node.alarms.replace(
+			'standby-sending',
+			new Map([...outages, ...this.#rescues.update(), ...takeOverAlarms(this.#node)]),
+		);
 	}
 
 	/**

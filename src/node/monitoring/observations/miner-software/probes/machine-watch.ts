@@ -23,6 +23,7 @@ import { type Redate, staleDates } from '../stale-dates.ts';
 import type { ProbedWorker, ProbedWorkers } from './machine-workers.ts';
 import { type Cluster, MACHINES, type SharedMachine, storeKey } from './machines.ts';
 import { type Server, targetsOf } from './probe.ts';
+import { UnrecordedMachines } from './unrecorded-machines.ts';
 
 /** The pause between two readings of a machine's stores doubles from the first of these times to the second. */
 const FIRST_PAUSE_MS = 30_000;
@@ -35,6 +36,7 @@ type Ports = Needs<'clock' | 'log' | 'http' | 'core' | 'values'>;
 export class MachineWatch {
 	readonly #ports: Ports;
 	readonly #nextRedate: () => Redate;
+	readonly #unrecorded: UnrecordedMachines;
 	/** By host: when its stores are read next. */
 	readonly #storeReadings = new Map<string, { readonly pauseMs: number; readonly dueMs: number }>();
 	/** The previous round's list. Undefined in the first round, which takes the list of the previous run. */
@@ -43,6 +45,7 @@ export class MachineWatch {
 	constructor(ports: Ports) {
 		this.#ports = ports;
 		this.#nextRedate = staleDates(ports);
+		this.#unrecorded = new UnrecordedMachines(ports.http);
 	}
 
 	/** `servers` are this round's answers, in the order of the record's `api`. */
@@ -56,19 +59,26 @@ export class MachineWatch {
 			this.#previous().flatMap(({ machines }) => machines.map((one) => [one.address, one])),
 		);
 		const targets = targetsOf(record).machines;
+		// Further machines matter only once no recorded one makes WindowPoSt.
+		const lister = servers.some(({ isOff }) => isOff === false) ? undefined : servers.find(({ isOff }) => isOff);
 		const describeServer = async (server: Server, index: number): Promise<SharedMachine> => {
 			const { host, problem, isRefusing = false, idle, isOff, miners, session } = server;
 			const before = previousByAddress.get(host) ?? newMachine(host);
 			// A machine names no stores in the first seconds after its start, so we wait before we ask it again.
 			if (problem !== undefined || hasRestarted(before, session)) this.#scheduleStoreReading(host, FIRST_PAUSE_MS);
 			// A machine that only refuses our token is up, and may have got other tasks.
-			const { isOff: _, ...withoutTasks } = before;
+			const { isOff: _, unrecorded: __, ...withoutTasks } = before;
 			if (isRefusing) return this.#withState(withoutTasks, true);
 			if (problem !== undefined) return this.#withState(before, false);
 			const proves = (miner: ActorId): boolean => idle === undefined && (miners?.includes(miner) ?? true);
-			const stores = await this.#storesIfDue(record, host, targets[index] as RpcTarget, signal);
+			const target = targets[index] as RpcTarget;
+			const stores = await this.#storesIfDue(record, host, target, signal);
+			const unrecorded =
+				server === lister &&
+				((await this.#unrecorded.find(PROGRAMS[record.program], servers, target, signal)) ?? before.unrecorded);
 			return {
 				...this.#withState(withoutTasks, true, session),
+				...(unrecorded && { unrecorded }),
 				...(isOff !== undefined && { isOff }),
 				provesFor: record.miners?.filter(proves) ?? [],
 				stores: stores ?? localStores ?? before.stores,

@@ -1,0 +1,80 @@
+/** A take-over is finished only if no other program sends, whatever the settings and the config's entries say. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PROVING_PERIOD_EPOCHS } from '../../../../../src/domain/chain-timing.ts';
+import type { CallerKind } from '../../../../sim/whole/layout.ts';
+import { setWindowPost } from '../../../../sim/whole/operator/provider.ts';
+import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
+import { complete, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
+import { json } from '../../../../sim/whole/steps/operator-steps.ts';
+import { World } from '../../../../sim/whole/world.ts';
+import { LONG } from '../../../../support/sweep.ts';
+
+const { challenge, open } = epochsOf(1);
+const EPOCH_MS = 10_000;
+
+async function create(caller: CallerKind, miner = {}, machine = {}): Promise<World> {
+	const main = { ...complete('main'), disks: { '/a': { 1000: [0, 1] } }, receivers: ['ops'], hasRecord: true };
+	const miners = [{ id: 1000, deadlines: { 1: [0, 1] }, ...miner }];
+	const times = { epochMs: EPOCH_MS, proveMs: EPOCH_MS, startEpoch: challenge - 8 };
+	return World.create(layoutOf([{ ...main, ...machine }], { caller, miners, ...times }));
+}
+
+async function takeOverOf(world: World) {
+	await world.time.run(40_000);
+	return (await json(world.machine('main'), 'mode')).miners[0].oldWindowPost;
+}
+
+test('a Curio machine that the entry lacks keeps the take-over unfinished while it may send', async () => {
+	using world = await create('curio');
+	const [curio] = world.callers;
+	const [recorded, added] = curio.machines;
+	world.machine('main').editConfig((config) => Object.assign(config.miner_software[0], { api: [recorded.url] }));
+	added.enablesWindowPost = true;
+	await world.machine('main').start();
+	assert.match((await takeOverOf(world)).missing, new RegExp(`still has its WindowPoSt on, on ${added.host}`));
+	setWindowPost(curio, false);
+	assert.equal((await takeOverOf(world)).state, 'off');
+	added.kill();
+	assert.equal((await takeOverOf(world)).state, 'off');
+	curio.database.machines.set('unreachable.invalid:12300', 'post');
+	assert.match((await takeOverOf(world)).missing, /cannot read the tasks of Curio on unreachable\.invalid/);
+	const tokens = added.requests.flatMap(({ allow }) => allow ?? []);
+	assert.deepEqual(tokens, []);
+});
+
+test('a proof of software whose config says "off" withdraws the word, until that software restarts', async () => {
+	using world = await create('lotus', {}, { proveMs: 40 * EPOCH_MS });
+	const [lotus] = world.callers;
+	// A variable overrides the file.
+	lotus.writeRepo();
+	Object.assign(lotus, { disablesWindowPost: false, writeRepo: () => undefined });
+	await lotus.restart();
+	await world.machine('main').start();
+	assert.equal((await takeOverOf(world)).state, 'off');
+	await world.runTo(open + 18);
+	assert.match((await takeOverOf(world)).missing, /^Another program has landed a proof/);
+	lotus.disablesWindowPost = true;
+	await lotus.restart();
+	assert.equal((await takeOverOf(world)).state, 'off');
+});
+
+test('a take-over that is unfinished for a day gives one warning, which its end resolves', LONG, async () => {
+	using world = await create('lotus', { isChangingOver: true, deadlines: { 0: [], 5: [0, 1] } });
+	const sent = () => world.notifications.filter(({ code }) => code === 'standby-sending');
+	await world.machine('main').start();
+	const begin = world.chain.height;
+	await takeOverOf(world);
+	await world.warpTo(begin + PROVING_PERIOD_EPOCHS - 20);
+	await world.epochs(15);
+	assert.deepEqual(sent(), []);
+	const warning = await world.until('a warning', () => sent()[0]);
+	assert.match(warning.text, /take-over is not finished.*DisableWindowPoSt/s);
+	setWindowPost(world.callers[0], false);
+	await world.callers[0].restart();
+	await world.until('its end', () => sent().length > 1);
+	assert.deepEqual(
+		sent().map(({ severity, status }) => `${severity} ${status}`),
+		['warning firing', 'warning resolved'],
+	);
+});
