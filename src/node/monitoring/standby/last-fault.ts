@@ -38,6 +38,8 @@ const LastFault = z.object({
 	cause: z.enum(['outage', 'unreadable', 'skip', 'disk']),
 	/** The last epoch of the fault, or null while it lasts. */
 	endEpoch: z.int().nullable(),
+	/** Set if paths have only failed since this epoch, in which the fault before them ended. -1 if there was none. */
+	earlierEpoch: z.int().optional(),
 	/**
 	 * Short hashes of the paths that their storage nodes could not read when they last answered. A path keeps its state
 	 * while its node is down, so a restart beside a dead disk is no change.
@@ -74,13 +76,18 @@ export function lastFault(sources: FaultSources, seen: Observed, before: LastFau
 	if (cause !== undefined) return { cause, endEpoch: null, failedPaths };
 	const endEpoch = sources.core.epoch();
 	const havePathsChanged = failedPaths.join() !== (before?.failedPaths ?? []).join();
-	if (havePathsChanged) return { cause: 'disk', endEpoch, failedPaths };
+	if (havePathsChanged) {
+		const hasReturned = before?.failedPaths.some((path) => !failed.has(path));
+		const earlierEpoch = before === undefined ? -1 : (before.earlierEpoch ?? before.endEpoch ?? endEpoch);
+		return { cause: 'disk', endEpoch, failedPaths, ...(!hasReturned && { earlierEpoch }) };
+	}
 	// The recorded fault lasted until now.
 	if (before?.endEpoch === null) return { ...before, endEpoch };
 	// The probes miss some interruptions, such as announced work on a program without a record.
 	const interruptedUntil = sources.interruptions.last(seen.miner)?.until ?? -1;
-	const isNewer = interruptedUntil > (before?.endEpoch ?? -1);
-	return isNewer ? { cause: 'outage', endEpoch: interruptedUntil, failedPaths } : before;
+	if (interruptedUntil > (before?.endEpoch ?? -1)) return { cause: 'outage', endEpoch: interruptedUntil, failedPaths };
+	const isBeforeFailure = before?.earlierEpoch !== undefined && interruptedUntil > before.earlierEpoch;
+	return isBeforeFailure ? { ...before, earlierEpoch: interruptedUntil } : before;
 }
 
 function presentFault(sources: FaultSources, seen: Observed): LastFault['cause'] | undefined {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { lastFault } from '../../../../../src/node/monitoring/standby/last-fault.ts';
+import { LAST_FAULTS, lastFault } from '../../../../../src/node/monitoring/standby/last-fault.ts';
+import { soundEpochs } from '../../../../../src/node/monitoring/standby/soundness.ts';
 import { UNKNOWN_SETUP } from '../../../../../src/node/programs/common/setup.ts';
 import { storeKey } from '../../../../../src/node/programs/common/workers.ts';
 import { fc } from '../../../../support/seeded.ts';
@@ -25,4 +26,28 @@ test('a store is found to be unserved exactly when a search of every machine fin
 		assert.equal(lastFault(sources, seen, undefined)?.cause, expected ? 'unreadable' : undefined);
 	});
 	await fc.assert(property, { numRuns: 2_000 });
+});
+
+/** Each step is an epoch, and the paths that cannot be read in it. `outage` stands for a dead program. */
+function epochsAfter(steps: Record<number, string[]>, costsFewSectors: boolean): number[] {
+	let value: object | undefined;
+	for (const [epoch, failed] of Object.entries(steps)) {
+		const paths = ['/a', '/b'].map((path) => ({ node: 'one', path, problem: failed.includes(path) ? 'EIO' : null }));
+		const now = { ...sources, core: { epoch: () => Number(epoch) }, health: { runningPaths: () => paths } };
+		const outage = failed.includes('outage') ? { isDown: true } : undefined;
+		value = lastFault(now, { machines: [], outage, skips: [], setup: UNKNOWN_SETUP }, value);
+	}
+	const values = { list: (type) => (type === LAST_FAULTS ? [{ subject: '1000', value }] : []) };
+	const { soundSince, watchedSince } = soundEpochs(values, [], 1000, costsFewSectors);
+	return [soundSince, watchedSince];
+}
+
+test('a failed path is a fault of the program only if it costs many sectors', () => {
+	assert.deepEqual(epochsAfter({ 10: ['/a'] }, false), [10, 10]);
+	assert.deepEqual(epochsAfter({ 10: ['/a'] }, true), [-1, 10]);
+});
+
+test('a failed path hides no earlier fault, and its return always counts', () => {
+	assert.deepEqual(epochsAfter({ 5: ['outage'], 7: [], 10: ['/a'], 12: ['/a', '/b'] }, true), [7, 12]);
+	assert.deepEqual(epochsAfter({ 10: ['/a'], 12: [] }, true), [12, 12]);
 });
