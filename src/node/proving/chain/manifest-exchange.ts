@@ -4,7 +4,6 @@
  */
 
 import { hexToBytes } from '@noble/hashes/utils.js';
-import { toHex } from '../../../codec/hex.ts';
 import { manifestRoot } from '../../../codec/mesh/manifest.ts';
 import type { EffectOf, EventOf } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -40,7 +39,7 @@ export class ManifestExchange {
 		const { streams, manifestStore } = this.#ports;
 		streams.onCall(MANIFEST_PROTOCOL, ROOT_BYTES, async (_peer, root) => {
 			if (root.length !== ROOT_BYTES) throw new PosterError('stream-bad-request', 'a manifest root must be 32 bytes');
-			return (await manifestStore.bytes(hex32(toHex(root)))) ?? new Uint8Array(0);
+			return (await manifestStore.bytes(hex32(root.toHex()))) ?? new Uint8Array(0);
 		});
 	}
 
