@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [simulations, processes, long, core, whole, native, gpu, interop, service, properties, mutants, bench]
+        stage: [simulations, processes, long, core, whole, table, native, gpu, interop, service, properties, mutants, bench]
     container:
       image: node:26-bookworm
       # The harnesses create namespaces, boot systemd in them, and mount FUSE file systems.

@@ -45,13 +45,13 @@ test('everything in test/long belongs to a stage', () => {
 	for (const path of find('test/long/*')) assert.ok(used.join().includes(path), path);
 });
 
-test('the stages that build a release share a lane, which starts first', () => {
+test('the stages that build a release share a lane, which starts at once', () => {
 	const builders = find('test/long/**/*.ts').filter((file) => read(file).includes('scripts/release.ts'));
 	const runsBuilder = ({ command, files }) =>
 		builders.some((file) => command.includes(file) || find(files).includes(file));
 	const names = namesOf({}).filter((name) => runsBuilder(GATE[name]));
 	assert.ok(names.every((name) => GATE[name].rebuildsDist));
-	assert.deepEqual(namesOf({}).slice(0, 2), names);
+	assert.deepEqual(namesOf({}).slice(0, 3), ['table', ...names]);
 });
 
 test('only --long or its name runs a long stage', () => {
