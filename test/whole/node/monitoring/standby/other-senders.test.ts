@@ -6,7 +6,7 @@ import type { CallerKind } from '../../../../sim/whole/layout.ts';
 import { setWindowPost } from '../../../../sim/whole/operator/provider.ts';
 import { epochsOf } from '../../../../sim/whole/steps/deadline-steps.ts';
 import { complete, layoutOf } from '../../../../sim/whole/steps/monitored.ts';
-import { json } from '../../../../sim/whole/steps/operator-steps.ts';
+import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { LONG } from '../../../../support/sweep.ts';
 
@@ -77,4 +77,23 @@ test('a take-over that is unfinished for a day gives one warning, which its end 
 		sent().map(({ severity, status }) => `${severity} ${status}`),
 		['warning firing', 'warning resolved'],
 	);
+});
+
+test('without an entry, the mesh keeps sending until it has seen a proof of the software, and then protects those', async () => {
+	const miner = { deadlines: { 1: [0], 2: [1] } };
+	using world = await create('lotus', miner, { hasRecord: false });
+	const [main, [lotus]] = [world.machine('main'), world.callers];
+	await main.start();
+	await world.runTo(open + 14);
+	assert.equal((await takeOverOf(world)).state, 'unrecorded');
+	assert.match(await run(main, 'mode shadow', 5), /nothing\s+shows\s+that\s+your\s+miner\s+software/);
+
+	setWindowPost(lotus, true);
+	await lotus.restart();
+	await run(main, 'mode f01000 standby --before-close 20');
+	await world.skipTo(epochsOf(2).challenge - 1);
+	await world.runTo(epochsOf(2).open + 20);
+	assert.match(await run(main, 'mode active'), /not finished.*Add its \[\[miner_software\]\] entry/);
+	await run(main, 'mode shadow');
+	assert.deepEqual(world.chain.faults(1000), []);
 });
