@@ -1,6 +1,5 @@
 /** Each miner's mode, with the facts that the operator needs to understand or change it. `ModeRow` explains them. */
 import { actorIdOfAddress } from '../../../codec/chain/address.ts';
-import type { CoreReader } from '../../../core/reader.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { TOOLS } from '../../../domain/program-kinds.ts';
 import { grantedPeers } from '../../base/config/resolve/roles.ts';
@@ -15,7 +14,7 @@ import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 type Sources = Pick<Monitors, 'members' | 'health' | 'alerts' | 'modes'>;
 
 export function detailedModeRows(
-	node: Needs<'core' | 'values' | 'roster'>,
+	node: Needs<'core' | 'clock' | 'values' | 'roster'>,
 	{ members, health, alerts, modes }: Sources,
 ): ModeRow[] {
 	const all = members.list();
@@ -33,7 +32,7 @@ export function detailedModeRows(
 			...(senderRefused && { senderRefused }),
 			...(rescue && { needsRescue: true }),
 			...(skipsConcerning(node.values, members, id).length > 0 && { hasSkipped: true }),
-			...(sendsBatches && isPartlySent(node.core, health, id) && { isPartlySent: true }),
+			...(sendsBatches && isPartlySent(node, health, id) && { isPartlySent: true }),
 			...(software.kind && { tool: TOOLS[software.kind] }),
 			...(off && { provingOff: `${off.reason} ${off.advice}` }),
 		};
@@ -44,10 +43,14 @@ export function detailedModeRows(
  * True if the mesh has signed a proof for the open deadline, and some partitions are not on chain yet. Miner software
  * that sends several partitions in one message may then have that whole message refused.
  */
-function isPartlySent(core: CoreReader, health: Sources['health'], miner: ActorId): boolean {
+function isPartlySent({ core, clock }: Needs<'core' | 'clock'>, health: Sources['health'], miner: ActorId): boolean {
 	const summary = health.summaries().find(({ minerId }) => minerId === miner);
 	const open = summary?.deadlines[summary.currentDeadline];
 	if (open === undefined || open.provenPartitions >= open.duePartitions) return false;
+	// Without a full node, the summary and the epoch stall. Only the clock then shows that the deadline has closed.
+	const { own } = core.epochMarks();
+	const clockEpoch = own === null ? -1 : own.epoch + (clock.now() - own.at) / core.longEpochMs();
+	if (Math.max(core.epoch(), clockEpoch) >= open.close) return false;
 	const partitions = core.partitions().filter(({ item }) => item.miner === miner && item.close === open.close);
 	return partitions.some((partition) => core.outcomeOf(partition).message?.signer);
 }

@@ -10,7 +10,7 @@ import { json, run } from '../../../../sim/whole/steps/operator-steps.ts';
 import { World } from '../../../../sim/whole/world.ts';
 import { LONG } from '../../../../support/sweep.ts';
 
-const { challenge, open } = epochsOf(1);
+const { challenge, open, close } = epochsOf(1);
 const EPOCH_MS = 10_000;
 
 async function create(caller: CallerKind, miner = {}, machine = {}): Promise<World> {
@@ -96,4 +96,21 @@ test('without an entry, the mesh keeps sending until it has seen a proof of the 
 	assert.match(await run(main, 'mode active'), /not finished.*Add its \[\[miner_software\]\] entry/);
 	await run(main, 'mode shadow');
 	assert.deepEqual(world.chain.faults(1000), []);
+});
+
+test('`mode shadow` waits for a begun batch only until its close, even without a full node', async () => {
+	const miner = { mode: 'standby', partitionSectors: 1, deadlines: { 1: [0, 1] } };
+	using world = await create('lotus', miner, { proveMs: 16 * EPOCH_MS });
+	const [main, [lotus]] = [world.machine('main'), world.callers];
+	await main.start();
+	await world.runTo(challenge + 18);
+	// After a restart of lotus-miner, the mesh sends each proof at once.
+	lotus.isMute = true;
+	await lotus.restart();
+	await world.until('a part is sent', async () => (await main.get('/modes')).miners[0].isPartlySent);
+	world.chain.fullNodes[0].kill();
+	await world.runTo(close - 3);
+	assert.ok((await main.get('/modes')).miners[0].isPartlySent);
+	await world.runTo(close + 2);
+	assert.equal((await main.get('/modes')).miners[0].isPartlySent, undefined);
 });
