@@ -171,7 +171,8 @@ test("the guides' commands work as written", async (t) => {
 
 	await t.test('watch mode and a spare key are set while every member runs', async () => {
 		await run(next('roster operator add'));
-		await run(next('mode f01000 watch'));
+		// This mesh has landed the latest proof, and has no miner software.
+		await run(next('mode f01000 watch'), '--force');
 		await json('mode f01000 active');
 	});
 

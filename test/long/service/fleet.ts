@@ -250,7 +250,7 @@ async function failUpgrade() {
 
 /** The next challenge is too close for a safe interval, but no proof needs the nodes. */
 async function upgradeWatchers() {
-	await cli('mode f01000 shadow');
+	await cli('mode f01000 shadow --force');
 	const options = { hasDeadlines: true, flags: ['-e', 'poster_wait_minutes=0'] };
 	const { outcome, waited } = await play(await repack('next', '# another release'), options);
 	assert.deepEqual({ ...outcome, waited }, { ok: true, restarted: ['disks', 'gpu', 'main'], waited: [] });
