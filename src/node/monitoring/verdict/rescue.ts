@@ -104,9 +104,7 @@ function lacksCapacity(path: MinerPath, causes: readonly Incident[], stopping: r
 /**
  * A rescue normally sets active mode. If the miner software still runs and proves by itself, standby is better in two
  * cases:
- * - The mesh cannot read some sectors. For example, a slow lotus-miner proves partitions 0 and 1 in one message, and the
- *   mesh can read only partition 0. In active mode the mesh would send that proof. The chain would then refuse
- *   lotus-miner's whole message, and partition 1 would become faulty.
+ * - The mesh cannot read some sectors, so the software's proofs may be the better ones.
  * - The software skips sectors that the mesh can read. Standby is enough, because it sends their proofs first.
  */
 function prefersStandby(path: MinerPath): boolean {
