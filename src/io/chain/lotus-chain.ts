@@ -160,6 +160,11 @@ export class LotusChain implements StateSource {
 		return this.#failover.current.health.status.state !== 'serving';
 	}
 
+	/** The time that the last probe of the full node in use took. */
+	get latencyMs(): number {
+		return this.#failover.current.health.latencyMs;
+	}
+
 	healthAt(url: string): FullNodeHealth | undefined {
 		return this.#failover.endpoints.find((endpoint) => endpoint.url === url)?.health;
 	}

@@ -66,7 +66,12 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	const follower = new ChainFollower(
 		{ chain: following, clock, log, metrics },
 		{
-			views: withModes(new ViewReader(following, partitions, senders), modes, new PendingPosts(following, log)),
+			views: withModes(
+				new ViewReader(following, partitions, senders),
+				modes,
+				new PendingPosts(following, log),
+				() => chain.latencyMs,
+			),
 			miners,
 			get readsPool() {
 				return wallet.isEnabled;
