@@ -51,6 +51,7 @@ export async function supervised(slots, { clock = new ManualClock(), timed = [],
 		proofTypes: [10],
 		slotFilters: [],
 		wantsOffers: () => false,
+		meshSlots: () => 1,
 		core: {
 			self: 'self',
 			nameOf: () => 'prover-1',

@@ -68,7 +68,12 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const supervisors = await Supervisors.load({ ...node, engines, pausedMs: (slot) => pause.pausedMs(slot) });
 	const requestSlots = new RequestSlots(core, node.values, supervisors);
 	const wantsOffers = (): boolean => requestSlots.areOffersWanted();
-	const samples = new SampleScheduler({ ...node, supervisors, wantsOffers });
+	const samples = new SampleScheduler({
+		...node,
+		supervisors,
+		wantsOffers,
+		meshSlots: (type, miner) => requestSlots.count('window', [type], miner),
+	});
 	stack.defer(() => samples.stop());
 	const needsTest = (slot: string, type: PoStProofType): boolean =>
 		supervisors.of(slot).needsTest(type, true) && wantsOffers();

@@ -200,6 +200,11 @@ export class ProofTimes {
 		return history && planningMs(history.whole);
 	}
 
+	/** The shortest recorded time. Infinity before the first proof of this slot and type. */
+	fastestMs(slot: string, proofType: PoStProofType): number {
+		return Math.min(...(this.#histories.get(keyOf(slot, proofType))?.whole ?? []));
+	}
+
 	/** Undefined before the first proof of this slot and type. */
 	whole(slot: string, proofType: PoStProofType): Spread | undefined {
 		return this.latest(slot, proofType)?.whole;
@@ -251,7 +256,7 @@ export class ProofTimes {
 	}
 }
 
-function isFarFaster(ms: number, thanMs: number): boolean {
+export function isFarFaster(ms: number, thanMs: number): boolean {
 	return TIMEOUTS.slowTimes * ms < thanMs;
 }
 

@@ -18,7 +18,7 @@ import type { Needs } from '../../base/node-base.ts';
 import type { Workers } from '../workers/workers.ts';
 import { dropJob } from './drop-job.ts';
 import { engineEvents } from './engines.ts';
-import type { ProofTimes } from './proof-times.ts';
+import { isFarFaster, type ProofTimes } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 import type { MadeProof, SlotSupervisor } from './supervisor.ts';
 import type { Supervisors } from './supervisors.ts';
@@ -32,6 +32,8 @@ export interface SampleSchedulerPorts extends Needs<'clock' | 'log' | 'metrics' 
 	readonly proofTimes: ProofTimes;
 	/** Whether a lotus-miner is attached. It can prove by itself, so it is offered only slots that have passed a test. */
 	readonly wantsOffers: () => boolean;
+	/** The mesh's slots in service for a miner. */
+	readonly meshSlots: (proofType: PoStProofType, miner: ActorId) => number;
 }
 
 interface MinerDeadlines {
@@ -79,9 +81,9 @@ const FIRST_TIMING_ATTEMPTS = 2;
 
 /**
  * Why a sample is due. `first-timing`: the node has no time for the proof type yet. `test`: the slot must show that it
- * works. `trial`: an engine that has failed gets another chance.
+ * works. `retiming`: its times are too slow for a deadline. `trial`: an engine that has failed gets another chance.
  */
-type Reason = 'first-timing' | 'test' | 'trial';
+type Reason = 'first-timing' | 'test' | 'retiming' | 'trial';
 
 interface RunningSample {
 	/** Undefined if a real job in any worker cancels the sample. */
@@ -176,7 +178,9 @@ export class SampleScheduler {
 		if (this.#needsFirstTiming(target)) return 'first-timing';
 		if (this.#miners === undefined) return undefined;
 		if (this.#needsTest(target)) return 'test';
-		return !supervisor.traits.isReserve && supervisor.hasTrial(proofType) ? 'trial' : undefined;
+		if (supervisor.traits.isReserve) return undefined;
+		if (supervisor.hasTrial(proofType)) return 'trial';
+		return this.#needsRetiming(target) ? 'retiming' : undefined;
 	}
 
 	/**
@@ -204,6 +208,52 @@ export class SampleScheduler {
 	}
 
 	/**
+	 * lotus-miner keeps the deadlines that the slots are too slow for, so only a sample can show a repair. A fast one is
+	 * followed by the next at once, until they have ended the slow period (`ProofTimes.noteSpeed`). A slot that has never
+	 * been fast enough is tested rarely, because Lotus's own prover may need the machine.
+	 */
+	#needsRetiming(target: Target): boolean {
+		const { clock, proofTimes, wantsOffers } = this.#ports;
+		const { supervisor, proofType, takesSynthetic } = target;
+		const plannedMs = proofTimes.planningMs(supervisor.name, proofType);
+		const { health, unverified, passedMs, earliestTestAtMs } = supervisor.record(proofType);
+		const mayTest =
+			takesSynthetic && health.state === 'healthy' && unverified === undefined && clock.now() >= earliestTestAtMs;
+		if (!mayTest || plannedMs === undefined || !wantsOffers() || this.#fitsDeadlines(target, plannedMs)) return false;
+		if (isFarFaster((health.proofMs ?? Infinity) * this.#jobsInFlight(target), plannedMs)) return true;
+		const hasFitted = this.#fitsDeadlines(target, proofTimes.fastestMs(supervisor.name, proofType));
+		const pauseMs = hasFitted ? TIMEOUTS.slowPauseMs : TIMEOUTS.latePauseSamples * plannedMs;
+		return clock.now() >= (passedMs ?? -Infinity) + pauseMs;
+	}
+
+	/** Whether each deadline would end before the safety margin, if all slots of the mesh needed `proofMs`. */
+	#fitsDeadlines(target: Target, proofMs: number): boolean {
+		const { core, meshSlots } = this.#ports;
+		const rounds = Math.floor((TIMEOUTS.requestEpochs * core.longEpochMs()) / proofMs);
+		return this.#minersOf(target).every(({ minerId, deadlines }) => {
+			const proofs = rounds * Math.max(1, meshSlots(target.proofType, actorId(minerId)));
+			return deadlines.every(({ duePartitions }) => duePartitions <= proofs);
+		});
+	}
+
+	#minersOf({ proofType, accepts }: Target): readonly MinerDeadlines[] {
+		return (this.#miners?.() ?? []).filter(
+			(miner) => accepts(actorId(miner.minerId)) && sectorSizeOf(miner.proofType) === sectorSizeOf(proofType),
+		);
+	}
+
+	/**
+	 * A sample runs alone, but the built-in prover can run a second real job in the GPU's spare slot. Assume the worst
+	 * case: two jobs in flight each take twice as long.
+	 */
+	#jobsInFlight(
+		{ supervisor, proofType }: Target,
+		isOwn = this.#ports.proofTimes.isOwn(supervisor.name, proofType),
+	): number {
+		return isOwn ? 1 + this.#ports.workers.slots.filter(({ spareOf }) => spareOf === supervisor.name).length : 1;
+	}
+
+	/**
 	 * A test or a trial waits until the node has no real work. Some nodes are never idle, so after `idleWaitEpochs` it
 	 * needs only its own worker to be free.
 	 */
@@ -224,11 +274,11 @@ export class SampleScheduler {
 	 * Whether the sample would still run when the next partitions become due. They would cancel it, which restarts its
 	 * worker, and the real proof would have to load the parameters again.
 	 */
-	#isChallengeNear({ supervisor, proofType, accepts }: Target): boolean {
+	#isChallengeNear(target: Target): boolean {
+		const { supervisor, proofType } = target;
 		const { core, proofTimes } = this.#ports;
 		const endEpoch = core.epoch() + (proofTimes.planningMs(supervisor.name, proofType) ?? 0) / core.shortEpochMs();
-		return (this.#miners?.() ?? [])
-			.filter((miner) => accepts(actorId(miner.minerId)) && sectorSizeOf(miner.proofType) === sectorSizeOf(proofType))
+		return this.#minersOf(target)
 			.flatMap(({ deadlines }) => deadlines)
 			.some(({ duePartitions, challenge }) => duePartitions > 0 && challenge > core.epoch() && challenge <= endEpoch);
 	}
@@ -313,9 +363,9 @@ export class SampleScheduler {
 		await proofTimes.learn(slot, proofType, { ms, phaseMs: {}, device: 'cpu' });
 	}
 
-	/** Real proofs give better timings, so a valid sample is timed only where there are none for its engine. */
+	/** Real proofs give better timings, so a valid sample is timed only where there are none for its engine, or too slow ones. */
 	async #recordTiming(target: Target, reason: Reason, made: MadeProof): Promise<void> {
-		const { clock, log, workers, proofTimes, enqueue } = this.#ports;
+		const { clock, log, proofTimes, enqueue } = this.#ports;
 		const { supervisor, proofType } = target;
 		const slot = supervisor.name;
 		target.retiredAtMs = undefined;
@@ -323,12 +373,14 @@ export class SampleScheduler {
 		// After a failed attempt of another engine, the phases are those of the attempt that succeeded.
 		const hasFallenBack = made.alarm !== undefined;
 		const ms = hasFallenBack ? Object.values(made.phaseMs).reduce((sum, each) => sum + each, 0) : made.ms;
-		// A sample runs alone, but the built-in prover (`own`) can run a second real job in the GPU's spare slot.
-		// Assume the worst case: two jobs in flight each take twice as long.
-		const inFlight = made.engine === 'own' ? 1 + workers.slots.filter(({ spareOf }) => spareOf === slot).length : 1;
+		const inFlight = this.#jobsInFlight(target, made.engine === 'own');
 		await proofTimes.noteSpeed(slot, proofType, { ms: ms * inFlight, fill: 1, endMs: clock.now() });
 		// A reserve slot rarely makes a real proof, so its samples are its timings.
 		if (supervisor.traits.isReserve) return proofTimes.learn(slot, proofType, { ...made, ms });
+		// The hand-back plans with the median, so this brings the real proofs back.
+		const isFaster = reason === 'retiming' && !made.wasPaused && ms * inFlight < (supervisor.medianMs(proofType) ?? 0);
+		if (isFaster && !this.#hasNewEngine(target, made))
+			return proofTimes.learn(slot, proofType, { ...made, ms: ms * inFlight });
 		const isFirst = reason === 'first-timing';
 		if (!isFirst && !this.#hasNewEngine(target, made)) return;
 		this.#timedTypes.add(proofType);

@@ -133,6 +133,11 @@ export class SlotSupervisor {
 		return this.fitsRequest(proofType) ? Math.ceil(health.proofMs / core.longEpochMs()) : null;
 	}
 
+	/** Half of the slot's proofs end within this time. Until real proofs have timed it, that of its latest sample. */
+	medianMs(proofType: PoStProofType): number | undefined {
+		return this.#ports.proofTimes.whole(this.name, proofType)?.p50Ms ?? this.#record(proofType).health.proofMs;
+	}
+
 	/** Whether the last valid proof took no longer than a request may. */
 	fitsRequest(proofType: PoStProofType): boolean {
 		const { proofMs = Infinity } = this.#record(proofType).health;
@@ -388,7 +393,7 @@ export class SlotSupervisor {
 		const limitMs = isSample ? processor.slow?.sampleLimitMs : exceededLimitMs;
 		const isTooSlow = ms > (limitMs ?? Infinity);
 		// A slow slot always needs a test, so without a pause it would prove one slow sample after another.
-		const pauseMs = isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0;
+		const pauseMs = isSample && isTooSlow ? Math.min(TIMEOUTS.failedPauseSamples * ms, TIMEOUTS.slowPauseMs) : 0;
 		record.earliestTestAtMs = record.passedMs + pauseMs;
 		if (!isTooSlow) processor.slow = undefined;
 		this.#apply(proofType, { type: 'verified', ms, isTooSlow });

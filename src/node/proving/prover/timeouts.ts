@@ -45,9 +45,11 @@ export const TIMEOUTS = {
 	idleWaitEpochs: 120,
 	/**
 	 * After repeated failures, the pause before the next sample grows by one sample's duration each time, up to this
-	 * many. A sample that is valid but too slow is followed by the longest pause.
+	 * many. A sample that is valid but too slow is followed by the longest pause, up to `slowPauseMs`.
 	 */
 	failedPauseSamples: 4,
+	/** A slot that has become too slow proves a sample this often, so that its repair counts within an hour. */
+	slowPauseMs: 15 * 60_000,
 	/** The pause after a sample that is too slow for a request. The caller's own prover needs the machine meanwhile. */
 	latePauseSamples: 20,
 	/** The pause after a reserve slot's sample that ran out of time. The next one will probably take as long. */

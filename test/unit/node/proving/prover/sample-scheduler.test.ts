@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { MINER } from '../../../../support/core.ts';
@@ -134,6 +135,42 @@ test('a trial waits if it would run into a challenge, and is timed only if it ch
 	isSelected = true;
 	await node.samples.runDue();
 	assert.equal(measured(node)[0].engineChanged, true);
+});
+
+/** The minutes at which an idle slot with these times starts a sample, in its first hours beside a lotus-miner. */
+async function idleSamples(history: number[], sampleMinutes: number, { slots = 1, minutes = 120 } = {}) {
+	const node = await attached(slotsOf('a'), { meshSlots: () => slots });
+	const [slot] = node.slots;
+	for (const time of history) await node.proofTimes.learn('a', 10, { ms: time * 60_000, phaseMs: {}, device: 'fake' });
+	node.deadlines.push({ duePartitions: 3, challenge: 10_000 });
+	const starts = [];
+	const prove = slot.prove.bind(slot);
+	slot.prove = async (...job) => {
+		starts.push(node.clock.now() / 60_000);
+		node.clock.advance(sampleMinutes * 60_000);
+		return { ...(await prove(...job)), engine: undefined, device: 'fake' };
+	};
+	while (node.clock.now() < minutes * 60_000) {
+		await node.samples.runDue();
+		await settle();
+		node.clock.advance(60_000);
+	}
+	const { p50Ms } = node.proofTimes.whole('a', 10);
+	return { starts, median: p50Ms / 60_000, planned: node.proofTimes.planningMs('a', 10) / 60_000 };
+}
+
+test('an idle slot that is too slow for a deadline tests itself, until its repair counts', async () => {
+	const { starts, planned } = await idleSamples([5, 13, 13], 5);
+	assert.equal(planned, 5);
+	assert.ok(starts.at(-1) + 5 <= 60, String(starts));
+	assert.equal((await idleSamples([11, 14, 14], 11, { minutes: 60 })).median, 11);
+});
+
+test('a slot that stays slow pauses between its tests, and one that fits needs none', async () => {
+	assert.deepEqual((await idleSamples([5, 13, 13], 13, { minutes: 60 })).starts, [0, 28, 56]);
+	assert.deepEqual((await idleSamples([13, 13, 13], 13)).starts, [0]);
+	assert.deepEqual((await idleSamples([5, 11, 11], 5)).starts, []);
+	assert.deepEqual((await idleSamples([5, 13, 13], 5, { slots: 2 })).starts, []);
 });
 
 test('a sample that never ends is a hang, except on a shared GPU or in a weak reserve slot', async () => {
