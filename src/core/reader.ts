@@ -7,7 +7,7 @@ import type { Extension } from '../codec/mesh/extension.ts';
 import type { NodeRecord } from '../codec/mesh/record.ts';
 import type { Facts } from '../domain/alarms.ts';
 import { Bitfield } from '../domain/bitfield.ts';
-import type { ActorId, CidText, Epoch, NodeId, WorkId } from '../domain/ids.ts';
+import type { ActorId, CidText, Epoch, Hex32, NodeId, WorkId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 import type { RecoveryItem } from '../domain/recovery.ts';
@@ -17,11 +17,14 @@ import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View 
 import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
 import { currentExtension, extensionsWith } from './extensions/index.ts';
 import {
-	type Pace,
+	type CallerDeadline,
+	currentRandomness,
+	type NeededProof,
+	type RequestedDeadline,
 	type RequestOutcome,
+	requestedDeadline,
 	requestOutcome,
 	requestProgress,
-	requestsEndMs,
 	timelyProofs,
 } from './leases/index.ts';
 import * as membership from './membership/index.ts';
@@ -42,7 +45,7 @@ import { isDead, pendingMessages, sendsFirst, standbyEpoch } from './submission/
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
 export { type Demand, estimateOf, type Fit, fitProofs, planningMs, publishedTimes, type Slot } from './slots/index.ts';
-export type { MemberGiveUp, Outcome, RequestOutcome };
+export type { MemberGiveUp, NeededProof, Outcome, RequestOutcome };
 
 interface ExtensionStatement {
 	readonly from: NodeId;
@@ -253,9 +256,13 @@ export class CoreReader {
 		return this.#read((state) => requestProgress(state, work));
 	}
 
-	/** The time until the last of these requests is proven, in the best case. */
-	requestsEndMs(works: readonly WorkId[], paces: readonly Pace[]): number {
-		return this.#read((state) => requestsEndMs(state, works, paces));
+	/** Identifies the deadline that the miner's software works on, or is about to start. */
+	currentRandomness(miner: ActorId): Hex32 | undefined {
+		return this.#read((state) => currentRandomness(state, miner));
+	}
+
+	requestedDeadline(deadline: CallerDeadline, others: readonly CallerDeadline[] = []): RequestedDeadline {
+		return this.#read((state) => requestedDeadline(state, deadline, others));
 	}
 
 	/** The partitions that close by `lastClose` and lack a proof, but will get it before the safety margin. */

@@ -42,8 +42,9 @@ export type WindowProgress = 'gathered' | 'stalled';
 /**
  * Whether a caller that has another prover should rely on the mesh.
  * - `offered`: the latest proof of at least one slot verified in time. The slowest of those took `proofEpochs`.
- * - `withdrawn`: the slots in service have failed, or a spool or verifier that they need.
- * - `overloaded`: they would not finish the miner's current deadline in time.
+ * - `withdrawn`: the slots in service have failed, or a spool or verifier that they need, or they have fallen behind
+ *   during the current deadline.
+ * - `overloaded`: even at their usual speed, they would miss the close of the miner's current deadline.
  * - `untested`: they have not made a proof yet.
  * - `absent`: no slot is in service.
  */

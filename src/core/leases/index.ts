@@ -42,7 +42,13 @@ export {
 	retryOwnVerifications,
 } from './proving/prove.ts';
 export { type RequestOutcome, requestOutcome, requestProgress } from './requests/request-reports.ts';
-export { type Pace, requestsEndMs } from './requests/request-times.ts';
+export {
+	type CallerDeadline,
+	currentRandomness,
+	type NeededProof,
+	type RequestedDeadline,
+	requestedDeadline,
+} from './requests/requested-deadline.ts';
 export { onShadowMiners } from './requests/requests.ts';
 export { resetClaims } from './reset.ts';
 export { leaseReaders } from './restore.ts';

@@ -32,7 +32,7 @@ export function latePartitions(
 }
 
 /** Pass the partitions in the order in which they are proven. */
-export function endTimes(
+function endTimes(
 	state: LeasesContext,
 	partitions: readonly Partition[],
 	slots: readonly MeshSlot[],

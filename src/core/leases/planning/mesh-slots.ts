@@ -1,6 +1,6 @@
 /**
  * The core's one description of the mesh's slots: whose they are, what they accept, how fast they are and what they
- * are proving. The latest start, the overload alarm, the reserve slots and the hand-back all plan with it.
+ * are proving. The latest start, the overload alarm and the reserve slots all plan with it.
  *
  * These are the slots that can work now, as far as the heartbeats show them. The operator's forecast also needs broken
  * and absent ones, and lists those from the members' profiles, which the core does not read (`ForecastSlot`).

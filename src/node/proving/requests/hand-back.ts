@@ -1,24 +1,35 @@
 /**
- * Decides when a running deadline goes back to a caller that has a prover of its own, which only lotus-miner has.
+ * Decides when a deadline goes back to a caller that has a prover of its own, which only lotus-miner has.
  *
  * After one failed call, Lotus discards every finished proof of the deadline and starts again
- * (storage/wdpost/wdpost_run.go:482). We do not know how long its own prover needs. So a crash, a restart or a lost link
- * is only a reason to retry, and the mesh gives up only if it makes no progress, keeps failing, or cannot finish.
+ * (storage/wdpost/wdpost_run.go:482). We do not know how long its own prover needs, or whether it works. So a deadline
+ * goes back as soon as even the mesh's best case (best-case.ts) misses the close, and never otherwise. Provers that have
+ * stalled or kept failing for the retry time (mesh-progress.ts) have no best case any more.
+ *
+ * Example: the only prover needs 22 epochs for each of three partitions, and restarts in epoch 44. The mesh keeps the
+ * deadline while the prover is away, because its second proof may have gone on. When it is back in epoch 46 without that
+ * proof, the other two would end at 90, and the deadline goes back at once.
  */
 
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { epochsToClose } from '../../../domain/chain-timing.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import type { WorkId } from '../../../domain/ids.ts';
+import type { ActorId, Hex32, WorkId } from '../../../domain/ids.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
 import { coarseDuration } from '../../../text/format.ts';
+import { BestCase, type PaceTimes } from './best-case.ts';
 import { MeshProgress } from './mesh-progress.ts';
+import type { RequestSlots } from './request-slots.ts';
 
 /** The time in which the mesh may recover: a fault of two minutes, and as long again to reconnect and claim. */
-export const RETRY_EPOCHS = 8;
+const RETRY_EPOCHS = 8;
 /** A prover's progress and its finished proof reach this node within this time. */
 const REPORT_EPOCHS = 2;
+/** Leases and results arrive separately, so a miss must be predicted for this long. */
+const SETTLE_EPOCHS = 0.4;
+/** A message lands in the epoch after it was sent. */
+const SEND_EPOCHS = 1;
 /** An engine that reports no progress gets this many times its usual time. */
 const SILENT_PROOFS = 1.5;
 /** Lotus starts one epoch after the challenge, and the deadline closes this much later. */
@@ -29,92 +40,159 @@ const YIELD_EPOCHS = epochsToClose(0) / 2;
 const LEAST_EPOCH_MS = 2_000;
 const TOO_SLOW = 'the provers are too slow to finish before the deadline closes';
 
-export interface HandBackParts {
-	readonly core: Pick<CoreReader, 'members' | 'hasResult' | 'requestProgress' | 'requestsEndMs' | 'longEpochMs'>;
-	readonly offer: (challenge: SectorChallenge) => Offer;
-}
+type Core = Pick<
+	CoreReader,
+	'members' | 'hasResult' | 'requestProgress' | 'currentRandomness' | 'requestedDeadline' | 'longEpochMs'
+>;
 
-/** What the caller still waits for. */
-export interface OpenBatch {
+/** The open requests of one deadline. They fail together, because Lotus waits for all before it starts again. */
+export interface OpenBatch extends SectorChallenge {
 	readonly waiting: readonly WorkId[];
 	/** A prover cannot get some sectors. The adapter reads those through the caller, or reports them as skipped. */
 	readonly awaitsStorage: boolean;
 	/** When the caller made its first request for the deadline. */
 	readonly startedAt: number;
+	readonly fail: (error: PosterError) => void;
 }
 
-function epochsToMs(core: HandBackParts['core'], epochs: number): number {
+/** A deadline that the caller works on. */
+interface Deadline {
+	readonly miner: ActorId;
+	readonly randomness: Hex32;
+	/** The highest partition that Lotus has asked for in its current attempt, or -1. */
+	lastRequested: number;
+	/** When its proofs must be ready. */
+	dueAt: number;
+	/** Since when the best case has ended later. */
+	lateSince?: number | undefined;
+	/**
+	 * Its calls were failed because of that. Without the cancelled proofs the best case may look better again, but Lotus
+	 * has started over, and would discard its own proofs if the mesh took its next batch and failed it.
+	 */
+	isGivenUp?: true;
+	/** It became late only after Lotus had started. The plan has not predicted that, so the adapter raises an alarm. */
+	isSurprise?: boolean;
+	/** Set while calls are open. */
+	progress?: MeshProgress | undefined;
+}
+
+function epochsToMs(core: Pick<Core, 'longEpochMs'>, epochs: number): number {
 	return epochs * Math.max(core.longEpochMs(), LEAST_EPOCH_MS);
 }
 
-export function retryMs(core: HandBackParts['core']): number {
+export function retryMs(core: Pick<Core, 'longEpochMs'>): number {
 	return epochsToMs(core, RETRY_EPOCHS);
 }
 
-/** Watches the open requests of one deadline. They fail together, because Lotus waits for all before it starts again. */
 export class HandBack {
-	readonly #parts: HandBackParts;
-	readonly #challenge: SectorChallenge;
-	readonly #progress: MeshProgress;
-	#awaitedStorageAt = -Infinity;
-	/** Since when every forecast has ended after the close. */
-	#lateSince: number | undefined;
-	/** When the pace was measured on which the last forecast rests. */
-	#measuredAt = -Infinity;
+	readonly #core: Core;
+	readonly #slots: Pick<RequestSlots, 'offer' | 'windowSlotsOf'>;
+	readonly #bestCase: BestCase;
+	#deadlines: readonly Deadline[] = [];
+	#late = new Map<ActorId, Deadline>();
 
-	constructor(parts: HandBackParts, challenge: SectorChallenge, now: number) {
-		this.#parts = parts;
-		this.#challenge = challenge;
-		this.#progress = new MeshProgress(parts.core, now);
+	constructor(core: Core, slots: Pick<RequestSlots, 'offer' | 'windowSlotsOf'>) {
+		this.#core = core;
+		this.#slots = slots;
+		this.#bestCase = new BestCase(core, slots);
 	}
 
-	/** Call this periodically. Returns the error for the caller once its own prover should take over. */
-	check(batch: OpenBatch, now: number): PosterError | undefined {
-		const { core } = this.#parts;
-		const offer = this.#parts.offer(this.#challenge);
-		const isOffered = offer.state === 'offered';
-		const provers = core.members('prover', this.#challenge.miner).filter(({ isUp }) => isUp);
-		const times = {
-			retryMs: retryMs(core),
-			silentMs: isOffered ? epochsToMs(core, SILENT_PROOFS * offer.proofEpochs) : 0,
-			intervalMs: epochsToMs(core, REPORT_EPOCHS),
-		};
-		this.#progress.update(provers, { waiting: batch.waiting, isOffered }, times, now);
-		if (batch.awaitsStorage && isOffered) this.#awaitedStorageAt = now;
-
-		const reason = offer.state === 'overloaded' ? TOO_SLOW : this.#reasonToGiveUp(batch, now);
-		if (reason === undefined) return undefined;
-		return new PosterError(isOffered ? 'request-timeout' : 'request-no-prover', reason, {
-			advice: 'Run `poster-node alerts` for the cause.',
-			meta: { yieldMs: YIELD_EPOCHS * core.longEpochMs() },
-		});
+	/** The time between two calls of `update`. */
+	pauseMs(): number {
+		return epochsToMs(this.#core, SETTLE_EPOCHS / 4);
 	}
 
-	#reasonToGiveUp(batch: OpenBatch, now: number): string | undefined {
-		const { core } = this.#parts;
-		const { advancedAt, endedAt, keepsFailing, hasTrustedAttempt } = this.#progress;
-		const idleMs = now - Math.max(advancedAt, this.#awaitedStorageAt);
-		if (idleMs >= retryMs(core)) return `the provers made no progress for ${coarseDuration(idleMs)}`;
-		const mayGetProof = hasTrustedAttempt || now - endedAt < epochsToMs(core, REPORT_EPOCHS);
-		if (keepsFailing && !mayGetProof) return 'the provers failed again after a retry';
-		if (this.#staysLate(batch, now)) return TOO_SLOW;
-		return undefined;
+	/** Replaces the slots' offer while the mesh is too slow for the miner's current deadline. */
+	refusal(miner: ActorId): Offer | undefined {
+		const deadline = this.#late.get(miner);
+		return deadline && { state: deadline.isSurprise ? 'withdrawn' : 'overloaded' };
 	}
 
-	/** A short pause spoils one measurement of the pace, so later measurements must confirm the forecast. */
-	#staysLate(batch: OpenBatch, now: number): boolean {
-		const { core } = this.#parts;
-		const { running } = this.#progress;
-		const measuredAt = Math.max(...running.map(({ mark }) => mark.at));
-		if (measuredAt <= this.#measuredAt) return false;
-		this.#measuredAt = measuredAt;
-
-		const closeAt = batch.startedAt + epochsToMs(core, DEADLINE_EPOCHS);
-		if (now + core.requestsEndMs(batch.waiting, running) <= closeAt) {
-			this.#lateSince = undefined;
-			return false;
+	/** Judges the deadline of each batch, and the current deadline of each miner that has none open. */
+	update(miners: readonly ActorId[], batches: readonly OpenBatch[], now: number): void {
+		this.#bestCase.update(this.#times(), now);
+		const idle = miners.filter((miner) => !batches.some((batch) => batch.miner === miner));
+		const judged = [
+			// The miner that asked last is last in the queue.
+			...batches.toReversed().map((batch) => ({ deadline: this.#deadlineOf(batch.miner, batch.randomness), batch })),
+			...idle.flatMap((miner) => this.#currentDeadline(miner, now)).map((deadline) => ({ deadline, batch: undefined })),
+		];
+		this.#deadlines = judged.map(({ deadline }) => deadline);
+		this.#late = new Map();
+		for (const { deadline, batch } of judged) {
+			const reason = this.#reasonToHandBack(deadline, batch, now);
+			if (reason === TOO_SLOW) this.#late.set(deadline.miner, deadline);
+			if (reason !== undefined && batch !== undefined) this.#fail(deadline, batch, reason);
 		}
-		this.#lateSince ??= now;
-		return now - this.#lateSince >= retryMs(core);
+	}
+
+	/** The one decision. Returns undefined while the mesh keeps the deadline. */
+	#reasonToHandBack(deadline: Deadline, batch: OpenBatch | undefined, now: number): string | undefined {
+		const core = this.#core;
+		if (deadline.isGivenUp) return TOO_SLOW;
+		deadline.progress = batch && (deadline.progress ?? new MeshProgress(core, now));
+		const failure = batch && deadline.progress && this.#whyProversFail(deadline.progress, batch, now);
+		if (failure !== undefined) return failure;
+
+		const others = this.#deadlines.filter((other) => other !== deadline && other.progress !== undefined);
+		const { proofs, closesInMs, lastRequested } = core.requestedDeadline(deadline, others);
+		deadline.lastRequested = lastRequested;
+		const guessedCloseAt = (batch?.startedAt ?? Infinity) + epochsToMs(core, DEADLINE_EPOCHS);
+		deadline.dueAt = (closesInMs === null ? guessedCloseAt : now + closesInMs) - SEND_EPOCHS * core.longEpochMs();
+		const leftMs = deadline.dueAt - now;
+		const isLate = leftMs > 0 && this.#bestCase.endMs(proofs, leftMs, this.#times(), now) > leftMs;
+		deadline.lateSince = isLate ? (deadline.lateSince ?? now) : undefined;
+		return now - (deadline.lateSince ?? now) >= epochsToMs(core, SETTLE_EPOCHS) ? TOO_SLOW : undefined;
+	}
+
+	#whyProversFail(progress: MeshProgress, batch: OpenBatch, now: number): string | undefined {
+		const core = this.#core;
+		const offer = this.#slots.offer('window', batch.proofType, batch.miner);
+		const isOffered = offer.state === 'offered';
+		const provers = core.members('prover', batch.miner).filter(({ isUp }) => isUp);
+		const silentMs = isOffered ? epochsToMs(core, SILENT_PROOFS * offer.proofEpochs) : 0;
+		progress.update(provers, { ...batch, isOffered }, { retryMs: retryMs(core), silentMs }, now);
+
+		const idleMs = now - progress.advancedAt;
+		if (idleMs >= retryMs(core)) return `the provers made no progress for ${coarseDuration(idleMs)}`;
+		const mayGetProof = progress.hasTrustedAttempt || now - progress.endedAt < epochsToMs(core, REPORT_EPOCHS);
+		return progress.keepsFailing && !mayGetProof ? 'the provers failed again after a retry' : undefined;
+	}
+
+	#fail(deadline: Deadline, batch: OpenBatch, reason: string): void {
+		const isOffered = this.#slots.offer('window', batch.proofType, batch.miner).state === 'offered';
+		if (reason === TOO_SLOW) {
+			deadline.isGivenUp = true;
+			deadline.isSurprise ??= (deadline.lateSince ?? 0) >= batch.startedAt;
+		}
+		// The slots are now free for the other deadlines, which may therefore fit.
+		for (const other of this.#deadlines) if (other.progress !== undefined) other.lateSince = undefined;
+		deadline.progress = undefined;
+		deadline.lastRequested = -1;
+		batch.fail(
+			new PosterError(isOffered ? 'request-timeout' : 'request-no-prover', reason, {
+				advice: 'Run `poster-node alerts` for the cause.',
+				meta: { yieldMs: deadline.isGivenUp ? 0 : YIELD_EPOCHS * this.#core.longEpochMs() },
+			}),
+		);
+	}
+
+	/** A deadline that was given up stays current until it lands or closes, also in a mesh that cannot see the chain. */
+	#currentDeadline(miner: ActorId, now: number): readonly Deadline[] {
+		const givenUp = this.#deadlines.find((one) => one.miner === miner && one.isGivenUp && now < one.dueAt);
+		if (givenUp && !this.#core.requestedDeadline(givenUp).hasLanded) return [givenUp];
+		const randomness = this.#core.currentRandomness(miner);
+		// After `dueAt`, the worker must be back for the next deadline.
+		const deadline = randomness && this.#deadlineOf(miner, randomness);
+		return deadline && now < deadline.dueAt ? [deadline] : [];
+	}
+
+	#deadlineOf(miner: ActorId, randomness: Hex32): Deadline {
+		const known = this.#deadlines.find((one) => one.miner === miner && one.randomness === randomness);
+		return known ?? { miner, randomness, lastRequested: -1, dueAt: Infinity };
+	}
+
+	#times(): PaceTimes {
+		return { retryMs: retryMs(this.#core), intervalMs: epochsToMs(this.#core, REPORT_EPOCHS) };
 	}
 }

@@ -22,15 +22,11 @@ const COUNTED_GATHERS = 3;
 const MAX_FAILED = 256;
 
 /** One run of a proof on one prover. */
-export interface Attempt {
+interface Attempt {
 	readonly holder: NodeId;
 	readonly work: WorkId;
 	readonly startedAt: number;
 	permille: number;
-	/** The end of the last interval over which the pace was measured. */
-	mark: { readonly at: number; readonly permille: number };
-	/** The time of a whole proof at that pace. */
-	paceMs?: number;
 }
 
 export interface ProgressTimes {
@@ -38,12 +34,12 @@ export interface ProgressTimes {
 	readonly retryMs: number;
 	/** Some engines report no progress, so an attempt counts as advancing for this long after its start. */
 	readonly silentMs: number;
-	/** The shortest interval over which a pace is measured. */
-	readonly intervalMs: number;
 }
 
 interface Caller {
 	readonly waiting: readonly WorkId[];
+	/** A wait for storage is no fault of the provers, so it counts as progress. */
+	readonly awaitsStorage: boolean;
 	/** Whether the mesh offers a slot for the caller's miner and proof type. */
 	readonly isOffered: boolean;
 }
@@ -79,15 +75,12 @@ export class MeshProgress {
 
 	/** True while a proof runs that began before the provers kept failing. It may be on a healthy slot. */
 	get hasTrustedAttempt(): boolean {
-		return this.running.some((attempt) => this.#isTrusted(attempt));
-	}
-
-	get running(): readonly Attempt[] {
-		return [...this.#attempts.values()];
+		return this.#attempts.values().some((attempt) => this.#isTrusted(attempt));
 	}
 
 	/** Call this periodically, with the provers that are up and the caller's open requests. */
-	update(provers: readonly MemberView[], { waiting, isOffered }: Caller, times: ProgressTimes, now: number): void {
+	update(provers: readonly MemberView[], caller: Caller, times: ProgressTimes, now: number): void {
+		const { waiting, awaitsStorage, isOffered } = caller;
 		if (isOffered) this.#mayBeQueued = true;
 		const isRelevant = ({ work }: Pick<Lease, 'work'>): boolean => this.#mayBeQueued || waiting.includes(work);
 		const leases = provers.flatMap(({ id, record }) =>
@@ -115,24 +108,17 @@ export class MeshProgress {
 			({ phase, term, work }) =>
 				phase === 'gather' && term <= COUNTED_GATHERS && this.#core.requestProgress(work) !== 'stalled',
 		);
-		if (isGathering && !this.keepsFailing) this.advancedAt = now;
+		if ((isGathering && !this.keepsFailing) || (awaitsStorage && isOffered)) this.advancedAt = now;
 	}
 
 	#follow(lease: Lease & { holder: NodeId; key: string }, times: ProgressTimes, now: number): Attempt {
 		const { holder, work, permille } = lease;
-		const newAttempt: Attempt = { holder, work, permille, startedAt: now, mark: { at: now, permille } };
+		const newAttempt: Attempt = { holder, work, permille, startedAt: now };
 		const attempt = this.#attempts.get(lease.key) ?? newAttempt;
 		const hasAdvanced = permille > attempt.permille;
 		const maySilentlyAdvance = now - attempt.startedAt <= times.silentMs;
 		if ((hasAdvanced || maySilentlyAdvance) && this.#isTrusted(attempt)) this.advancedAt = now;
-		if (!hasAdvanced) return attempt;
-
-		attempt.permille = permille;
-		const { mark } = attempt;
-		if (now - mark.at >= times.intervalMs) {
-			attempt.paceMs = Math.ceil(((now - mark.at) * 1000) / (permille - mark.permille));
-			attempt.mark = { at: now, permille };
-		}
+		if (hasAdvanced) attempt.permille = permille;
 		return attempt;
 	}
 

@@ -16,6 +16,7 @@ import type { KnownProgram } from '../../programs/common/program.ts';
 import { PROGRAMS } from '../../programs/index.ts';
 import { WinningLog } from '../winning/request-log.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
+import type { HandBack } from './hand-back.ts';
 import { type ParsedRequest, parseRequest } from './parse-request.ts';
 import type { RequestSlots } from './request-slots.ts';
 import { SharedCalls } from './shared-calls.ts';
@@ -30,6 +31,7 @@ export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> 
 	/** Undefined without [winning]. */
 	readonly winning: Pick<WinningRequests, 'prove'> | undefined;
 	readonly slots: RequestSlots;
+	readonly handBack: Pick<HandBack, 'refusal'>;
 	/** The proof types whose verifying key is here. */
 	readonly verifiable: readonly PoStProofType[];
 	readonly miners: () => readonly ActorId[];
@@ -86,7 +88,9 @@ export class RequestService implements ProofService {
 	}
 
 	offer(kind: Kind, miner: ActorId, proofType: PoStProofType): Offer {
-		return this.#parts.slots.offer(kind, proofType, miner);
+		const offer = this.#parts.slots.offer(kind, proofType, miner);
+		const mayBeLate = kind === 'window' && offer.state === 'offered';
+		return (mayBeLate ? this.#parts.handBack.refusal(miner) : undefined) ?? offer;
 	}
 
 	retryMs(): number {

@@ -15,6 +15,7 @@ import type { Winning } from '../winning/start.ts';
 import { verifies } from '../workers/native-command.ts';
 import type { Workers } from '../workers/workers.ts';
 import { answerPublisher } from './answered.ts';
+import { HandBack } from './hand-back.ts';
 import { OwnRequests } from './own-requests.ts';
 import { RequestService } from './request-service.ts';
 import type { RequestSlots } from './request-slots.ts';
@@ -59,7 +60,6 @@ export async function openRequests(
 	const window = new WindowRequests({
 		...node,
 		slots: ({ miner, proofType }) => slots.count('window', [proofType], miner),
-		offer: ({ miner, proofType }) => slots.offer('window', proofType, miner),
 		onAnswered: tasks.guard('requests/answered', answerPublisher(node.values)),
 	});
 	const own = new OwnRequests({ ...node, window });
@@ -78,18 +78,24 @@ export async function openRequests(
 			.filter(({ isReachable }) => isReachable)
 			.reduce((rest, { id }) => rest.subtract(core.holdingsOf(id, miner)?.intersect(rest) ?? Bitfield.empty), sectors);
 	const start = (winning: Winning | undefined): RequestService => {
+		const handBack = new HandBack(core, slots);
 		const service = new RequestService({
 			...node,
 			window,
 			winning: winning?.requests,
 			slots,
+			handBack,
 			verifiable: keys.map(({ proofType }) => proofType),
 			miners: () => servedMinerIds(roster(), core.self),
 			hasStorage: (miner) => core.members('storage', miner).some(({ self }) => !self || storage !== undefined),
 			holds: (miner, sectors) => withoutHolder(miner, Bitfield.of(sectors)).size === 0,
 		});
 		tasks.onChange('request-slots', limits.requestCheckMs, () => slots.advertise(winning?.slot()));
-		if (attachedPrograms(config).some(({ choosesWorker }) => choosesWorker)) slots.wantOffers();
+		if (attachedPrograms(config).some(({ choosesWorker }) => choosesWorker)) {
+			slots.wantOffers();
+			const judge = (): void => handBack.update(service.miners(), window.batchesWithFallback(), node.clock.now());
+			tasks.every('hand-back', () => handBack.pauseMs(), judge);
+		}
 		const check = tasks.guard('requests', () => window.check());
 		tasks.onChange('requests/timer', limits.requestCheckMs, check, () => window.hasOpen());
 		stack.defer(() => window.close());

@@ -32,7 +32,7 @@ import type { WindowProgress, WindowProof } from '../../../ports/proof-service.t
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { Answered } from './answered.ts';
-import { HandBack, type HandBackParts, retryMs } from './hand-back.ts';
+import { type OpenBatch, retryMs } from './hand-back.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 
 /** Later requests for a deadline get the time that remains, but at least this much. */
@@ -40,7 +40,7 @@ const REQUEST_LEAST_MS = 300_000;
 /** How often a node lists the time left again, for provers that have restarted. */
 export const REQUEST_RENEW_MS = 30_000;
 
-export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'>, Omit<HandBackParts, 'core'> {
+export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
 	readonly slots: (challenge: SectorChallenge) => number;
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly onAnswered?: (request: Answered) => void;
@@ -63,8 +63,6 @@ interface Pending extends Omit<OpenRequest, 'supplied'> {
 	vanilla: ParsedRequest['vanilla'];
 	/** When a prover was last in service. */
 	proverSeenAt: number;
-	/** The open requests of one deadline share it. */
-	readonly handBack: HandBack;
 	readonly calls: Set<Call>;
 	readonly outcome: PromiseWithResolvers<RequestOutcome>;
 }
@@ -154,7 +152,6 @@ export class WindowRequests {
 			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver ? timedOut() : noProver(pending));
 			else reportProgress(pending, core.requestProgress(work));
 		}
-		this.#handBackDeadlines(now);
 		if (this.#pending.size > 0 && now - this.#timesPublishedAt >= REQUEST_RENEW_MS) this.#publishTimes();
 		this.#withdrawLeftoverList();
 	}
@@ -170,25 +167,25 @@ export class WindowRequests {
 		this.#checkedList = list;
 	}
 
-	/** Fails all requests of a deadline once the mesh should give it up, so that the caller proves it by itself. */
-	#handBackDeadlines(now: number): void {
-		const withFallback = [...this.#pending].filter(([, pending]) => hasFallback(pending));
-		for (const [handBack, requests] of Map.groupBy(withFallback, ([, pending]) => pending.handBack)) {
+	/** The open requests of the callers that have a prover of their own, by deadline, oldest first. */
+	batchesWithFallback(): readonly OpenBatch[] {
+		const open = [...this.#pending].filter(([, pending]) => hasFallback(pending));
+		const byDeadline = Map.groupBy(open, ([, { miner, randomness }]) => `${miner}/${randomness}`);
+		return [...byDeadline.values()].map((requests) => {
+			const [, { miner, proofType, randomness }] = requests[0] as [WorkId, Pending];
 			const calls = requests.flatMap(([, pending]) => [...pending.calls]);
-			const batch = {
+			return {
+				miner,
+				proofType,
+				randomness,
 				waiting: requests.map(([work]) => work),
 				awaitsStorage: calls.some(({ progress }) => progress === 'stalled'),
 				startedAt: Math.max(...calls.map(({ dueAt, budgetMs }) => dueAt - budgetMs)),
+				fail: (error) => {
+					for (const [, { outcome }] of requests) outcome.reject(error);
+				},
 			};
-			const error = handBack.check(batch, now);
-			if (error === undefined) continue;
-			for (const [, { outcome }] of requests) outcome.reject(error);
-		}
-	}
-
-	#handBackOf({ miner, proofType, randomness }: SectorChallenge): HandBack {
-		const sibling = this.#pending.values().find((other) => other.miner === miner && other.randomness === randomness);
-		return sibling?.handBack ?? new HandBack(this.#parts, { miner, proofType, randomness }, this.#parts.clock.now());
+		});
 	}
 
 	/** Adds the call to an equal open request, or opens a new one, and waits for its outcome. */
@@ -199,7 +196,6 @@ export class WindowRequests {
 		const pending = this.#pending.get(id) ?? {
 			...request,
 			proverSeenAt: clock.now(),
-			handBack: this.#handBackOf(request),
 			calls: new Set<Call>(),
 			outcome: Promise.withResolvers<RequestOutcome>(),
 		};

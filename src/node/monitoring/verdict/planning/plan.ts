@@ -125,7 +125,7 @@ function plannedDeadline({ situation, pathOf }: Forecast, outlook: WindowOutlook
  * Attached software may keep the mesh's proofs for minutes before they land. They need no slot any more, so they must not
  * delay the next deadline. The time left still counts them, because a restart or a rescue would need them again.
  */
-export function withoutAnswered(situation: Situation, window: Window): Window {
+function withoutAnswered(situation: Situation, window: Window): Window {
 	const { miner, challenge, close, summary, missingProofs } = window;
 	if (challenge > situation.epoch || situation.modeOf(miner) !== 'watch') return window;
 	const unanswered = Math.max(0, summary.duePartitions - situation.requestsAnswered(miner, close));

@@ -320,15 +320,28 @@ test('a malformed list and a request for an unknown miner add nothing', () => {
 	assert.equal(bench.state.partitions.size, 0);
 });
 
-test('requests end by the measured pace of their slot, after the rest of its running proof', () => {
+test('a requested deadline needs its open requests, and the readable partitions behind them', () => {
 	const bench = chainless();
-	const requests = ['44', '55', '66'].map((root) => ({ ...REQUEST, sectorRoot: root.repeat(32) }));
-	const works = requests.map((request) => requestItem('corenet', request).id);
+	bench.give({ type: 'shadow-miners', miners: [], watched: [MINER] });
+	bench.receive('disk', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([0, 1, 2, 4, 6]) } }, -1);
+	// The partitions have the sectors 0, 1 to 3, 4, 5 and 6. The request is for 1 and 2.
+	const partitions = [[0], [1, 2, 3], [4], [5], [6]];
+	const items = partitions.map(({ length }, partition) => ({
+		partition,
+		sectorCount: length,
+		sectorRoot: `a${partition}`.repeat(32),
+	}));
+	bench.receive('c', { kind: 'ann', body: { challenge: DUE_CHALLENGE, items } }, 165);
+	for (const { partition, sectorRoot: root } of items)
+		bench.give({ type: 'manifest-held', root, sectors: Bitfield.of(partitions[partition]) });
+	const needed = (lastRequested = -1) =>
+		reader(bench)
+			.requestedDeadline({ miner: MINER, randomness, lastRequested })
+			.proofs.map(({ items: [{ kind, partition }], isLater }) => (isLater ? partition : kind))
+			.sort();
+	assert.equal(reader(bench).currentRandomness(MINER), randomness);
+	assert.deepEqual(needed(), [0, 1, 2, 4]);
 	list(bench, 'a', [REQUEST]);
-	deliver(bench, 'disk');
-	list(bench, 'a', requests);
-	const pace = { holder: bench.id('self'), work, permille: 250, paceMs: 400_000 };
-	assert.ok(reader(bench).requestsEndMs(works, []) <= 30_000);
-	assert.equal(reader(bench).requestsEndMs([work], [pace]), 300_000);
-	assert.equal(reader(bench).requestsEndMs(works, [pace]), 1_100_000);
+	assert.deepEqual(needed(), [2, 4, 'request']);
+	assert.deepEqual(needed(2), [4, 'request'], 'the request for partition 2 was answered long ago');
 });

@@ -12,7 +12,7 @@ function run(work: string, from: number, to: number, end: 'proved' | 'failed', m
 /** The epoch in which a deadline with the partitions a, b and c is handed back, or 'proved'. */
 function outcomeOf(
 	runs: readonly ReturnType<typeof run>[],
-	{ lateUntil = 0, storageUntil = 0, offeredFrom = 0 } = {},
+	{ storageUntil = 0, offeredFrom = 0 } = {},
 ): number | 'proved' {
 	let epoch = 0;
 	const isProved = (work: string) => runs.some((one) => one.work === work && one.end === 'proved' && one.to <= epoch);
@@ -32,15 +32,18 @@ function outcomeOf(
 		longEpochMs: () => EPOCH_MS,
 		members: () => [{ id: 'prover', isUp: true, record: record() }],
 		hasResult: isProved,
-		requestsEndMs: () => (epoch < lateUntil ? 80 * EPOCH_MS : 0),
+		requestedDeadline: () => ({ proofs: [], closesInMs: null }),
 		requestProgress: (work: string) => (work === 'unreadable' ? 'stalled' : null),
 	};
 	const offer = () => (epoch < offeredFrom ? { state: 'withdrawn' } : { state: 'offered', proofEpochs: 12 });
-	const handBack = new HandBack({ core, offer }, {}, 0);
+	const handBack = new HandBack(core, { offer, windowSlotsOf: () => [] });
+	let hasFailed = false;
+	const fail = () => (hasFailed = true);
 	for (; epoch < 80; epoch++) {
 		const waiting = ['a', 'b', 'c'].filter((work) => !isProved(work));
 		if (waiting.length === 0) return 'proved';
-		if (handBack.check({ waiting, awaitsStorage: epoch < storageUntil, startedAt: 0 }, epoch * EPOCH_MS)) break;
+		handBack.update([], [{ waiting, awaitsStorage: epoch < storageUntil, startedAt: 0, fail }], epoch * EPOCH_MS);
+		if (hasFailed) break;
 	}
 	return epoch;
 }
@@ -87,11 +90,6 @@ test('an engine without progress reports gets its usual time, but may not hang',
 	assert.equal(outcomeOf(allFrom(0, 80, { pace: Infinity })), 26);
 });
 
-test('a deadline goes back once the core has expected a miss for four minutes', () => {
-	assert.equal(outcomeOf(allFrom(0), { lateUntil: 8 }), 'proved');
-	assert.equal(outcomeOf(allFrom(0), { lateUntil: 9 }), 8);
-});
-
 test('proofs for other miners do not hide that no slot can prove for this one', () => {
 	const others = Array.from({ length: 7 }, (_, i) => run(`other-${i}`, 12 * i, 12 * (i + 1), 'proved'));
 	assert.equal(outcomeOf(others, { offeredFrom: Infinity }), 20);
@@ -106,4 +104,126 @@ test("another miner's wait for its storage is no progress", () => {
 
 test("one crash in another miner's partition is forgotten when that partition is proven", () => {
 	assert.equal(outcomeOf([run('other', 0, 2, 'failed'), run('other', 3, 15, 'proved'), ...allFrom(15)]), 'proved');
+});
+
+/**
+ * Plays a deadline from its challenge, in tenths of an epoch. Each prover has one slot that usually needs `usual` epochs.
+ * `speed` gives its share of that speed at an epoch, or 'dead' or 'cut-off' while it is away. Lotus asks for three
+ * partitions at a time, from epoch 1 on. Returns the epoch in which its calls fail, or 'proved'.
+ */
+function play({ usual, partitions = 3, speed = [() => 1], seesChain = true, after = () => undefined }) {
+	let epoch = -5;
+	const provers = speed.map((speedAt, id) => ({ id, speedAt, term: 0, job: undefined }));
+	let unproven = Array.from({ length: partitions }, (_, i) => i);
+	const waiting = () => unproven.filter((work) => Math.floor(work / 3) === Math.floor(unproven[0] / 3));
+	const deadline = { hasLanded: false };
+	const core = {
+		longEpochMs: () => EPOCH_MS,
+		members: () =>
+			provers.map(({ id, speedAt, term, job }) => {
+				const lease = job && {
+					work: job.work,
+					term,
+					phase: 'prove',
+					permille: Math.floor(1000 * job.done),
+					workSeconds: 0,
+				};
+				return { id, isUp: typeof speedAt(epoch) === 'number', record: { leases: lease ? [lease] : [], ended: [] } };
+			}),
+		hasResult: (work) => !unproven.includes(work),
+		currentRandomness: () => (seesChain && epoch >= 0 && !deadline.hasLanded ? 'r' : undefined),
+		requestedDeadline: () => ({
+			...deadline,
+			closesInMs: seesChain ? (80 - epoch) * EPOCH_MS : null,
+			proofs: unproven.map((id) => ({ items: [{ id }], isRequested: true, isLater: !waiting().includes(id) })),
+		}),
+	};
+	const slot = { name: 'gpu', isWithdrawn: false, proofMs: () => usual * EPOCH_MS };
+	const handBack = new HandBack(core, {
+		offer: () => ({ state: 'offered', proofEpochs: usual }),
+		windowSlotsOf: () => [slot],
+	});
+	let failedAt: number | undefined;
+	const fail = () => (failedAt = Math.floor(epoch));
+	for (let tenth = -50; tenth < 800 && unproven.length > 0; epoch = ++tenth / 10) {
+		const isAsking = epoch >= 1 && failedAt === undefined;
+		for (const prover of provers) {
+			const now = prover.speedAt(epoch);
+			if (now === 'dead' || !isAsking) prover.job = undefined;
+			if (prover.job) prover.job.done += (now === 'cut-off' ? 1 : now) / 10 / usual;
+			if (typeof now !== 'number' || !isAsking) continue;
+			if (prover.job?.done >= 0.9999) {
+				unproven = unproven.filter((work) => work !== prover.job.work);
+				prover.job = undefined;
+			}
+			const work = waiting().find((one) => !provers.some(({ job }) => job?.work === one));
+			if (prover.job || work === undefined) continue;
+			prover.job = { work, done: 0 };
+			prover.term++;
+		}
+		const batch = { miner: 1000, randomness: 'r', waiting: waiting(), startedAt: EPOCH_MS, fail };
+		handBack.update([1000], isAsking && unproven.length > 0 ? [batch] : [], epoch * EPOCH_MS);
+		after(epoch, handBack.refusal(1000)?.state, deadline);
+	}
+	return failedAt ?? (unproven.length === 0 ? 'proved' : 'missed');
+}
+
+const during = (from, to, speed) => (epoch) => (from <= epoch && epoch < to ? speed : 1);
+
+test('a deadline goes back only if it would miss the close, and not for the safety margin', () => {
+	for (const seesChain of [true, false]) {
+		assert.equal(play({ usual: 25.5, seesChain }), 'proved');
+		assert.equal(play({ usual: 26.5, seesChain }), 1);
+	}
+});
+
+test('proofs that are a little slower than usual keep the deadline as long as they would land', () => {
+	assert.equal(play({ usual: 22, speed: [() => 22 / 25.5] }), 'proved');
+	assert.equal(play({ usual: 22, speed: [() => 22 / 28] }), 11);
+});
+
+test('a later batch starts only when the open one has ended', () => {
+	const speed = [() => 1, () => 1];
+	assert.equal(play({ usual: 19, partitions: 6, speed }), 'proved');
+	assert.equal(play({ usual: 22, partitions: 6, speed }), 1);
+});
+
+test('a second prover that is needed may stay away for four minutes', () => {
+	const withAbsence = (epochs) => play({ usual: 14, partitions: 6, speed: [() => 1, during(-3, epochs - 3, 'dead')] });
+	assert.equal(withAbsence(7), 'proved');
+	assert.equal(withAbsence(10), 5);
+});
+
+test("an absent prover's proof may have gone on, so the deadline goes back when it returns without it", () => {
+	assert.equal(play({ usual: 22, speed: [during(42, 46, 'cut-off')] }), 'proved');
+	assert.equal(play({ usual: 22, speed: [during(44, 46, 'dead')] }), 46);
+});
+
+test('a running proof that will miss the close goes back within three minutes, but a pause is no pace', () => {
+	assert.equal(play({ usual: 22, speed: [during(46, 80, 1 / 5)] }), 50);
+	assert.equal(play({ usual: 22, speed: [during(46, 50, 0)] }), 'proved');
+});
+
+test('a slow spell counts for the later proofs only after four minutes', () => {
+	assert.equal(play({ usual: 10, speed: [during(1, 9, 1 / 4)] }), 'proved');
+	assert.equal(play({ usual: 10, speed: [during(1, 80, 1 / 4)] }), 11);
+});
+
+test('the worker leaves before Lotus starts, and stays away from a deadline that went back until it lands or closes', () => {
+	const awayEpochs = (setup, landsAt = Infinity) => {
+		const epochs = [];
+		let last: string | undefined;
+		const after = (epoch, refusal, deadline) => {
+			if (refusal) epochs.push(Math.floor(epoch));
+			last = refusal ?? last;
+			deadline.hasLanded = epoch >= landsAt;
+		};
+		play({ ...setup, after });
+		return [epochs[0], epochs.at(-1), last];
+	};
+	assert.deepEqual(awayEpochs({ usual: 30 }), [0, 78, 'overloaded']);
+	// Once its slow proof is cancelled, the slot looks fast enough again. Only `withdrawn` raises an alarm.
+	const slowed = { usual: 10, speed: [during(1, 80, 1 / 4)] };
+	assert.deepEqual(awayEpochs(slowed, 40), [11, 40, 'withdrawn']);
+	assert.deepEqual(awayEpochs({ ...slowed, seesChain: false }), [11, 78, 'withdrawn']);
 });

@@ -104,6 +104,23 @@ test("a slot's alarm keeps the released code of an invalid proof, and a later ha
 	assert.equal(alarms.list()[0].facts.severity, 'critical');
 });
 
+test('the best case gets the median time of each slot, and of a reserve slot that is not offered', async () => {
+	const { prove, slots } = await prover({ timedMs: 3 * MINUTE_MS });
+	await prove({ minutes: 9 });
+	await prove({ name: 'cpu', minutes: 20 });
+	const minutes = (allowed) =>
+		slots
+			.windowSlotsOf({ id: 'p', slots: allowed, roles: ['prover'], miners: [] })
+			.map(({ proofMs }) => proofMs({ miner: 1000, proofType: 13 }) / MINUTE_MS);
+	assert.deepEqual(
+		[minutes(2), minutes(1)],
+		[
+			[3, 3, 20],
+			[3, 20],
+		],
+	);
+});
+
 test('saved timings count without a sample', async () => {
 	assert.equal((await prover({ timedMs: MINUTE_MS })).state(), 'offered');
 	assert.equal((await prover({ timedMs: 36 * MINUTE_MS })).state(), 'withdrawn');

@@ -135,22 +135,23 @@ test('beside standby too, Lotus gets back a deadline for which the slots are too
 	await untilLanded(world, 88);
 });
 
-test(
-	"the mesh keeps a deadline that ends inside the margin if it cannot see that Lotus's prover is on",
-	LONG,
-	async () => {
-		const sectors = [1, 2, 3, 4, 5];
-		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 1, deadlines: { [DUE]: sectors } }];
-		const store = { ...complete('one'), roles: ['chain', 'storage'], disks: { '/a': { 1000: sectors } } };
-		const more = { caller: 'lotus', hasNoBuiltin: true, miners, startEpoch: CHALLENGE - 60, epochMs: 5000 };
-		using world = await World.create(layoutOf([store, { name: 'gpu', roles: ['prover'], hasAdapter: true }], more));
-		world.machine('gpu').hardware.proveMs = 72_000;
-		for (const machine of world.machines) await machine.start();
-		await world.runTo(CHALLENGE + 1);
-		assert.match(JSON.stringify(world.notifications), /plan-does-not-fit/);
-		await untilLanded(world);
-	},
-);
+test("the mesh keeps a deadline that ends inside the margin, although Lotus's prover is on", LONG, async () => {
+	const sectors = [1, 2, 3, 4, 5];
+	const miners = [{ id: 1000, mode: 'watch', partitionSectors: 1, deadlines: { [DUE]: sectors } }];
+	const one = {
+		...complete('one'),
+		roles: ['chain', 'storage', 'prover'],
+		disks: { '/a': { 1000: sectors } },
+		hasAdapter: true,
+	};
+	const more = { caller: 'lotus', miners, startEpoch: CHALLENGE - 60, epochMs: 5000, proveMs: 450_000 };
+	using world = await World.create(layoutOf([one], more));
+	world.machine('one').hardware.proveMs = 72_000;
+	for (const machine of world.machines) await machine.start();
+	await world.runTo(CHALLENGE + 1);
+	assert.match(JSON.stringify(world.notifications), /plan-does-not-fit/);
+	await untilLanded(world);
+});
 
 test('Lotus proves its blocks while the spool of the only prover is full', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 });
