@@ -38,7 +38,7 @@ import { PacedJudge } from './verdict/paced-judge.ts';
 import type { Situation } from './verdict/path/situation.ts';
 import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
-import { ShortfallWatch } from './verdict/shortfalls.ts';
+import { shortfallsOf } from './verdict/shortfalls.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
 interface MonitoringNeeds extends NotificationNeeds, Needs<'mesh' | 'config' | 'hub' | 'store' | 'stack'> {
@@ -78,7 +78,6 @@ export function startMonitoring(node: MonitoringNeeds, observers: Observers, sta
 /** Tells the adapter what it should leave to lotus-miner. While monitoring fails, only the slots' health decides that. */
 function watchShortfalls(node: MonitoringNeeds, stages: Stages, situation: Situations): void {
 	const { tasks, shortfalls } = node;
-	const watch = new ShortfallWatch();
 	tasks.onChange(
 		'shortfalls',
 		() => routinePauseMs(node),
@@ -87,7 +86,7 @@ function watchShortfalls(node: MonitoringNeeds, stages: Stages, situation: Situa
 			const status = stages.current();
 			if (status === undefined) return;
 			const present = status.incidents.filter(({ isPaused }) => !isPaused);
-			for (const [miner, shortfall] of watch.update(situation(present))) shortfalls.set(miner, shortfall);
+			for (const [miner, shortfall] of shortfallsOf(situation(present))) shortfalls.set(miner, shortfall);
 		},
 	);
 }

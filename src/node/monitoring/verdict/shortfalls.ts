@@ -9,10 +9,8 @@ import type { Situation } from './path/situation.ts';
 
 type Kinds = readonly ('window' | 'winning')[];
 
-export class ShortfallWatch {
-	update(situation: Situation): ReadonlyMap<ActorId, Kinds> {
-		return new Map(situation.miners.map((miner) => [miner, brokenKinds(new MinerPath(situation, miner))]));
-	}
+export function shortfallsOf(situation: Situation): ReadonlyMap<ActorId, Kinds> {
+	return new Map(situation.miners.map((miner) => [miner, brokenKinds(new MinerPath(situation, miner))]));
 }
 
 /** A prover needs its spool and its verifier for each proof, and this node verifies the proof again. */
