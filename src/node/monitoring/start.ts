@@ -137,7 +137,7 @@ function startStages(
 			clockOffsetsMs: observers.members.clockOffsetsMs,
 			isRetested: (incident, open) => {
 				snapshot ??= situation(open);
-				return isRetested(incident, snapshot);
+				return !judge.willRaiseAgain(incident) && isRetested(incident, snapshot);
 			},
 		});
 	};

@@ -77,6 +77,11 @@ export class Judge {
 		this.#inherited = open;
 	}
 
+	/** After a restart, the plan's alarm waits for its delay again. Its absence until then shows no repair. */
+	willRaiseAgain({ code, subject }: Incident): boolean {
+		return code === 'plan-does-not-fit' && this.#plan.hasMisfit(subject);
+	}
+
 	judge(observed: Situation & Pick<DecisionContext, 'inRoster' | 'synced'>, delays: Delays): Judgment {
 		const { inRoster, synced, epoch, epochMs } = observed;
 		// A flapping fault stays listed while it is absent, but the verdicts describe the present.

@@ -153,6 +153,25 @@ test("the mesh keeps a deadline that ends inside the margin, although Lotus's pr
 	await untilLanded(world);
 });
 
+test('a restart does not resolve the page about a slow slot, but its repair does', LONG, async () => {
+	const miners = [{ id: 1000, mode: 'watch', partitionSectors: 1, deadlines: { [DUE + 10]: SECTORS } }];
+	using world = await create({ miners, epochMs: 30_000, pollMs: 1_000 });
+	const node = world.machine('one');
+	// The slot's first sample makes it too slow for the four partitions.
+	node.hardware.proveMs = 10 * 60_000;
+	await node.start();
+	const sent = () => world.notifications.filter(({ code }) => code === 'plan-does-not-fit').map(({ status }) => status);
+	await world.until('the page', () => sent().length > 0, 40);
+	node.kill();
+	await node.start();
+	await world.epochs(12);
+	assert.deepEqual(sent(), ['firing']);
+	node.hardware.proveMs = 2 * 60_000;
+	node.kill();
+	await node.start();
+	await world.until('the resolve', () => sent().includes('resolved'), 30);
+});
+
 test('Lotus proves its blocks while the spool of the only prover is full', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 });
 	await attach(world, 'winning');
