@@ -338,7 +338,7 @@ test('a requested deadline needs its open requests, and the readable partitions 
 		reader(bench)
 			.requestedDeadline({ miner: MINER, randomness, lastRequested })
 			.proofs.map(({ items: [{ kind, partition }], isLater }) => (isLater ? partition : kind))
-			.sort();
+			.sort((a, b) => String(a).localeCompare(String(b)));
 	assert.equal(reader(bench).currentRandomness(MINER), randomness);
 	assert.deepEqual(needed(), [0, 1, 2, 4]);
 	list(bench, 'a', [REQUEST]);
