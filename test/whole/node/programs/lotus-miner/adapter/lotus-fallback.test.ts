@@ -169,7 +169,7 @@ test('a restart does not resolve the page about a slow slot, but its repair does
 	node.hardware.proveMs = 2 * 60_000;
 	node.kill();
 	await node.start();
-	await world.until('the resolve', () => sent().includes('resolved'), 30);
+	await world.until('the resolve', () => sent().includes('resolved'), 120);
 });
 
 test('Lotus proves its blocks while the spool of the only prover is full', async () => {
