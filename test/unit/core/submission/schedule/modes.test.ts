@@ -1,10 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { longEpochMs } from '../../../../../src/core/runtime/index.ts';
+import { currentHold } from '../../../../../src/core/submission/schedule/holds.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE, idleRecord, MINER } from '../../../../support/core.ts';
-import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce, workOf } from '../../../../support/submit-bench.ts';
+import {
+	dueOf,
+	messageOf,
+	NOW,
+	of,
+	paramsOf,
+	SubmitBench,
+	signedOnce,
+	workOf,
+} from '../../../../support/submit-bench.ts';
 
 const { challenge, close } = DUE_CHALLENGE;
 const shadow = { mode: { mode: 'shadow' } };
@@ -251,4 +261,18 @@ test("an active miner's batch waits beyond the safety margin only for software t
 test('the last turn leaves each message the time that the full node needs for it', () => {
 	const starts = [100, 2_500, 5_000, 60_000].map((answerMs) => firstStart(3, { ...software(3), answerMs }));
 	assert.deepEqual(starts, [3, 4, 5, 7]);
+});
+
+test("an active miner's hold ends early if its messages need longer than the hold leaves", () => {
+	const start = (answerMs: number): number => {
+		const bench = new SubmitBench();
+		const view = bench.state.chain.views.get(MINER);
+		const due = Array.from({ length: 8 }, (_, partition) => dueOf(partition));
+		const change = { answerMs, challenges: [{ ...view.challenges[0], due }] };
+		see(bench, NOW, change);
+		for (const { partition } of due) bench.prove(partition, Bitfield.of([1]));
+		const { state } = bench;
+		return close - currentHold(state, state.chain.views.get(MINER), state.partitions.get(workOf(0).id)).until;
+	};
+	assert.deepEqual([start(100), start(10_000)], [limits.skipHoldEpochs, limits.lastEpochs + 16]);
 });
