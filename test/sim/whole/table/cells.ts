@@ -54,6 +54,7 @@ const PAIR_CELLS = [
 	'attached/adapter-pauses/20/lotus/overloaded/own-fast',
 	'attached/full-node-hangs-one/-3/StateMinerSectors/lotus/easy/own-too-slow',
 	'attached/full-node-limits-one/-3/StateSearchMsg/lotus/easy/own-too-slow',
+	'sending-first/submitter-pauses/20/second-submitter/lotus/overloaded/own-fast',
 ];
 
 /** The latest epoch in which a proof would be sent if nothing failed. */
@@ -70,7 +71,9 @@ function sendEpoch(cell: Cell): number {
 /** False for a cell that would lose without its failure, or whose proofs land before it. */
 export function isTelling(cell: Cell): boolean {
 	const { hasNoFallback } = STEPS[cell.step];
-	const fits = meshEndEpoch(cell) < CLOSE - 5 || (!hasNoFallback && softwareEndEpoch(cell) < CLOSE);
+	// A mesh that is too slow is offered no rescue.
+	const mayBeTooSlow = !hasNoFallback && cell.step !== 'rescued' && softwareEndEpoch(cell) < CLOSE;
+	const fits = meshEndEpoch(cell) < CLOSE - 5 || mayBeTooSlow;
 	// Work that takes longer than a deadline cannot be done in each.
 	const fitsTwice = meshEndEpoch(cell) <= CLOSE - OPEN;
 	// Before a take-over, the guide asks for a second submitter.

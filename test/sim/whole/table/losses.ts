@@ -1,5 +1,36 @@
 /**
- * The cells that must lose, by reason, each with the sectors that it loses. A loss belongs here only if no decision of
- * ours could avoid it without losing another cell. No release may add a cell that an earlier one kept.
+ * The cells that must lose, each with the sectors that it loses. The reasons are the rows of the table in
+ * docs/adapters.md. A loss belongs here only if no decision of ours could avoid it without losing another cell. No
+ * release may add a cell that an earlier one kept.
  */
-export const LOSSES: Readonly<Record<string, Readonly<Record<string, number>>>> = {};
+export const LOSSES: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+	'standby or a change-over: the last submitter dies after it has begun a batch': {
+		'sending-first/submitter-dies/22/sole-submitter/lotus/medium/own-slow/two-provers': 8,
+	},
+	'attached lotus-miner: the provers cannot finish or are away for 4 minutes, and Lotus has too little time left': {
+		'attached/prover-dies/45/lotus/tight/own-too-slow/bad-sector': 299,
+		'attached/prover-pauses/20/lotus/medium/own-too-slow': 12,
+		'attached/prover-pauses/45/lotus/tight/own-slow': 12,
+		'attached/prover-restarts/62/lotus/in-margin/own-too-slow': 12,
+		'attached/prover-slows-a-lot/45/fifth-speed/lotus/in-margin/own-too-slow': 12,
+	},
+	"attached software: the adapter's node fails, and nothing else can prove in time": {
+		'attached-no-fallback/adapter-dies/20/damocles/medium/two-provers/dead-partition': 12,
+		'attached-no-fallback/adapter-restarts/20/curio/easy/bad-sector': 299,
+		'attached-no-fallback/adapter-restarts/45/curio/medium/two-provers': 8,
+		'attached/adapter-dies/62/lotus/tight/own-too-slow/bad-sector': 299,
+	},
+	'a take-over, or attached Curio or Damocles: the remaining provers cannot finish': {
+		'attached-no-fallback/prover-dies/45/curio/medium/bad-sector': 100,
+		'taken-over/prover-dies/20/lotus/in-margin': 12,
+		'taken-over/prover-restarts/62/damocles/tight': 4,
+	},
+	'a take-over, or attached Damocles: no node can read a sector': {
+		'attached-no-fallback/store-is-denied/-3/many-sectors/damocles/medium/two-provers/bad-sector/next-deadline': 600,
+		'taken-over/storage-dies/-3/few-sectors/curio/easy/bad-sector/next-deadline': 6,
+		'taken-over/store-is-denied/-3/many-sectors/curio/easy/bad-sector': 150,
+	},
+	'a take-over: no submitter reaches a full node before the close': {
+		'taken-over/submitter-dies/20/sole-submitter/lotus/easy': 12,
+	},
+};

@@ -11,16 +11,15 @@
  * A cell repeats exactly. Its result is kept until a source changes, so the same command resumes a stopped run.
  * The run fails if a cell loses more than its list allows.
  */
-import { join, matchesGlob } from 'node:path';
+import { matchesGlob } from 'node:path';
 import { Command } from 'commander';
-import { playInChildren } from '../children.ts';
 import { cellOf } from './cell.ts';
 import { allCells } from './cells.ts';
 import { expectedOf, judge } from './judge.ts';
+import { playCells } from './play.ts';
 import { ResultRecord } from './record.ts';
 
 const COMMAND = 'node test/sim/whole/table/main.ts';
-const CELLS_PER_PROCESS = 60;
 
 const command = new Command(COMMAND)
 	.argument('[filters...]', 'names of cells, or some of their words with / between them')
@@ -57,13 +56,8 @@ if (options.list) {
 		console.log(`${state.padEnd(6)} ${name}: ${error ?? `lost ${lost} of ${summary}`}${reason ? ` [${reason}]` : ''}`);
 	};
 	for (const name of names) if (earlier.has(name)) report(earlier.get(name));
-	const children = {
-		file: join(import.meta.dirname, 'play.ts'),
-		jobs: options.jobs,
-		casesPerProcess: CELLS_PER_PROCESS,
-	};
-	const cases = names.filter((name) => !earlier.has(name)).map((name) => ({ name, options }));
-	await playInChildren(children, cases, ({ name }, { trace, ...result } = { error: 'the simulator crashed' }) => {
+	const unplayed = names.filter((name) => !earlier.has(name));
+	await playCells(unplayed, options, (name, { trace, ...result }) => {
 		if (trace) console.log(trace.join('\n'));
 		if (!result.error && !options.realPace) record.add({ name, ...result });
 		report({ name, ...result });

@@ -1,7 +1,7 @@
 /** Plays one cell, and reads its result from the chain. As a child process, this file plays each cell that it is sent. */
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
-import { servePlays } from '../children.ts';
+import { playInChildren, servePlays } from '../children.ts';
 import { range } from '../layout.ts';
 import { EPOCH_MS, START_EPOCHS } from '../operator/draw.ts';
 import { rememberLandings, rememberProofs } from '../operator/proof-times.ts';
@@ -23,8 +23,16 @@ export interface Result {
 
 /** The damage appears here, so the mesh may not know of it at the challenge. */
 const DAMAGE_EPOCH = -4;
+const CELLS_PER_PROCESS = 60;
 
-export async function playCell(name: string, { trace = false, realPace = false } = {}): Promise<Result> {
+/** `take` gets each name with its `Result` and `cpuMs`, or with an `error`. */
+export function playCells(names: readonly string[], options: { jobs: number }, take): Promise<void> {
+	const children = { file: import.meta.filename, jobs: options.jobs, casesPerProcess: CELLS_PER_PROCESS };
+	const cases = names.map((name) => ({ name, options }));
+	return playInChildren(children, cases, ({ name }, result = { error: 'the simulator crashed' }) => take(name, result));
+}
+
+async function playCell(name: string, { trace = false, realPace = false } = {}): Promise<Result> {
 	using _pace = realPace ? undefined : slowPace();
 	const cell = cellOf(name);
 	using world = await World.create(layoutOf(cell));
