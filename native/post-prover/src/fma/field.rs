@@ -183,7 +183,9 @@ with_features!(
                 let mut columns = [Column::<N>::EMPTY; 4];
                 unroll!(i in [0 1 2 3 4 5 6 7] {
                     if i < N && i < first + 4 && first < i + N {
-                        let factor = (&raw const a[i]).read_volatile();
+                        // A volatile load keeps the factor out of the registers until here. In a square, which also doubles the
+                        // factor, Rust 1.100 splits such a load into scalars, and that takes twice as long.
+                        let factor = if IS_SQUARE { a[i] } else { (&raw const a[i]).read_volatile() };
                         let twice = v::add(factor, factor);
                         unroll!(column in [0 1 2 3] {
                             let j = (first + column).wrapping_sub(i);
