@@ -38,6 +38,7 @@ export interface CallerDeadline {
 }
 
 export interface RequestedDeadline extends Pick<CallerDeadline, 'lastRequested'> {
+	readonly close: number | undefined;
 	/** The time until the close. Null if no chain node has announced the deadline. */
 	readonly closesInMs: number | null;
 	/** The software has sent its proofs, so it will request no more. */
@@ -80,6 +81,7 @@ export function requestedDeadline(
 	const due = duePartitions(state, deadline.miner).filter(isOfDeadline);
 	const close = due[0]?.item.close;
 	return {
+		close,
 		closesInMs: close === undefined ? null : msUntil(state.clock, close, state.now, longEpochMs(state.clock)),
 		hasLanded: hasLanded(state, due),
 		lastRequested: lastRequested(state, deadline),

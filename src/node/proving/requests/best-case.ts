@@ -106,13 +106,19 @@ export class BestCase {
 		return proof;
 	}
 
-	/** The time until the last requested proof ends. It leaves out a proof that no slot accepts. */
-	endMs(proofs: readonly NeededProof[], closeMs: number, times: PaceTimes, now: number): number {
+	/**
+	 * The time until the last requested proof ends. It leaves out a proof that no slot accepts. The last proof cannot start
+	 * until all sectors are read, which takes `readMs` from now.
+	 */
+	endMs(proofs: readonly NeededProof[], closeMs: number, times: PaceTimes, now: number, readMs = 0): number {
 		const slots = this.#busySlots(proofs, times, now);
 		const open = proofs.filter(({ isLater }) => !isLater).map((proof) => ({ proof, startMs: 0 }));
 		const startMs = lastEndMs(open, slots, closeMs);
 		const later = proofs.filter(({ isLater }) => isLater).map((proof) => ({ proof, startMs }));
-		return lastEndMs([...open, ...later], slots, closeMs);
+		const queue = [...open, ...later];
+		const last = queue.findLast(({ proof }) => proof.isRequested);
+		if (last !== undefined) last.startMs = Math.max(last.startMs, readMs);
+		return lastEndMs(queue, slots, closeMs);
 	}
 
 	/** The slots, each with the needed proof that it is making. */

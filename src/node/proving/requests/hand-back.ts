@@ -45,6 +45,8 @@ type Core = Pick<
 	'members' | 'hasResult' | 'requestProgress' | 'currentRandomness' | 'requestedDeadline' | 'longEpochMs'
 >;
 
+type Slots = Pick<RequestSlots, 'offer' | 'windowSlotsOf' | 'shortfalls'>;
+
 /** The open requests of one deadline. They fail together, because Lotus waits for all before it starts again. */
 export interface OpenBatch extends SectorChallenge {
 	readonly waiting: readonly WorkId[];
@@ -86,12 +88,12 @@ export function retryMs(core: Pick<Core, 'longEpochMs'>): number {
 
 export class HandBack {
 	readonly #core: Core;
-	readonly #slots: Pick<RequestSlots, 'offer' | 'windowSlotsOf'>;
+	readonly #slots: Slots;
 	readonly #bestCase: BestCase;
 	#deadlines: readonly Deadline[] = [];
 	#late = new Map<ActorId, Deadline>();
 
-	constructor(core: Core, slots: Pick<RequestSlots, 'offer' | 'windowSlotsOf'>) {
+	constructor(core: Core, slots: Slots) {
 		this.#core = core;
 		this.#slots = slots;
 		this.#bestCase = new BestCase(core, slots);
@@ -135,14 +137,24 @@ export class HandBack {
 		if (failure !== undefined) return failure;
 
 		const others = this.#deadlines.filter((other) => other !== deadline && other.progress !== undefined);
-		const { proofs, closesInMs, lastRequested } = core.requestedDeadline(deadline, others);
+		const { proofs, close, closesInMs, lastRequested } = core.requestedDeadline(deadline, others);
 		deadline.lastRequested = lastRequested;
 		const guessedCloseAt = (batch?.startedAt ?? Infinity) + epochsToMs(core, DEADLINE_EPOCHS);
 		deadline.dueAt = (closesInMs === null ? guessedCloseAt : now + closesInMs) - SEND_EPOCHS * core.longEpochMs();
 		const leftMs = deadline.dueAt - now;
-		const isLate = leftMs > 0 && this.#bestCase.endMs(proofs, leftMs, this.#times(), now) > leftMs;
+		// A path's speed only predicts the reading. Later, the sectors may have been read, and finished proofs are at stake.
+		const hasJustBegun = batch === undefined ? lastRequested === -1 : now - batch.startedAt < retryMs(core);
+		const readMs = hasJustBegun ? this.#readingLeftMs(deadline.miner, close, leftMs) : 0;
+		const isLate = leftMs > 0 && this.#bestCase.endMs(proofs, leftMs, this.#times(), now, readMs) > leftMs;
 		deadline.lateSince = isLate ? (deadline.lateSince ?? now) : undefined;
 		return now - (deadline.lateSince ?? now) >= epochsToMs(core, SETTLE_EPOCHS) ? TOO_SLOW : undefined;
+	}
+
+	/** The storage nodes start to read at the challenge. */
+	#readingLeftMs(miner: ActorId, close: number | undefined, leftMs: number): number {
+		const wholeMs = close === undefined ? 0 : (this.#slots.shortfalls.get(miner)?.readMs(close) ?? 0);
+		const elapsedMs = DEADLINE_EPOCHS * this.#core.longEpochMs() - leftMs;
+		return wholeMs - Math.max(0, elapsedMs);
 	}
 
 	#whyProversFail(progress: MeshProgress, batch: OpenBatch, now: number): string | undefined {

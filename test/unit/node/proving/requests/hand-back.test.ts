@@ -36,7 +36,7 @@ function outcomeOf(
 		requestProgress: (work: string) => (work === 'unreadable' ? 'stalled' : null),
 	};
 	const offer = () => (epoch < offeredFrom ? { state: 'withdrawn' } : { state: 'offered', proofEpochs: 12 });
-	const handBack = new HandBack(core, { offer, windowSlotsOf: () => [] });
+	const handBack = new HandBack(core, { offer, windowSlotsOf: () => [], shortfalls: new Map() });
 	let hasFailed = false;
 	const fail = () => (hasFailed = true);
 	for (; epoch < 80; epoch++) {

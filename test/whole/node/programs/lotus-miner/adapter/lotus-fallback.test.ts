@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Layout } from '../../../../../sim/whole/layout.ts';
+import { type Layout, range } from '../../../../../sim/whole/layout.ts';
 import { CHALLENGE, DUE } from '../../../../../sim/whole/plan.ts';
 import type { LotusMiner } from '../../../../../sim/whole/programs/lotus.ts';
 import { complete, expectAmong, inject, layoutOf, SECTORS } from '../../../../../sim/whole/steps/monitored.ts';
@@ -117,6 +117,28 @@ for (const when of sweep(1, ['before', 'after'])) {
 		const before = delivered();
 		await world.until('the next deadline lands', () => world.chain.hasLanded(1000, DUE + 1), 60);
 		assert.equal(delivered(), before + 1, 'the mesh proves the next deadline');
+		assert.deepEqual(world.chain.faults(1000), []);
+	});
+}
+
+// 400 sectors take 88 or 48 epochs to read, and the deadline closes 80 epochs after its challenge.
+for (const [readMs, isKept] of sweep(1, [
+	[1_100, false],
+	[600, true],
+])) {
+	test(`the mesh ${isKept ? 'keeps' : 'hands back'} a deadline whose reads take ${readMs} ms each`, SWEPT, async () => {
+		const sectors = range(400);
+		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 400, deadlines: { [DUE]: sectors } }];
+		const one = { ...complete('one'), roles: ['chain', 'storage', 'prover'], disks: { '/a': { 1000: sectors } } };
+		const more = { caller: 'lotus', miners, startEpoch: CHALLENGE - 30, epochMs: 5000 };
+		using world = await World.create(layoutOf([{ ...one, hasAdapter: true }], more));
+		world.machine('one').disks[0].readMs = readMs;
+		await world.machine('one').start();
+		await world.runTo(CHALLENGE - 2);
+		assert.ok(isWorker(world));
+		await world.runTo(CHALLENGE + 4);
+		assert.equal(isWorker(world), isKept);
+		await untilLanded(world, 75);
 		assert.deepEqual(world.chain.faults(1000), []);
 	});
 }
