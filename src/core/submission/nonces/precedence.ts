@@ -36,7 +36,7 @@ export function yieldNonces(state: SubmissionContext, view: ChainView, sender: S
 		endVersions(state, displaced);
 		if (blocksProof(state, view, sender, message)) endVersions(state, versions);
 		const target = targetOf(state, message.submission.work);
-		if (target !== undefined && isRefusedAlone(state, view, message, target)) {
+		if (target !== undefined && isRefusedAlone(state, view, sender, message, target)) {
 			endVersions(state, versions);
 			// Its next message would take the same nonce, so that waits until a blocked proof has filled it (nonce-gaps.ts).
 			progressOf(state, target).retryEpoch = view.epoch + limits.turnEpochs + 1;
@@ -45,14 +45,21 @@ export function yieldNonces(state: SubmissionContext, view: ChainView, sender: S
 }
 
 /**
- * True if the mpool keeps refusing this message, and holds a later proof that could still land in its place. If it took
- * no message at all, another order would not help.
+ * True if the mpool keeps refusing this message, and another proof could land in its place: one that is not signed yet,
+ * or a later one in the mpool. If the mpool has refused them all, another order would not help.
  */
-function isRefusedAlone(state: SubmissionContext, view: ChainView, message: Message, target: Target): boolean {
+function isRefusedAlone(
+	state: SubmissionContext,
+	view: ChainView,
+	sender: Sender,
+	message: Message,
+	target: Target,
+): boolean {
 	const { nonce, seenInMpool, pushAgainEpoch, seenEpoch } = message;
 	const keepsFailing = !seenInMpool && pushAgainEpoch !== null && view.epoch >= seenEpoch + limits.turnEpochs;
 	if (!keepsFailing || !isLive(message) || progressOf(state, target).rejections < limits.refusalsAlarming) return false;
 	if (view.sender.pool?.some(({ signed }) => signed.message.nonce === nonce)) return false;
+	if (dueProofs(state, view, sender).length > 0) return true;
 	return pendingMessages(state, view).some((other) => {
 		const close = targetOf(state, other.submission.work)?.item.close ?? 0;
 		const isBlocked = other.nonce > nonce && other.inMpool && carriesProof(other) && isUnposted(state, other);

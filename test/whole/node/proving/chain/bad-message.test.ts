@@ -40,6 +40,21 @@ test("an estimate above a block's gas, as Venus gives it, costs no partition", a
 	await untilLanded(world, [MINER], 1, open + 12);
 });
 
+test('a proof that is made after a refused message takes its nonce, and is paid for once', async () => {
+	// The proofs end ten epochs apart, and the first of them after the deadline has opened.
+	using world = await World.create({ ...LAYOUT, proveMs: 10 * TIMING.epochMs });
+	world.machine('one').hardware.proveMs = 10 * TIMING.epochMs;
+	let refused: string | undefined;
+	intercept(world, 'MpoolPush', ({ Message }, serve) => {
+		refused ??= Message.Params;
+		return Message.Params === refused ? { error: { code: 1, message: 'message too big' } } : serve();
+	});
+	await world.machine('one').start();
+	await world.runTo(open + 50);
+	assert.equal([...world.chain.miner(MINER).deadlines[1].posted].length, 2);
+	assert.equal((await world.chain.call('Filecoin.StateGetActor', world.chain.senderOf(MINER), [])).Nonce, 2);
+});
+
 for (const submitters of sweep(1, [1, 3])) {
 	test(
 		`a message that the mpool keeps refusing costs only its partition, with ${submitters} submitters`,
