@@ -83,10 +83,14 @@ export async function ask<T>(endpoint: RpcEndpoint, request: ChainRequest<T>, si
 function mayWait(endpoint: RpcEndpoint, { method, purpose, isOnce }: ChainRequest<unknown>, pause: Pause): boolean {
 	const { health } = endpoint;
 	if (!isOnce && endpoint.hasAlternative(method)) return false;
+	// Only `Retry-After` is left of the pause, and that does not bind a call that has nowhere else to go.
+	if (endpoint.clock.now() >= pause.until) return true;
 	// This is an outage, which must not hold up a start or a command.
 	if (!isRateLimited(pause.error) && (!health.hasAnswered || health.status.state === 'down')) return false;
 	// While the whole queue pauses, the needed calls wait just as long.
-	const delaysProving = purpose === 'proving' && !isNeeded(method) && pause.scope === method;
+	// A node's wallet has no purpose of its own, but each view waits for it.
+	const isProving = purpose === 'proving' || (method === 'WalletHas' && !endpoint.isForCommand);
+	const delaysProving = isProving && !isNeeded(method) && pause.scope === method;
 	return pause.waitedMs < (delaysProving ? OPTIONAL_PAUSES_MS : limits.rateLimitMs);
 }
 

@@ -70,6 +70,21 @@ test('a needed call that is always refused ends too, and the next one finds the 
 	assert.partialDeepStrictEqual(await run(needed()), { status: 'fulfilled' });
 });
 
+test('after a long run of refusals, a node still tries within 16 s, whatever Retry-After says', async (t) => {
+	const { run, needed, scripts, clock } = open(t, () => ({ status: 429, retryAfter: '60' }));
+	assert.equal((await run(needed())).status, 'rejected');
+	scripts[0] = serves;
+	clock.advance(16_000);
+	assert.partialDeepStrictEqual(await run(needed()), { status: 'fulfilled' });
+});
+
+test("a wallet's refused question is given up soon, because each view waits for it", async (t) => {
+	const { run, needed, chain } = open(t, only('WalletHas', { status: 429 }));
+	await needed();
+	const { status, ms } = await run(chain.walletHas('f1'));
+	assert.deepEqual([status, ms <= 2_000], ['rejected', true]);
+});
+
 test('Retry-After holds up a command, but not a node without another full node', async (t) => {
 	for (const [isCommand, ms] of [
 		[false, 250],
