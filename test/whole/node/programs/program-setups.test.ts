@@ -35,9 +35,12 @@ test('`mode watch` is refused for DisableWindowPoSt, which holds until lotus-min
 	writeFileSync(join(lotus.repo, 'config.toml'), '[Subsystems]\nDisableWindowPoSt = true');
 	lotus.server.restart();
 	await expectNone(world, 6);
-	assert.doesNotMatch((await node.cli('mode')).stdout, /Warning/);
+	assert.doesNotMatch((await node.cli('mode')).stdout, /has its WindowPoSt off/);
 	assert.match((await node.cli('mode', 'f01000', 'watch')).stderr, /DisableWindowPoSt = false.*add --force/s);
-	assert.match((await node.cli('mode', 'f01000', 'watch', '--force')).stdout, /Warning: .*DisableWindowPoSt = false/);
+	assert.match(
+		(await node.cli('mode', 'f01000', 'watch', '--force')).stdout,
+		/has its WindowPoSt off.*DisableWindowPoSt = false/,
+	);
 	await expectNext(world, 'critical requests-missing');
 
 	writeFileSync(join(lotus.repo, 'config.toml'), '');

@@ -51,7 +51,10 @@ export function oldWindowPostLookup(
 export function oldWindowPostOf(values: Values, members: readonly Member[], miner: ActorId): OldWindowPost {
 	const settings = bySettings(values, members, miner);
 	const notes = otherSenderNotes(values, miner);
-	const isUnseen = notes.some(({ isMeshLatest }) => isMeshLatest) && !isKnownOn(values, members, miner);
+	// The note of a member that is down may predate the other program's last proof.
+	const lastClose = Math.max(...notes.map(({ close = -Infinity }) => close));
+	const isMeshLatest = notes.some((note) => note.isMeshLatest && (note.close ?? -Infinity) === lastClose);
+	const isUnseen = isMeshLatest && !isKnownOn(values, members, miner);
 	const missing = settings.missing ?? missingOnChain(settings, notes, () => probedMachines(values, members, miner));
 	return { ...settings, ...(missing && { state: 'may-send', missing }), ...(isUnseen && { isUnseen }) };
 }
@@ -66,7 +69,8 @@ function missingOnChain(
 	const hasLanded = ({ close = -Infinity, offEpoch = Infinity }: OtherSender): boolean => {
 		// A proof of a deadline that was already open may have been on its way.
 		const open = close - CHAIN_TIMING.challengeWindow;
-		return open > offEpoch && machines().every(({ failedEpoch }) => open > (failedEpoch ?? -Infinity));
+		const senders = machines().filter(({ workerFor }) => workerFor === undefined);
+		return open > offEpoch && senders.every(({ failedEpoch }) => open > (failedEpoch ?? -Infinity));
 	};
 	return notes.some(hasLanded) ? STILL_LANDS : undefined;
 }
@@ -144,7 +148,7 @@ function missingInMachines(
 	}
 	if (on.length > 0) return `${name} still has its WindowPoSt on, on ${listText(on, 'machines')}. ${takeOverAdvice}`;
 	if (unknown.length === 0) return undefined;
-	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, or make [[miner_software]] name its present machines.`;
+	return `The mesh cannot read the tasks of ${name} on ${listText(unknown, 'machines')}. Repair the cause that \`poster-node alerts\` shows, let a member with the [[miner_software]] entry reach their API, or make that entry name the present machines.`;
 }
 
 function unconfirmed(name: string): string {

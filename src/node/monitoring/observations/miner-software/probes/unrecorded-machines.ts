@@ -18,6 +18,8 @@ import type { Server } from './probe.ts';
 
 /** One is enough to keep the take-over unfinished. The others show once these are dealt with. */
 const MAX_PUBLISHED = 20;
+/** The probes of the recorded machines wait for these, so a firewall that drops packets must not hold them up long. */
+const PROBE_MS = 3_000;
 
 export class UnrecordedMachines {
 	readonly #http: Pick<Http, 'post'>;
@@ -41,8 +43,11 @@ export class UnrecordedMachines {
 		const recorded = new Set(servers.map(({ host }) => this.#listedAs.get(host) ?? host));
 		const listed = await program.listMachines?.(target, this.#http, signal);
 		if (listed === undefined) return undefined;
+		const http: Pick<Http, 'post'> = {
+			post: (post, abort) => this.#http.post({ ...post, timeoutMs: PROBE_MS }, abort),
+		};
 		const probe = async (address: string) =>
-			program.probe({ ...parseApiInfo(address, 'v0'), token: undefined }, this.#http, signal);
+			program.probe({ ...parseApiInfo(address, 'v0'), token: undefined }, http, signal);
 		const describe = async (address: string) => {
 			const answer = await probe(address).catch(expected);
 			if (!(answer instanceof Error) && answer.problem === undefined)
