@@ -16,9 +16,9 @@ use sppark_kernels::Sppark;
 unsafe fn zeros<T>(count: usize) -> Vec<T> {
     let layout = Layout::array::<T>(count).expect("the size fits");
     assert!(layout.size() > 0);
-    let start = alloc_zeroed(layout);
+    let start = unsafe { alloc_zeroed(layout) };
     assert!(!start.is_null());
-    Vec::from_raw_parts(start.cast(), count, count)
+    unsafe { Vec::from_raw_parts(start.cast(), count, count) }
 }
 
 fn main() -> Result<(), String> {
