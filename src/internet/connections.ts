@@ -85,7 +85,10 @@ export async function fetchThroughProxy(
  * Unlike Go, this tries HTTP_PROXY for an HTTPS receiver too, because the page would otherwise be lost.
  */
 export async function fetchReceiver(url: URL, init: RequestInit): Promise<Response> {
+	trustSystemAuthorities();
 	const proxy = proxyFor(url) ?? proxyFor(url, 'HTTP_PROXY');
+	// Node's own client loads no file, so it can also report a dead system disk. But that variable gives it a proxy.
+	if (proxy === undefined && !process.env['NODE_USE_ENV_PROXY']) return fetch(url, init);
 	if (proxy === undefined) return fetchThroughProxy(url, init, {}, () => undefined);
 	const direct = fetchThroughProxy(url, init, { connectTimeout: limits.alertRequestMs / 2 }, () => undefined);
 	return direct.catch(() => fetchThroughProxy(url, init, {}, () => proxy));
