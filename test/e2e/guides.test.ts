@@ -174,6 +174,8 @@ test("the guides' commands work as written", async (t) => {
 		// This mesh has landed the latest proof, and has no miner software.
 		await run(next('mode f01000 watch'), '--force');
 		await json('mode f01000 active');
+		await run(next('mode f01000 shadow'), '--force');
+		await json('mode f01000 active');
 	});
 
 	await t.test('new machines get a home', async () => {
