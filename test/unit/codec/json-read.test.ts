@@ -12,7 +12,7 @@ function orRefusal(decode) {
 	}
 }
 
-test('base64 is accepted and refused as by the decoder of multiformats', () => {
+test('base64 is accepted and refused as by the decoder of multiformats', async () => {
 	const texts = fc.string({ unit: fc.constantFrom(...'AAQQgw9+/===- _\né'), maxLength: 9 });
 	const agrees = (text) =>
 		assert.deepEqual(
@@ -20,7 +20,7 @@ test('base64 is accepted and refused as by the decoder of multiformats', () => {
 			orRefusal(() => base64pad.baseDecode(text)),
 		);
 	for (const text of ['', '=', 'QQ', 'QQ=', 'QQ==', 'QQ===', 'QR==', 'Q', 'QQ==QQ==', 'Q Q==', 'QQ==\n']) agrees(text);
-	fc.assert(fc.property(texts, agrees), { numRuns: 2000 });
+	await fc.assert(fc.property(texts, agrees), { numRuns: 2000 });
 	assert.throws(() => readBytes('QR==', 'Params'), { code: 'bad-json', message: /^Params should be base64/ });
 });
 
