@@ -21,7 +21,7 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 	using world = await World.create({
 		...TIMING,
 		proveMs: 6 * TIMING.epochMs,
-		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5], 11: [6, 7], 13: [8], 15: [9] } }],
+		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5], 11: [6, 7], 14: [8], 16: [9] } }],
 		machines: [
 			{ name: 'viewer', roles: ['bootstrap'] },
 			{ name: 'main', roles: ['chain', 'submitter', 'storage'], disks },
@@ -208,8 +208,8 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 
 	await t.test('a miss without a full node, and one without the chain node, have their causes', async () => {
 		for (const [deadline, fault] of [
-			[13, `full-node-killed ${world.chain.fullNodes[0].host.split('.')[0]}`],
-			[15, 'chain-killed main'],
+			[14, `full-node-killed ${world.chain.fullNodes[0].host.split('.')[0]}`],
+			[16, 'chain-killed main'],
 		]) {
 			await act(async () => {
 				await world.warpTo(epochsOf(deadline).challenge - 10);
@@ -219,8 +219,8 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 				await world.epochs(10);
 			});
 		}
-		await assertLossCause({ page, act, world }, viewer, 13, /^A member has no working full node: main\.$/);
-		await assertLossCause({ page, act, world }, viewer, 15, /^A member is down: main\.$/);
+		await assertLossCause({ page, act, world }, viewer, 14, /^A member has no working full node: main\.$/);
+		await assertLossCause({ page, act, world }, viewer, 16, /^A member is down: main\.$/);
 	});
 
 	await t.test('the nearest cutoff comes first, and a restart changes neither an age nor a cause', async () => {
