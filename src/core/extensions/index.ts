@@ -8,14 +8,4 @@
 
 export { extensionReaders } from './restore.ts';
 export { createExtensionsState, type ExtensionsState } from './state.ts';
-export {
-	currentExtension,
-	digestExtensions,
-	extensionsOf,
-	extensionsWith,
-	newerExtensions,
-	onExtension,
-	pruneExtensions,
-	publishExtension,
-	pullExtensions,
-} from './statements.ts';
+export * from './statements.ts';

@@ -53,4 +53,4 @@ export { onShadowMiners } from './requests/requests.ts';
 export { resetClaims } from './reset.ts';
 export { leaseReaders } from './restore.ts';
 export { scheduleJobs } from './scheduler.ts';
-export { createLeasesState, forgetClaim, type LeasesState } from './state.ts';
+export { createLeasesState, forgetClaim, type LeasesContext, type LeasesState } from './state.ts';

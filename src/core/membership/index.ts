@@ -35,14 +35,5 @@ export { creditPeer, distrustPeer, isDistrusted, updatePeer } from './peers.ts';
 export { preference, ranking } from './ranking.ts';
 export { membershipReaders } from './restore.ts';
 export { acknowledge, hasQuietRoles, isLarge, isNeighbour, recordPauseMs } from './roll-call.ts';
-export {
-	adoptRoster,
-	hasRole,
-	isOtherRoster,
-	membersWith,
-	nameOf,
-	selfHasRole,
-	senderOf,
-	sendsFor,
-} from './roster.ts';
+export * from './roster.ts';
 export { createMembershipState, type MembershipState, type Peer, peerOf } from './state.ts';

@@ -29,16 +29,13 @@ import { bestResult, resultsOf, type Uses } from './state.ts';
  */
 const IMPROVING_EPOCHS = 6;
 
-type HoldContext = Uses<'roster' | 'extensions' | 'holdings' | 'refusals' | 'results' | 'objections'>;
+type RefusalContext = Uses<'roster' | 'extensions' | 'holdings' | 'refusals'>;
+type HoldContext = RefusalContext & Uses<'results' | 'objections'>;
 
 const PERMILLE = 1_000;
 
 /** The given sectors that all their known holders refused. A sector with no known holder is not backed. */
-export function backedSkips(
-	state: Uses<'roster' | 'extensions' | 'holdings' | 'refusals'>,
-	partition: Partition,
-	sectors: Bitfield,
-): Bitfield {
+export function backedSkips(state: RefusalContext, partition: Partition, sectors: Bitfield): Bitfield {
 	let listed = Bitfield.empty;
 	let unrefused = Bitfield.empty;
 	for (const id of holdersOf(state, partition.item.miner, sectors)) {
@@ -50,11 +47,7 @@ export function backedSkips(
 	return listed.subtract(unrefused);
 }
 
-export function hasUnbackedSkip(
-	state: Uses<'roster' | 'extensions' | 'holdings' | 'refusals'>,
-	partition: Partition,
-	skipped: Bitfield,
-): boolean {
+export function hasUnbackedSkip(state: RefusalContext, partition: Partition, skipped: Bitfield): boolean {
 	return skipped.size > 0 && backedSkips(state, partition, skipped).size < skipped.size;
 }
 

@@ -20,15 +20,4 @@ export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } 
 export { derived, grouped, SortedMap } from './sorted-map.ts';
 export { createRuntime, type Runtime, type StatementOf } from './state.ts';
 export { KEY_PREFIXES, keys, readNumbers, readStatement, writeNumbers, writeStatement } from './store.ts';
-export {
-	epochNow,
-	hasExpiredTimer,
-	inspect,
-	isEpochReached,
-	isReached,
-	isWithin,
-	setTimer,
-	wakeAtNextTick,
-	wakeSync,
-	withOwnTimer,
-} from './timers.ts';
+export * from './timers.ts';

@@ -22,7 +22,7 @@ import type { Partition } from '../deadlines/index.ts';
 import { extensionsWith, publishExtension } from '../extensions/index.ts';
 import { hasRole, selfHasRole } from '../membership/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
-import { holdersOf, holdingsOf } from './holdings.ts';
+import { type HoldingsContext, holdersOf, holdingsOf } from './holdings.ts';
 import type { Uses } from './state.ts';
 
 const AUTHORS: Readonly<Record<ArrivalType, Role>> = { 'new-sectors': 'chain', arriving: 'storage' };
@@ -39,11 +39,7 @@ export function newSectorsOf(state: Uses<'roster' | 'extensions'>, { item }: Par
 }
 
 /** Those of the sectors that a storage node expects, or that are new and have no holder yet. */
-export function arrivingSectors(
-	state: Uses<'roster' | 'extensions' | 'holdings'>,
-	partition: Partition,
-	sectors: Bitfield,
-): Bitfield {
+export function arrivingSectors(state: HoldingsContext, partition: Partition, sectors: Bitfield): Bitfield {
 	const { item } = partition;
 	if (item.kind !== 'post' || sectors.size === 0) return Bitfield.empty;
 	const fresh = newSectorsOf(state, partition).intersect(sectors);

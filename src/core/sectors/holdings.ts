@@ -27,6 +27,8 @@ import {
 } from '../runtime/index.ts';
 import type { Uses } from './state.ts';
 
+export type HoldingsContext = Uses<'roster' | 'extensions' | 'holdings'>;
+
 /** Holdings may list millions of sectors, so callers only intersect them with the sectors of a partition. */
 export type SectorSet = Pick<Bitfield, 'intersect'>;
 
@@ -43,11 +45,7 @@ interface PagedHoldings extends SectorSet {
 }
 
 /** The member's sectors of the miner, or null if it has published none within `limits.holdingsEpochs`. */
-export function holdingsOf(
-	state: Uses<'roster' | 'extensions' | 'holdings'>,
-	id: NodeId,
-	miner: ActorId,
-): SectorSet | null {
+export function holdingsOf(state: HoldingsContext, id: NodeId, miner: ActorId): SectorSet | null {
 	if (!hasRole(state, id, 'storage', miner)) return null;
 	if (id === state.config.self) return state.holdings.own.get(miner) ?? null;
 	const paged = pagedHoldings(state, id, miner);
@@ -81,11 +79,7 @@ const byMiner = grouped(({ envelope }: StatementOf<'hold'>) => envelope.body.min
  * Each run of the rules asks this for every partition with missing sectors. With 200 members, that would take most of a
  * node's CPU time, so the answer is cached.
  */
-export function listingsOf(
-	state: Uses<'roster' | 'extensions' | 'holdings'>,
-	miner: ActorId,
-	sectors: Bitfield,
-): Listings {
+export function listingsOf(state: HoldingsContext, miner: ActorId, sectors: Bitfield): Listings {
 	const holds = byMiner(state.holdings.statements).get(miner)?.values();
 	const pages = extensionsWith(state, 'holdings/');
 	// Holdings expire with the epoch.
@@ -102,11 +96,7 @@ export function listingsOf(
 }
 
 /** The storage members whose holdings list any of the sectors, by node id. */
-export function holdersOf(
-	state: Uses<'roster' | 'extensions' | 'holdings'>,
-	miner: ActorId,
-	sectors: Bitfield,
-): readonly NodeId[] {
+export function holdersOf(state: HoldingsContext, miner: ActorId, sectors: Bitfield): readonly NodeId[] {
 	return sectors.size === 0 ? [] : listingsOf(state, miner, sectors).holders;
 }
 
@@ -122,8 +112,7 @@ export const pagesByMiner = derived((statements: readonly StatementOf<'ext'>[]):
 	for (const { envelope } of statements) {
 		const match = PAGE_KEY.exec(envelope.body.key);
 		if (match === null) continue;
-		const miner = Number(match[1]);
-		miners.getOrInsert(miner, new Map()).set(Number(match[2]), envelope);
+		miners.getOrInsert(Number(match[1]), new Map()).set(Number(match[2]), envelope);
 	}
 	return miners;
 });

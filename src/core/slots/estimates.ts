@@ -32,7 +32,7 @@ const LARGE_SECTOR = 2 ** 34;
 /** A partition that waits for a busy slot needs, on average, half of the running proof's time and then its own. */
 const QUEUED_PROOFS = 1.5;
 
-type Timings = Uses<'peers' | 'slots' | 'durations'>;
+export type Timings = Uses<'peers' | 'slots' | 'durations'>;
 
 /** How long the partition takes in a local slot. */
 export function slotProofMs(state: Timings, partition: Partition, slot: string): number {

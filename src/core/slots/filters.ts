@@ -10,18 +10,14 @@ import type { Runtime } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
 import type { Uses } from './state.ts';
 
+type Filtering = Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>;
+
 /** The slots in service that accept the partition, in order of preference, without the reserve slots. */
-export function eligibleSlots(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
-	partition: Partition,
-): readonly string[] {
+export function eligibleSlots(state: Filtering, partition: Partition): readonly string[] {
 	return state.slots.names.filter((name) => whyFiltered(state, filterOf(state, name), partition) === null);
 }
 
-export function eligibleReserves(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
-	partition: Partition,
-): readonly string[] {
+export function eligibleReserves(state: Filtering, partition: Partition): readonly string[] {
 	return state.slots.reserves.filter((name) => whyFiltered(state, filterOf(state, name), partition) === null);
 }
 

@@ -17,6 +17,7 @@ export {
 	slotProofMs,
 	slowestProofMs,
 	supportsProofType,
+	type Timings,
 	watchdogMs,
 } from './estimates.ts';
 export { eligibleReserves, eligibleSlots, filterOf, generality, whyFiltered } from './filters.ts';
@@ -24,17 +25,5 @@ export { type Demand, type Fit, fitProofs, type Slot } from './fit.ts';
 export { estimateOf, percentile, planningMs, publishedTimes } from './planning-time.ts';
 export { slotReaders } from './restore.ts';
 export { createSlotsState, isReserve, type SlotsState } from './state.ts';
-export {
-	drainSlots,
-	freeSlot,
-	hasFailedLast,
-	hasFailedRetry,
-	isFailing,
-	mainSlotOf,
-	occupySlot,
-	onOwnProver,
-	onSlotState,
-	onSlots,
-	ownCapacity,
-} from './status.ts';
+export * from './status.ts';
 export { closesBeforeAnyProof, isInTime, pastNoReturn, spareMs } from './time-budget.ts';

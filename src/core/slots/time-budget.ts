@@ -9,7 +9,7 @@
 import { limits } from '../../domain/limits.ts';
 import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
-import { nodeProofMs } from './estimates.ts';
+import { nodeProofMs, type Timings } from './estimates.ts';
 import type { Uses } from './state.ts';
 
 /** One or two proofs may have been slow by chance, so fewer than this never make a node decline a partition. */
@@ -26,7 +26,7 @@ export function closesBeforeAnyProof(state: Uses<'durations'>, partition: Partit
  * True from the point of no return on. `tenths` moves that moment later by tenths of T: in the example, 4 gives 140.
  */
 export function pastNoReturn(
-	state: Uses<'peers' | 'slots' | 'durations'>,
+	state: Timings,
 	partition: Partition,
 	tenths: number = 0,
 	proofMs: number = nodeProofMs(state, partition),
@@ -36,11 +36,7 @@ export function pastNoReturn(
 }
 
 /** Milliseconds until the point of no return. Zero after it, or while no epoch is known. */
-export function spareMs(
-	state: Uses<'peers' | 'slots' | 'durations'>,
-	partition: Partition,
-	proofMs: number = nodeProofMs(state, partition),
-): number {
+export function spareMs(state: Timings, partition: Partition, proofMs: number = nodeProofMs(state, partition)): number {
 	return Math.max(0, timeLeftMs(state, partition) - noReturnMs(proofMs, 0));
 }
 

@@ -13,29 +13,18 @@ import type {
 	WaitReason,
 } from '../api.ts';
 import { type DeadlinesState, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
-import type { ExtensionsState } from '../extensions/index.ts';
 import {
 	claimDelayMs,
 	contenders,
 	currentLoad,
-	type LeasesState,
+	type LeasesContext,
 	type Load,
 	liveLeases,
 	whyNotClaim,
 } from '../leases/index.ts';
-import {
-	isReachable,
-	isSynced,
-	type MembershipState,
-	nameOf,
-	selfHasRole,
-	senderOf,
-	sendsFor,
-} from '../membership/index.ts';
-import { bestResult, type Hold, type ProofsState, replicasOf, resultsOf } from '../proofs/index.ts';
+import { isReachable, isSynced, nameOf, selfHasRole, senderOf, sendsFor } from '../membership/index.ts';
+import { bestResult, type Hold, replicasOf, resultsOf } from '../proofs/index.ts';
 import { currentEpoch, inspect, longEpochMs, type Runtime } from '../runtime/index.ts';
-import type { SectorsState } from '../sectors/index.ts';
-import type { SlotsState } from '../slots/index.ts';
 import {
 	compareMessages,
 	currentHold,
@@ -53,15 +42,9 @@ import {
 } from '../submission/index.ts';
 
 /** Everything that this module can see. */
-type ViewsContext = Runtime &
-	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
-	Pick<ExtensionsState, 'extensions'> &
-	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain' | 'watchedMiners'> &
-	Pick<SectorsState, 'holdings' | 'providers' | 'localReads' | 'refusals'> &
-	Pick<ProofsState, 'results' | 'unverified' | 'objections' | 'prefetching'> &
-	Pick<SubmissionState, 'submissions' | 'senders' | 'messages' | 'fallbackRequests'> &
-	Pick<SlotsState, 'slots' | 'durations'> &
-	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released' | 'reserve' | 'shadowMiners'>;
+type ViewsContext = LeasesContext &
+	Pick<DeadlinesState, 'chain'> &
+	Pick<SubmissionState, 'submissions' | 'senders' | 'fallbackRequests'>;
 
 /** The part of the context that one function needs. */
 type Uses<K extends keyof ViewsContext> = Runtime & Pick<ViewsContext, K>;

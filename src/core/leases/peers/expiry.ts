@@ -16,7 +16,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { hasRole, isSilentFor, leaseTimeoutMs, type Peer } from '../../membership/index.ts';
 import { isReached, type Runtime } from '../../runtime/index.ts';
-import { isInTime, pastNoReturn, slowestProofMs } from '../../slots/index.ts';
+import { isInTime, pastNoReturn, slowestProofMs, type Timings } from '../../slots/index.ts';
 import type { LeasesContext, PeerLease, Uses } from '../state.ts';
 
 export type LiveLease = PeerLease & { readonly node: NodeId };
@@ -48,11 +48,7 @@ export function liveLeases(
  * A lease expires when its holder is dead or silent for too long. Across a network split it lasts until the point of no
  * return.
  */
-function isUnexpired(
-	state: Uses<'peers' | 'liveness' | 'slots' | 'durations'>,
-	partition: Partition,
-	peer: Peer,
-): boolean {
+function isUnexpired(state: Timings & Uses<'liveness'>, partition: Partition, peer: Peer): boolean {
 	if (peer.splitOff) return !pastNoReturn(state, partition);
 	// Silence does not expire a lease while a probe is in flight.
 	return !peer.dead && (peer.probing || !isSilentFor(state, peer, leaseTimeoutMs(state, peer) + 1));
@@ -81,11 +77,7 @@ function isStuckInQueue(state: LeasesContext, { node, lease }: LiveLease): boole
 }
 
 /** True for a reserve slot's lease that is new, or whose rate of progress ends the proof in time. */
-export function isReserveOnTime(
-	state: Uses<'peers' | 'slots' | 'durations'>,
-	partition: Partition,
-	peerLease: LiveLease,
-): boolean {
+export function isReserveOnTime(state: Timings, partition: Partition, peerLease: LiveLease): boolean {
 	if (!isReserveLease(peerLease.node, peerLease.lease)) return false;
 	return !exceedsEstimate(state, partition, peerLease) || isOnPace(state, partition, peerLease.lease);
 }
@@ -107,11 +99,7 @@ export function isSlowProof(elapsedMs: number, proofMs: number): boolean {
 }
 
 /** True if the whole lease, or its current phase, has taken too long. Each gets at least `limits.hedgeLeastMs`. */
-function exceedsEstimate(
-	state: Uses<'peers' | 'slots' | 'durations'>,
-	partition: Partition,
-	{ lease, heldAt, phaseAt }: PeerLease,
-): boolean {
+function exceedsEstimate(state: Timings, partition: Partition, { lease, heldAt, phaseAt }: PeerLease): boolean {
 	const proofMs = slowestProofMs(state, partition);
 	const isOverdue = (since: number, tenths: number): boolean =>
 		isReached(state, since + limits.hedgeLeastMs) && isReached(state, since + Math.floor((proofMs * tenths) / 10) + 1);
