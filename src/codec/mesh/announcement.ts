@@ -30,7 +30,6 @@ export const ANNOUNCEMENT = wire.tuple({
 });
 
 export const TOMBSTONE_REASONS = ['reorg', 'superseded', 'cancelled'] as const;
-export type TombstoneReason = (typeof TOMBSTONE_REASONS)[number];
 
 /** TOMB: withdraws announced partitions. It has the authority of an ANN and never stops a running proof. */
 export type Tombstone = wire.Value<typeof TOMBSTONE>;

@@ -21,28 +21,16 @@ export const ANNOUNCEMENT_SPAN_EPOCHS = 1024;
 
 export function onAnnouncement(state: DeadlinesContext, usage: Usage, statement: StatementOf<'ann'>): void {
 	const { from, body } = statement.envelope;
-	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
-		ignore(state, 'announcement-without-role');
-		return;
-	}
-	if (!isTimely(state, body.challenge)) {
-		ignore(state, 'announcement-not-timely');
-		return;
-	}
-	applyAnnouncement(state, usage, statement);
+	if (!hasRole(state, from, 'chain', body.challenge.miner)) ignore(state, 'announcement-without-role');
+	else if (!isTimely(state, body.challenge)) ignore(state, 'announcement-not-timely');
+	else applyAnnouncement(state, usage, statement);
 }
 
 export function onTombstone(state: Tables & Uses<'roster'>, usage: Usage, statement: StatementOf<'tomb'>): void {
 	const { from, body } = statement.envelope;
-	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
-		ignore(state, 'tombstone-without-role');
-		return;
-	}
-	if (!isTimely(state, body.challenge)) {
-		ignore(state, 'tombstone-not-timely');
-		return;
-	}
-	applyTombstone(state, usage, statement);
+	if (!hasRole(state, from, 'chain', body.challenge.miner)) ignore(state, 'tombstone-without-role');
+	else if (!isTimely(state, body.challenge)) ignore(state, 'tombstone-not-timely');
+	else applyTombstone(state, usage, statement);
 }
 
 /** A dry run reuses a challenge up to a proving period old, so its window counts from `open`. */
@@ -103,7 +91,7 @@ function tombstonesOf(state: Uses<'announcements'>, challenge: Challenge): reado
 
 function markRetracted(state: Uses<'partitions'>, { envelope }: StatementOf<'tomb'>): void {
 	const { from, incarnation, sequence, body } = envelope;
-	const version = { incarnation, sequence, reason: body.reason };
+	const version = { incarnation, sequence };
 	const key = challengeKey(state.config.network, body.challenge);
 	for (const id of body.works) {
 		const partition = state.partitions.get(id);

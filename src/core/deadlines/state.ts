@@ -1,4 +1,3 @@
-import type { TombstoneReason } from '../../codec/mesh/announcement.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { ChallengeKey, WorkItem } from '../../domain/work.ts';
@@ -18,7 +17,7 @@ export interface Partition {
 	/** The latest announcement from each chain node. */
 	readonly announcers: SortedMap<NodeId, Version>;
 	/** Retractions that are newer than their author's announcement. */
-	readonly tombstones: SortedMap<NodeId, Version & { readonly reason: TombstoneReason }>;
+	readonly tombstones: SortedMap<NodeId, Version>;
 	/** Whether the local full node shows the partition as due. */
 	localView: 'agrees' | 'differs' | 'unknown';
 	/** The local full node shows the partition in the deadline's PostSubmissions. */

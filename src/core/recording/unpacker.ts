@@ -84,8 +84,7 @@ export class Unpacker {
 	}
 
 	#newObject(count: number): unknown {
-		const fields: string[] = [];
-		for (let i = 0; i < count; i++) fields.push(this.#utf8());
+		const fields = Array.from({ length: count }, () => this.#utf8());
 		this.#objects.push(fields);
 		return this.#object(fields);
 	}

@@ -132,6 +132,5 @@ const encodedPages = new WeakMap<Bitfield, ReadonlyMap<number, Uint8Array> | nul
 
 /** Cached, because encoding visits every sector and `renewHoldings` needs the pages in every epoch. */
 function pagesOf(sectors: Bitfield): ReadonlyMap<number, Uint8Array> | null {
-	if (!encodedPages.has(sectors)) encodedPages.set(sectors, encodePages(sectors, limits.holdingsPages));
-	return encodedPages.get(sectors) ?? null;
+	return encodedPages.getOrInsertComputed(sectors, () => encodePages(sectors, limits.holdingsPages));
 }

@@ -48,6 +48,6 @@ export { checkSkips, isCheckingSkips, onHolderAnswered } from './schedule/skip-c
 export { applyMpool, onPushed } from './sending/mpool.ts';
 export { onPrepared, onPrepareFailed } from './sending/prepare.ts';
 export { onSigned, onSignFailed } from './sending/sign.ts';
-export { createSubmissionState, type Message, progressOf, type Sender, type SubmissionState } from './state.ts';
+export { createSubmissionState, type Message, progressOf, type SubmissionState, senderBusyWith } from './state.ts';
 export { includedAt, isDead, statusCode } from './status.ts';
 export { driveSubmissions, pruneSenders, reportSenderFault } from './submitter.ts';

@@ -215,6 +215,5 @@ export function senderAt(state: Uses<'senders'>, address: string): Sender {
 
 /** The sender that is preparing or signing a message for the target. */
 export function senderBusyWith(state: Uses<'senders'>, work: WorkId): Sender | undefined {
-	for (const sender of state.senders.values()) if (sender.busy?.work === work) return sender;
-	return undefined;
+	return state.senders.values().find(({ busy }) => busy?.work === work);
 }

@@ -1,7 +1,6 @@
 /** Builds the reports that the CLI and the control API show, including why each partition is waiting. */
 
 import { isReserveLease } from '../../codec/mesh/lease.ts';
-import type { WorkId } from '../../domain/ids.ts';
 import type {
 	HolderView,
 	ItemFilter,
@@ -35,8 +34,8 @@ import {
 	type Message,
 	messagesFor,
 	progressOf,
-	type Sender,
 	type SubmissionState,
+	senderBusyWith,
 	statusCode,
 	viewEpoch,
 } from '../submission/index.ts';
@@ -49,8 +48,6 @@ type ViewsContext = LeasesContext &
 /** The part of the context that one function needs. */
 type Uses<K extends keyof ViewsContext> = Runtime & Pick<ViewsContext, K>;
 
-type MessageInProgress = NonNullable<Sender['busy']>;
-
 /** `shows` selects the partitions to include. Use it: a node keeps thousands, and each takes time to describe. */
 export function view(state: ViewsContext, now: number, shows: ItemFilter = () => true): View {
 	return inspect(state, now, () => Object.freeze(buildView(state, shows)));
@@ -60,7 +57,6 @@ function buildView(state: ViewsContext, shows: ItemFilter): View {
 	const load = currentLoad(state);
 	const epoch = currentEpoch(state.clock, state.now);
 	const partitions = state.partitions.values().filter(({ item }) => shows(item, item.close - epoch));
-	const inProgress = messagesInProgress(state);
 	return {
 		self: state.config.self,
 		network: state.config.network,
@@ -68,9 +64,7 @@ function buildView(state: ViewsContext, shows: ItemFilter): View {
 		epochMs: longEpochMs(state.clock),
 		synced: isSynced(state),
 		health: state.liveness.health,
-		items: partitions
-			.sort(comparePartitions)
-			.map((partition) => itemView(state, partition, load, inProgress.get(partition.item.id))),
+		items: partitions.sort(comparePartitions).map((partition) => itemView(state, partition, load)),
 		peers: state.roster.byId.keys().map((id) => peerView(state, id)),
 		alarms: state.alarms.values().map((raised) => raised.alarm),
 		slots: [...state.slots.names, ...state.slots.reserves].map((name) => ({
@@ -97,12 +91,7 @@ function comparePartitions({ item: a }: Partition, { item: b }: Partition): numb
 	return a.close - b.close || a.miner - b.miner || a.deadline - b.deadline || a.partition - b.partition || kind;
 }
 
-function itemView(
-	state: ViewsContext,
-	partition: Partition,
-	load: Load,
-	inProgress: MessageInProgress | undefined,
-): ItemView {
+function itemView(state: ViewsContext, partition: Partition, load: Load): ItemView {
 	const { item } = partition;
 	const best = bestResult(state, partition);
 	const hold = best === null ? null : liveHoldOf(state, partition);
@@ -133,7 +122,7 @@ function itemView(
 			heldUntil: hold?.until ?? null,
 			heldFor: hold?.reason ?? null,
 		},
-		submission: item.kind !== 'post' ? null : submissionView(state, partition, inProgress),
+		submission: item.kind !== 'post' ? null : submissionView(state, partition),
 	};
 }
 
@@ -170,19 +159,9 @@ function waitReason(state: ViewsContext, partition: Partition, load: Load): Wait
 	return claimDelayMs(state, partition) === null ? 'no-free-slot' : 'better-ranked';
 }
 
-function messagesInProgress(state: Uses<'senders'>): ReadonlyMap<WorkId, MessageInProgress> {
-	const inProgress = new Map<WorkId, MessageInProgress>();
-	for (const { busy } of state.senders.values())
-		if (busy !== null && !inProgress.has(busy.work)) inProgress.set(busy.work, busy);
-	return inProgress;
-}
-
-function submissionView(
-	state: Uses<'roster' | 'chain' | 'results' | 'submissions' | 'messages'>,
-	partition: Partition,
-	inProgress: MessageInProgress | undefined,
-): SubmissionView {
-	if (inProgress !== undefined) {
+function submissionView(state: ViewsContext, partition: Partition): SubmissionView {
+	const inProgress = senderBusyWith(state, partition.item.id)?.busy;
+	if (inProgress) {
 		const phase = inProgress.nonce === null ? 'preparing' : 'signing';
 		return { phase, reason: 'turn-has-come', cid: null, nonce: inProgress.nonce, includedAt: null };
 	}

@@ -103,10 +103,9 @@ export function ownLease(state: Uses<'jobs'>, work: WorkId): Lease {
 
 /** Releases jobs that lose to another lease, or whose partition no longer needs a proof. */
 export function yieldLeases(state: LeasesContext): void {
-	for (const id of state.jobs.keys()) {
+	for (const [id, job] of state.jobs) {
 		const partition = state.partitions.get(id);
-		const job = state.jobs.get(id);
-		if (partition === undefined || job === undefined) continue;
+		if (partition === undefined) continue;
 		if (partition.item.kind !== 'post' && isRejected(state, partition)) {
 			// A dry run was cancelled, or the miner software no longer waits for its request.
 			releaseJob(state, id, 'lost', 'caller-left');

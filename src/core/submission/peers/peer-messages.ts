@@ -11,6 +11,7 @@
  */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
+import { minerMethod } from '../../../codec/chain/miner-params.ts';
 import type { Submission } from '../../../codec/mesh/submission.ts';
 import { shortHash } from '../../../codec/mesh/work-id.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -23,9 +24,6 @@ import { addMessage, awaitsValidation } from '../messages.ts';
 import { noteOtherSender } from '../schedule/sender-change.ts';
 import type { Message, SubmissionContext, Uses } from '../state.ts';
 import { unacceptedMessages } from './validate.ts';
-
-/** The method number, from go-state-types `builtin/methods.go`. */
-const SUBMIT_WINDOWED_POST = 5;
 
 /** Handles a proof's message published by a peer. */
 export function onSubmission(state: SubmissionContext, statement: StatementOf<'sub'>): void {
@@ -86,7 +84,7 @@ export function findMismatch(state: Uses<'roster'>, { item }: Partition, { signe
 	if (item.kind !== 'post') return 'dry-run';
 	if (message.from !== senderOf(state, item.miner)) return 'sender';
 	if (message.to !== minerAddress(item.miner)) return 'receiver';
-	if (message.method !== SUBMIT_WINDOWED_POST || call.kind !== 'submit-post') return 'method';
+	if (message.method !== minerMethod.submitWindowedPoSt || call.kind !== 'submit-post') return 'method';
 	if (message.value !== 0n) return 'value';
 	const { params } = call;
 	if (params.deadline !== item.deadline || params.partition !== item.partition) return 'partition';

@@ -12,6 +12,7 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Submission } from '../../../codec/mesh/submission.ts';
 import type { Shortfall } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { PostParams } from '../../../domain/message.ts';
 import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../../api.ts';
 import type { Partition } from '../../deadlines/index.ts';
 import { senderOf } from '../../membership/index.ts';
@@ -163,9 +164,8 @@ function adoptFromMpool(
 	{ cid, bytes, signed, call }: PoolMessage,
 	known: Message | undefined,
 ): void {
-	const partition =
-		call?.kind === 'submit-post' ? findOpenPartition(state, view, call.params.deadline, call.params.partition) : null;
-	if (call !== null && partition != null) {
+	const partition = call?.kind === 'submit-post' ? findOpenPartition(state, view, call.params) : undefined;
+	if (call !== null && partition !== undefined) {
 		const submission: Submission = { work: partition.item.id, bytes, cid, signed, call };
 		if (known?.refuted.has(partition.item.id) !== true && findMismatch(state, partition, submission) === null) {
 			const message = addMessage(state, partition, submission);
@@ -183,13 +183,9 @@ function adoptFromMpool(
 	raiseAlarm(state, 'foreign-message', cid, { miner: minerAddress(view.miner), nonce, method, reason });
 }
 
-function findOpenPartition(
-	state: Uses<'partitions'>,
-	view: ChainView,
-	deadline: number,
-	index: number,
-): Partition | null {
-	const isNamed = ({ item }: Partition): boolean => item.deadline === deadline && item.partition === index;
+function findOpenPartition(state: Uses<'partitions'>, view: ChainView, post: PostParams): Partition | undefined {
+	const isNamed = ({ item }: Partition): boolean =>
+		item.deadline === post.deadline && item.partition === post.partition;
 	const isOpen = ({ item, localView }: Partition): boolean => localView === 'agrees' && view.epoch < item.close;
-	return recentOf(state, view).find((partition) => isNamed(partition) && isOpen(partition)) ?? null;
+	return recentOf(state, view).find((partition) => isNamed(partition) && isOpen(partition));
 }

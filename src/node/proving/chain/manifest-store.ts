@@ -34,10 +34,7 @@ export class ManifestStore {
 	/** Treats a corrupt manifest as missing, because valid proofs would fail to verify against it. */
 	async get(root: Hex32): Promise<Manifest | undefined> {
 		const known = this.#decoded.get(root);
-		if (known !== undefined) {
-			this.#remember(root, known);
-			return known;
-		}
+		if (known !== undefined) return this.#remember(root, known);
 		const bytes = await this.bytes(root);
 		if (bytes === undefined || manifestRoot(bytes) !== root) return undefined;
 		return this.#remember(root, decodeManifest(bytes));

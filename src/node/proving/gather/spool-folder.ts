@@ -110,9 +110,7 @@ export class SpoolFolder {
 	}
 
 	#used(): number {
-		let used = 0;
-		for (const { bytes } of this.#files.values()) used += bytes;
-		return used;
+		return this.#files.values().reduce((used, { bytes }) => used + bytes, 0);
 	}
 
 	async #find(): Promise<void> {

@@ -64,12 +64,7 @@ export class FolderQueues<T> {
 	}
 
 	add(items: Iterable<T>): void {
-		for (const item of items) {
-			const folder = this.#folderOf(item);
-			const queue = this.#queues.get(folder);
-			if (queue === undefined) this.#queues.set(folder, [item]);
-			else queue.push(item);
-		}
+		for (const item of items) this.#queues.getOrInsert(this.#folderOf(item), []).push(item);
 	}
 
 	/** Takes the next item whose storage path is below its limit. */

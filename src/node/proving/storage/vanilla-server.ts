@@ -19,7 +19,7 @@ import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import type { ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
-import { SectorBatch } from '../gather/sector-batch.ts';
+import { SectorBatch, type SectorOutcomes } from '../gather/sector-batch.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
 import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
 import { ProofCache } from './proof-cache.ts';
@@ -265,12 +265,8 @@ export class VanillaServer {
 	}
 
 	#batch(work: WorkId): SectorBatch {
-		let batch = this.#batches.get(work);
-		if (batch === undefined) {
-			batch = new SectorBatch(this.#ports.clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
-			this.#batches.set(work, batch);
-		}
-		return batch;
+		const emit = (outcomes: SectorOutcomes): void => this.#emit({ type: 'opened', work, ...outcomes });
+		return this.#batches.getOrInsertComputed(work, () => new SectorBatch(this.#ports.clock, emit));
 	}
 
 	#countServed(record: VanillaRecord, from: 'cache' | 'disk'): VanillaRecord {

@@ -89,8 +89,7 @@ export function checkResources(workload: Workload, machine: Machine): MemoryMode
  * Throws `prover-cores`. taskset ignores missing cores, so the slot would silently run too many threads on the rest.
  */
 export function checkCores({ prover, winning }: Pick<Config, 'prover' | 'winning'>, { cores }: Machine): void {
-	if (cores === undefined) return;
-	if (prover === undefined) return;
+	if (cores === undefined || prover === undefined) return;
 	for (const { cpus } of [...prover.slots, ...prover.external, ...(winning ? [winning] : [])]) {
 		const missing = cpus === undefined ? [] : [...coreList(cpus)].filter((core) => !cores.has(core));
 		if (missing.length === 0) continue;
