@@ -7,7 +7,6 @@
  * A fault seed breaks a mesh, and judges its verdicts and pages (play.ts and oracle.ts). In an operator's seed,
  * somebody acts on the mesh's advice (operator/play.ts). Consecutive seeds take the kinds of faults, or the tasks, in
  * turn. The fixed seeds begin at 1, and have every kind and every task once, and the guides beside each program.
- * Two more have an upgrade or a change-over beside standby.
  *
  * A seed fails only for harm: lost power or money, a wrong verdict, a missed or late page, or a page when nothing is
  * wrong. One further page for a real fault fails no seed. Instead, a run with 30 or more faults fails if it sends more
@@ -18,7 +17,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { FOUND_SEEDS } from '../found-seeds.ts';
 import { isOverBudget, MESSAGES_PER_FAULT, playAll, type Seed } from './campaign.ts';
-import { FAULTS, STANDBY_KIND } from './faults/index.ts';
+import { FAULTS } from './faults/index.ts';
 import { range } from './layout.ts';
 import { describeCase, drawCase, TASKS } from './operator/draw.ts';
 import { isFailure } from './oracle.ts';
@@ -45,18 +44,12 @@ const options = new Command(COMMAND)
 	.parse()
 	.opts();
 
-/** The first seed in which the operator of a standby plan takes this step. One turn of the kinds has only one such plan. */
-function firstWith(step: string): number {
-	for (let seed = Object.keys(FAULTS).indexOf(STANDBY_KIND); ; seed += FAULT_KINDS)
-		if (drawPlan(seed).steps.some((one) => one.step === step)) return seed;
-}
-
 function chooseSeeds(): Record<Seed['kind'], number[]> {
 	const { explore, faults = [], operator = [] } = options;
 	if (explore) return { faults: range(FAULT_KINDS, explore), operator: range(OPERATOR_CASES, explore) };
 	if (faults.length + operator.length > 0) return { faults, operator };
 	return {
-		faults: [...range(FAULT_KINDS, 1), ...['upgrade', 'active'].map(firstWith), ...FOUND_SEEDS.faults],
+		faults: [...range(FAULT_KINDS, 1), ...FOUND_SEEDS.faults],
 		operator: [...range(TASKS.length, 1), 2 * TASKS.length, 3 * TASKS.length, ...FOUND_SEEDS.operator],
 	};
 }

@@ -179,7 +179,7 @@ export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
 	return [...judges, judgeAlone, judgeCalm].flatMap((judge) => judge(plan, harm));
 }
 
-/** Of the attached programs, only lotus-miner falls back to its own prover. standby/oracle.ts adds faults of the program. */
+/** Of the attached programs, only lotus-miner falls back to its own prover. */
 function judgeAlone({ layout, faults }: Plan, { lostPower }: Harm): Finding[] {
 	const isAttached = layout.machines.some(({ hasAdapter }) => hasAdapter);
 	if (isAttached && (layout.caller !== 'lotus' || layout.hasNoBuiltin)) return [];

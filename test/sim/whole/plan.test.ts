@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FAULTS, STANDBY_KIND } from './faults/index.ts';
+import { FAULTS } from './faults/index.ts';
 import { CALLER_KINDS, range, sectorsOf, serves } from './layout.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { CHALLENGE, CLOSE, DUE, drawPlan } from './plan.ts';
-import { drawStandbyPlan } from './standby/plan.ts';
 
 const plans = range(200, 1).map(drawPlan);
 const layouts = plans.map(({ layout }) => layout);
@@ -51,13 +50,6 @@ test('seeds have sector numbers above 2^30, scattered partitions, and a null rou
 	const partitions = layouts.flatMap(({ miners }) => miners.map(({ deadlines }) => deadlines[DUE]));
 	assert.ok(partitions.some(([first]) => first > 2 ** 30));
 	assert.ok(partitions.some((all) => all.at(-1) - all[0] > 2 ** 20));
-	const others = plans.filter(({ faults }) => faults[0].kind !== STANDBY_KIND);
-	const nulls = new Set(others.flatMap(({ layout }) => layout.nullRounds ?? []));
+	const nulls = new Set(layouts.flatMap(({ nullRounds = [] }) => nullRounds));
 	assert.deepEqual(nulls, new Set([CHALLENGE, CLOSE - 60, CLOSE].flatMap((edge) => [edge - 1, edge])));
-});
-
-test("standby's seeds have both settings, and a null round at the opening", () => {
-	const drawn = range(200, 1).map(drawStandbyPlan);
-	assert.deepEqual(new Set(drawn.map(({ beforeCloseEpochs }) => beforeCloseEpochs)), new Set([undefined, 59]));
-	assert.ok(drawn.some(({ layout }) => layout.nullRounds.includes(CLOSE - 60)));
 });

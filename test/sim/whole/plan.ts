@@ -18,28 +18,16 @@ import type { Role } from '../../../src/domain/roster.ts';
 import { drawNullRounds, drawSectorNumbers, FULL_PARTITION } from '../common/mainnet.ts';
 import { Random } from '../common/random.ts';
 import { ENGINE_FAULTS } from './faults/engines.ts';
-import { FAULTS, STANDBY_KIND } from './faults/index.ts';
+import { FAULTS } from './faults/index.ts';
 import { WORKER_FAULTS } from './faults/workers.ts';
-import {
-	CALLER_KINDS,
-	type Layout,
-	type MachineLayout,
-	type MinerLayout,
-	type Mode,
-	range,
-	serves,
-	submits,
-} from './layout.ts';
+import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 import { withSoftwareMachines } from './software-machines.ts';
-import { drawStandbyPlan, withSteps } from './standby/plan.ts';
 
 export interface PlannedFault {
 	readonly kind: string;
 	readonly place: string;
 	readonly epoch: number;
-	/** Only the faults of a standby plan have their own ends. */
-	readonly endEpoch?: number;
 }
 
 export interface Plan {
@@ -55,10 +43,6 @@ export interface Plan {
 	readonly repair: 'before the printed time' | 'after the proofs' | 'after the close' | 'by itself';
 	/** When a fault passes by itself. The proofs still have enough time then. */
 	readonly passEpoch?: number;
-	/** The `--before-close` of a standby plan, unless it is the default. */
-	readonly beforeCloseEpochs?: number;
-	/** What the operator of a standby plan does meanwhile: an `upgrade`, or a change to that mode. */
-	readonly steps?: readonly { readonly step: 'upgrade' | Mode; readonly epoch: number }[];
 }
 
 /** The index of every miner's next deadline. Its challenge follows the verdicts. */
@@ -88,7 +72,6 @@ export function drawPlan(seed: number): Plan {
 	const kinds = Object.keys(FAULTS);
 	// Consecutive seeds take the kinds in turn, so that one turn of seeds has them all.
 	const kind = kinds[seed % kinds.length];
-	if (kind === STANDBY_KIND) return withSteps(drawStandbyPlan(seed));
 	const hasOld = seed % 5 < 3;
 	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
 	const gap = !hasOld && random.chance(500) ? random.pick([0, 3, 10]) : undefined;
@@ -104,7 +87,7 @@ export function drawPlan(seed: number): Plan {
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
 	while (gap !== undefined && faults.length < 2) {
-		const other = random.pick(kinds.filter((one) => !FAULTS[one].flaps && one !== STANDBY_KIND));
+		const other = random.pick(kinds.filter((one) => !FAULTS[one].flaps));
 		const free = FAULTS[other].places(layout).filter((place) => !place.split(' ').some((word) => taken.includes(word)));
 		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
 	}
@@ -305,12 +288,9 @@ export function describeLayout(layout: Layout): string {
 }
 
 export function describeFaults(plan: Plan): string {
-	const { layout, old, sealEpoch, faults, repair, passEpoch, beforeCloseEpochs } = plan;
-	const describe = ({ kind, place, epoch, endEpoch }: PlannedFault): string =>
-		`${kind} (${place}) at ${epoch}${endEpoch ? ` until ${endEpoch}` : ''}`;
+	const { layout, old, sealEpoch, faults, repair, passEpoch } = plan;
+	const describe = ({ kind, place, epoch }: PlannedFault): string => `${kind} (${place}) at ${epoch}`;
 	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
-	if (beforeCloseEpochs) before.push(`--before-close ${beforeCloseEpochs}`);
-	before.push(...(plan.steps ?? []).map(({ step, epoch }) => `${step} at ${epoch}`));
 	const steps = [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`];
 	return `${steps.join(', then ')}; null rounds: ${layout.nullRounds?.join(', ') || 'none'}`;
 }

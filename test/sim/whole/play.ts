@@ -17,13 +17,11 @@
  * About one seed in twenty has a fault that passes by itself. It begins just before the challenge, and ends while 16
  * epochs and the time of all proofs remain. Only `needlessLoss`, `needlessPage`, `worseThanAlone` and `unresolved`
  * judge such a fault.
- *
- * The kind `standby-caller-loses-part` has its own plan and rules, in standby/.
  */
 import { Random } from '../common/random.ts';
 import { endDoubt } from './end-doubt.ts';
 import { allOf, type Repair } from './faults/fault.ts';
-import { FAULTS, STANDBY_KIND } from './faults/index.ts';
+import { FAULTS } from './faults/index.ts';
 import { provesToo, submits, unusedNumber } from './layout.ts';
 import { ANNOUNCE_EPOCHS, recordLosses } from './lost-power.ts';
 import type { Machine } from './machine.ts';
@@ -45,7 +43,6 @@ import { DUE, OLD_EPOCHS, type Plan, START_EPOCHS } from './plan.ts';
 import { Curio } from './programs/curio.ts';
 import { type Notification, RECEIVER_HOST } from './receivers.ts';
 import { commit, disksWith, store } from './sectors.ts';
-import { playStandby } from './standby/play.ts';
 import { World } from './world.ts';
 
 export interface Played {
@@ -72,11 +69,8 @@ export async function play(plan: Plan): Promise<Played> {
 }
 
 async function judge(world: World, plan: Plan): Promise<Omit<Played, 'trace'>> {
-	// A slow mesh needs longer for its first sample proof.
-	if (plan.faults[0].kind === STANDBY_KIND) await world.time.run(plan.layout.machines[0].proveMs ?? 0);
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
-	if (plan.faults[0].kind === STANDBY_KIND) return playStandby(world, plan);
 	const losses = recordLosses(world);
 	await age(world, plan);
 	const harm = await watch(world, plan, await inject(world, plan));

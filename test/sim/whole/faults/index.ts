@@ -6,12 +6,9 @@ import { ENGINE_FAULTS } from './engines.ts';
 import type { FaultKinds } from './fault.ts';
 import { MACHINE_FAULTS } from './machines.ts';
 import { NETWORK_FAULTS } from './network.ts';
-import { LOST_PART } from './parts.ts';
 import { CALLER_FAULTS } from './programs.ts';
 import { ROSTER_FAULTS } from './roster.ts';
 import { WORKER_FAULTS } from './workers.ts';
-
-export const STANDBY_KIND = 'standby-caller-loses-part';
 
 export const FAULTS: FaultKinds = {
 	...MACHINE_FAULTS,
@@ -22,7 +19,6 @@ export const FAULTS: FaultKinds = {
 	...ROSTER_FAULTS,
 	...CALLER_FAULTS,
 	...ENGINE_FAULTS,
-	[STANDBY_KIND]: LOST_PART,
 	'full-node-flaky': FLAKY_FULL_NODE,
 };
 

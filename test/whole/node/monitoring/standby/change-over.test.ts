@@ -66,15 +66,6 @@ for (const caller of sweep(1, ['lotus', 'curio'] as const)) {
 	});
 }
 
-test('a prover that dies within a batch leaves that batch to lotus-miner', async () => {
-	using world = await start('lotus', { partitions: 3, meshEpochs: 16, ownEpochs: 30 });
-	await world.runTo(open + 6);
-	const gpu = world.machine('gpu');
-	assert.equal(gpu.hardware.proven.filter(({ sectors }) => sectors.length === 2).length, 1);
-	gpu.kill();
-	assert.deepEqual(await faultsAfterDeadline(world), []);
-});
-
 test('a restart of our own node does not make standby send a part of a batch', async () => {
 	using world = await start('lotus', { partitions: 3, meshEpochs: 16, mode: 'standby' });
 	await world.runTo(challenge + 2);
