@@ -1,4 +1,4 @@
-/** The promised flags, metrics and config keys still exist. test/e2e/release.test.ts covers routes and JSON. */
+/** The promised flags, metrics and config keys still exist. test/e2e/compatibility.test.ts covers routes and JSON. */
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { z } from 'zod';
